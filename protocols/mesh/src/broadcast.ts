@@ -3,8 +3,11 @@
  *
  * Plumtree prunes a link on which a duplicate arrives. If many members broadcast at once, their messages meet at
  * different links of the same cycle and prune them all. The tree falls apart, the repairs add new cycles, and it never
- * settles. So only the messages of one source, the _root_, add and prune links here (mesh-R12). It is the source with the
- * lowest name that has sent something within the last interval.
+ * settles. Two messages of one source do the same if they are in flight together and take different paths.
+ *
+ * So only one message at a time _shapes_ the tree here, which means that it adds and prunes links (mesh-R12). Each
+ * source marks one of its messages every few intervals, and members obey only the marks of the _root_, which is the
+ * source with the lowest name that has recently sent one.
  */
 
 import { type BroadcastVocabulary, Plumtree, PLUMTREE_DEFAULTS } from "@quorate/gossip";
@@ -13,6 +16,7 @@ import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/
 import { batches, type Change } from "./change.ts";
 import { changesCodec } from "./changes-codec.ts";
 import { Pacing } from "./pacing.ts";
+import { Patience } from "./patience.ts";
 import { messageBatchCodec } from "./codec.ts";
 import type { MessageBatch } from "./message-store.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
@@ -25,7 +29,12 @@ const BATCH_BYTES = 128 << 10;
 
 /** The prefix of Plumtree's timers that request a message which was announced, but has not arrived. */
 const MISSING = "missing:";
-const SOURCES_MAX = 4096;
+/** The ids of the messages that may shape the tree end with this character. */
+const MARK = "*";
+/** A source marks at most one message in this many intervals, so that it has reached everyone before the next starts. */
+const MARK_INTERVALS = 2;
+/** A source stays the root for this many intervals after its last marked message. */
+const ROOT_INTERVALS = 3 * MARK_INTERVALS;
 
 type TreeMessage = BroadcastVocabulary["Message"];
 
@@ -57,31 +66,30 @@ const PUBLISHED = "!";
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
   readonly pacing: Pacing;
   private readonly tree: Plumtree;
+  private readonly patience: Patience;
   /** This member's changes that wait for the next round, and other members' changes that wait to be forwarded. */
   private readonly unsent: Change[] = [];
   private readonly held: Held[] = [];
-  /** The source whose messages shape the tree, and the time until which it keeps that role without a new message. */
+  /** The source whose messages shape the tree, and the time until which it keeps that role without a new mark. */
   private root = "";
   private rootUntil = -Infinity;
-  /** For each source, the number in the id of its last delivered message, and when that arrived. */
-  private readonly latest: Map<string, { readonly number: number; readonly at: number }> =
-    new Map();
+  /** When this member last marked a message. */
+  private markedAt = -Infinity;
   private readonly intervalMs: number;
-  private readonly graftMs: number;
   private delivered: Uint8Array | undefined = undefined;
   private published: Uint8Array | undefined = undefined;
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.intervalMs = intervalMs;
-    this.graftMs = Math.max(100, intervalMs >> 1);
     this.pacing = new Pacing(intervalMs);
+    this.patience = new Patience(intervalMs);
     this.tree = new Plumtree({
       ...PLUMTREE_DEFAULTS,
       view: { ...PLUMTREE_DEFAULTS.view, keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
       // Ids are announced late and in large batches, because they are only needed after a failure. A member then waits
       // longer than pacing can delay a change on its way through the tree, so that a slow link is not taken for a broken one.
       lazyMs: Math.ceil(intervalMs / 4),
-      graftMs: this.graftMs,
+      graftMs: Math.max(100, intervalMs >> 1),
       regraftMs: 100,
       seenMax: 8192,
       // Plumtree needs a payload only for the repairs of the next second. Anti-entropy supplies older ones.
@@ -113,14 +121,14 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     for (const { to, message } of this.held.splice(0)) ctx.sendEagerly(to, this.message(message));
     for (const batch of batches(this.unsent.splice(0), BATCH_BYTES)) {
       const { actor, counter } = batch[0]!.dot;
-      const id = `${actor}.${counter}`;
+      const id = this.newId(ctx, actor, counter);
       const payload = encode(changesCodec, batch);
       this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
     }
   }
 
   publish(ctx: Ctx, batch: MessageBatch): void {
-    const id = `${PUBLISHED}${batch.publisher}.${batch.first}`;
+    const id = this.newId(ctx, PUBLISHED + batch.publisher, batch.first);
     const payload = encode(messageBatchCodec, batch);
     this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
   }
@@ -135,7 +143,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
     const holding = new Holding(ctx, this, this.held);
-    if (message.type === "gossip" && !this.isRoot(ctx, sourceOf(message.id))) {
+    if (message.type === "gossip" && !this.isShaping(ctx, message.id)) {
       this.tree.relay(holding, from, message);
     } else this.tree.onMessage(holding, from, message);
     const { delivered } = this;
@@ -144,26 +152,23 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   }
 
   onTimer(ctx: Ctx, timer: BroadcastVocabulary["Timer"]): void {
-    if (timer.startsWith(MISSING) && this.isOnItsWay(ctx, timer.slice(MISSING.length))) {
-      return ctx.setTimer(this.timer(timer), this.graftMs);
+    if (timer.startsWith(MISSING)) {
+      const waitMs = this.patience.remainingMs(timer.slice(MISSING.length), ctx.now);
+      if (waitMs > 0) return ctx.setTimer(this.timer(timer), waitMs);
     }
     this.tree.onTimer(new Embedded(ctx, this), timer);
   }
 
-  /** Whether a source is the root, or becomes it with its next message. */
-  private isRoot(ctx: Ctx, source: string): boolean {
-    return source <= this.root || ctx.now >= this.rootUntil;
+  /** Returns the id for this member's next message, with a mark if one is due. */
+  private newId(ctx: Ctx, source: string, number: number): string {
+    const isMarked = ctx.now - this.markedAt >= MARK_INTERVALS * this.intervalMs;
+    if (isMarked) this.markedAt = ctx.now;
+    return `${source}.${number}${isMarked ? MARK : ""}`;
   }
 
-  /**
-   * Whether the messages that precede this one from the same source are still arriving. The tree is then slow, but not
-   * broken. Repairing it would add links and duplicates, which would slow an overloaded mesh down even more.
-   */
-  private isOnItsWay(ctx: Ctx, id: string): boolean {
-    const latest = this.latest.get(sourceOf(id));
-    return (
-      latest !== undefined && latest.number < numberOf(id) && ctx.now - latest.at < this.graftMs
-    );
+  /** Whether a message is marked, and its source is the root or becomes it with this message. */
+  private isShaping(ctx: Ctx, id: string): boolean {
+    return id.endsWith(MARK) && (sourceOf(id) <= this.root || ctx.now >= this.rootUntil);
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {
@@ -194,13 +199,10 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   reply(): void {}
 
   output(ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
-    const source = sourceOf(id);
-    // Only the last moments matter, so the sources that have exited can simply be dropped with all others.
-    if (this.latest.size >= SOURCES_MAX) this.latest.clear();
-    this.latest.set(source, { number: numberOf(id), at: ctx.now });
-    if (this.isRoot(ctx, source)) {
-      this.root = source;
-      this.rootUntil = ctx.now + this.intervalMs;
+    this.patience.onDelivered(id, ctx.now);
+    if (this.isShaping(ctx, id)) {
+      this.root = sourceOf(id);
+      this.rootUntil = ctx.now + ROOT_INTERVALS * this.intervalMs;
     }
     if (hops === 0) return;
     if (id.startsWith(PUBLISHED)) this.published = payload;
@@ -211,9 +213,4 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 /** The part of a message's id that names its sender. */
 function sourceOf(id: string): string {
   return id.slice(0, id.lastIndexOf("."));
-}
-
-/** The part of a message's id that grows with each message of its sender. */
-function numberOf(id: string): number {
-  return Number(id.slice(id.lastIndexOf(".") + 1));
 }

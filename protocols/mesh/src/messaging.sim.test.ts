@@ -18,12 +18,15 @@ class Deployment {
   /** The messages that each node has delivered since its join, with an entry such as `missed 3` for each gap. */
   readonly received = new Map<NodeId, string[]>();
 
-  constructor(nodes: readonly NodeId[], seed = 1) {
+  /** How many payloads the broadcast has sent. */
+  payloads = 0;
+
+  constructor(nodes: readonly NodeId[], seed = 1, latencyMs: [number, number] = [1, 20]) {
     this.simulation = new Simulation<MeshVocabulary, MeshNode>({
       seed,
       nodes,
       down: true,
-      latencyMs: [1, 20],
+      latencyMs,
       create: (name) =>
         new MeshNode({
           name,
@@ -37,6 +40,7 @@ class Deployment {
       observer: {
         output: (node, output) => this.received.get(node)?.push(...textsOf(output)),
         sent: (_from, _to, message) => {
+          if (message.type === "tree" && message.message.type === "gossip") this.payloads++;
           if (message.type !== "resent" && message.type !== "cursors") return;
           assert.deepEqual(decode(meshMessageCodec, encode(meshMessageCodec, message)), message);
         },
@@ -153,6 +157,27 @@ test("a departed publisher's messages do not reach a member that joins through a
   assert.deepEqual(mesh.received.get("later"), []);
 });
 
+test("the broadcast tree settles while all members write over a slow network", () => {
+  const nodes = Array.from({ length: 24 }, (_, i) => `n${i}`);
+  const mesh = new Deployment(nodes, 1, [250, 250]);
+  mesh.join(...nodes);
+  const ROUNDS = 10;
+  const payloadsPerWrite = (): number => {
+    mesh.payloads = 0;
+    for (let i = 0; i < ROUNDS * nodes.length; i++) {
+      mesh.request(nodes[i % nodes.length]!, { type: "increment", collection: VISITS, amount: 1 });
+      mesh.simulation.runFor(16);
+    }
+    return mesh.payloads / (ROUNDS * nodes.length);
+  };
+  // A tree needs one payload for each of the 23 other members. Cycles cause more, and a broken tree fewer.
+  const found: number[] = [];
+  while (found.length < 3 || found.slice(-3).some((payloads) => Math.abs(payloads - 23) > 2)) {
+    assert.ok(found.length < 20, `payloads for each write: ${found.map(Math.round).join(" ")}`);
+    found.push(payloadsPerWrite());
+  }
+});
+
 // A run of 48 members takes about a second, so this test takes only every tenth of the requested seeds.
 for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 10) {
   test(`a rolling replacement of 24 members keeps one mesh, and loses no message or increment (seed ${seed})`, () => {
@@ -182,10 +207,7 @@ for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 1
       work(spared());
       mesh.leave(old.slice(3));
     }
-    // A member that has missed the gossip about a departure needs its own probe and suspicion, which take up to a minute more.
-    const hasGhosts = (node: NodeId) => mesh.simulation.process(node)!.members.size > 24;
     mesh.simulation.runFor(45_000);
-    if (mesh.running.some(hasGhosts)) mesh.simulation.runFor(60_000);
     for (const node of mesh.running) {
       const { members, replica } = mesh.simulation.process(node)!;
       const addresses = [...members.values()].map(({ address }) => address);
