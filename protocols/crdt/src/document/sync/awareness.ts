@@ -18,6 +18,14 @@ import { takeCount, takeSmall, takeText, takeUint, writeText, writeUint } from "
 const RENEW_MS = 15_000;
 /** Other clients are removed after this time without a message. */
 const EXPIRE_MS = 30_000;
+/**
+ * A client's return cannot be told from a late echo of its old state. Two peers that echo each other could thus add and
+ * remove a departed client for ever, so at most this many returns are accepted with less than `RETURN_MS` between them.
+ */
+const RETURNS = 3;
+const RETURN_MS = 5000;
+/** The highest clock that a receiver can decode. */
+const MAX_CLOCK = 2 ** 31 - 1;
 
 export type AwarenessState = Readonly<Record<string, Value>>;
 
@@ -31,7 +39,7 @@ export interface AwarenessChange {
    * The clients whose received state was ignored, because its clock is not newer than the known one.
    *
    * Usually another peer has just relayed an old state. If the client sent the state itself, its clock is behind,
-   * because it was declared offline or has reloaded its page. It then stays invisible until its next renewal.
+   * because it has reloaded its page before we noticed that it had left. Its old state then stays visible.
    *
    * A server can fix that at once: call `remove([client], now)`, and send the client `encode([client])`. The client
    * answers with a higher clock.
@@ -42,6 +50,16 @@ export interface AwarenessChange {
 interface Meta {
   readonly clock: number;
   readonly at: number;
+  /** It is set if the client came back with a clock that was not newer than the one with which it had left. */
+  readonly comeback?: Comeback | undefined;
+}
+
+interface Comeback {
+  /** The lowest clock with which we pass on the client's state, because our peers still remember its old clock. */
+  readonly clock: number;
+  readonly at: number;
+  /** Number of returns in quick succession. */
+  readonly count: number;
 }
 
 interface Entry {
@@ -95,14 +113,15 @@ export class Awareness {
       writeUint(writer, told.length);
       for (const client of told) {
         writeUint(writer, client);
-        writeUint(writer, this.metas.get(client)!.clock);
+        writeUint(writer, sentClock(this.metas.get(client)!));
         writeText(writer, JSON.stringify(this.known.get(client) ?? null));
       }
     });
   }
 
   /**
-   * Applies a received update.
+   * Applies a received update. A client that has left and announces itself again under the same id is shown at once,
+   * even if its clock has started anew. Such an announcement is an update with only that client's state.
    *
    * @throws DocumentError `malformed`, `too-large`; the states are then unchanged.
    */
@@ -115,6 +134,8 @@ export class Awareness {
     const change: Collected = { added: [], updated: [], changed: [], removed: [], ignored: [] };
     for (const entry of entries) {
       if (entry.client === this.client) this.receiveOwn(entry, now, change);
+      else if (entries.length === 1 && this.acceptReturn(entry, now))
+        change.added.push(entry.client);
       else this.receive(entry, now, change);
     }
     return change;
@@ -132,6 +153,24 @@ export class Awareness {
     if (own === null && state === null) return this.put({ client, clock, state }, now);
     this.put({ client, clock: clock + 1, state: own }, now);
     change.updated.push(client);
+  }
+
+  /** Shows a departed client again although its clock is not newer, and returns whether it did so. */
+  private acceptReturn(entry: Entry, now: number): boolean {
+    const { client, clock, state } = entry;
+    const meta = this.metas.get(client);
+    if (state === null || meta === undefined || clock > meta.clock || this.known.has(client))
+      return false;
+    const { comeback } = meta;
+    const count = comeback !== undefined && now - comeback.at < RETURN_MS ? comeback.count + 1 : 1;
+    if (count > RETURNS || sentClock(meta) >= MAX_CLOCK) return false;
+    this.known.set(client, state);
+    this.metas.set(client, {
+      clock,
+      at: now,
+      comeback: { clock: sentClock(meta) + 1, at: now, count },
+    });
+    return true;
   }
 
   private receive(entry: Entry, now: number, change: Collected): void {
@@ -190,8 +229,12 @@ export class Awareness {
   private put({ client, clock, state }: Entry, now: number): void {
     if (state === null) this.known.delete(client);
     else this.known.set(client, state);
-    this.metas.set(client, { clock, at: now });
+    this.metas.set(client, { clock, at: now, comeback: this.metas.get(client)?.comeback });
   }
+}
+
+function sentClock({ clock, comeback }: Meta): number {
+  return Math.max(clock, comeback?.clock ?? 0);
 }
 
 const NOTHING: AwarenessChange = { added: [], updated: [], changed: [], removed: [], ignored: [] };
