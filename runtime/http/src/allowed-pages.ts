@@ -30,7 +30,7 @@ const EXTENSION = /^(chrome|moz|safari-web)-extension:\/\//;
  * browser and so sends no origin.
  */
 export function pageRefusal(
-  { headers: { origin, host = "" } }: IncomingMessage,
+  { headers: { origin, host = "" } }: Pick<IncomingMessage, "headers">,
   { origins, ofOwnHost = false, extensions = false, remedy }: AllowedPages,
 ): string | undefined {
   if (origin === undefined || origins === "*" || origins.includes(origin)) return undefined;

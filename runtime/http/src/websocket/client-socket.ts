@@ -64,7 +64,8 @@ export class ClientSocket {
 
   /**
    * Writes complete frames directly to the socket, or closes the connection if the client reads too slowly. Bypassing
-   * the WebSocket library is safe because compression is off, so the library also writes only whole frames.
+   * the WebSocket library is safe because the library itself writes only whole control frames. Our frames are not
+   * compressed, which RFC 7692 allows even if the client has negotiated compression.
    */
   write(frames: Uint8Array, onSent?: () => void): void {
     if (!this.isOpen) return;

@@ -1,2 +1,2 @@
 export type { ClientSocket } from "./client-socket.ts";
-export { WebSocketPort } from "./websocket-port.ts";
+export { type UpgradeRequest, WebSocketPort } from "./websocket-port.ts";

@@ -1,13 +1,17 @@
 /** The WebSocket connections of a service: checks the origin of pages, and limits the memory that clients can hold. */
 
 import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
 
 import { budgetBytes, SharedBudget } from "@quorate/net";
-import { WebSocketServer } from "ws";
+import { WebSocket, WebSocketServer } from "ws";
 
 import { type AllowedPages, pageRefusal } from "../allowed-pages.ts";
 import { type AcceptUpgrade, refuseUpgrade } from "../upgrades.ts";
 import { type Buffers, ClientSocket } from "./client-socket.ts";
+
+/** The parts of an HTTP upgrade request that a service needs. The requests of Express and Fastify have them too. */
+export type UpgradeRequest = Pick<IncomingMessage, "headers" | "url" | "socket">;
 
 export interface WebSocketPortOptions {
   readonly pages: AllowedPages;
@@ -29,6 +33,8 @@ export interface WebSocketPortOptions {
 
 /** Idle time after which TCP keepalive probes begin. They detect connections to machines that have failed. */
 const PROBE_MS = 30_000;
+/** The close code "policy violation". */
+const FORBIDDEN = 1008;
 
 export class WebSocketPort {
   private readonly options: WebSocketPortOptions;
@@ -53,12 +59,29 @@ export class WebSocketPort {
       return refuseUpgrade(socket, "403 Forbidden", refusal);
     }
     this.server.handleUpgrade(request, socket, head, (connection) => {
-      const client = new ClientSocket(connection, socket, this.buffers);
-      if (refusal !== undefined) return client.close(forbiddenCode!, refusal);
-      socket.setKeepAlive(true, PROBE_MS);
-      onConnection(client, request);
+      const client = this.clientOf(connection, socket, refusal);
+      if (client !== undefined) onConnection(client, request);
     });
   };
+
+  /**
+   * Takes over a WebSocket that another server of the `ws` package has accepted, such as a web framework's. That server's
+   * limit on the length of a message applies, and it counts the connection among its own.
+   * @returns The client, or undefined if it has gone or its page is forbidden. `onConnection` is not called.
+   * @throws TypeError if the arguments are not such a WebSocket and its request.
+   */
+  adopt(connection: object, request: UpgradeRequest): ClientSocket | undefined {
+    if (!isWebSocket(connection) || typeof request.socket?.write !== "function") {
+      throw new TypeError(
+        "expected a WebSocket of the ws package, version 8.4 or later, and its HTTP request",
+      );
+    }
+    if (connection.readyState !== WebSocket.OPEN) return undefined;
+    connection.binaryType = "nodebuffer";
+    // The application may have paused the socket, so that no message was lost while it awaited something.
+    connection.resume();
+    return this.clientOf(connection, request.socket, pageRefusal(request, this.options.pages));
+  }
 
   /** Number of open connections. */
   get connections(): number {
@@ -69,4 +92,25 @@ export class WebSocketPort {
   terminate(): void {
     for (const connection of this.server.clients) connection.terminate();
   }
+
+  private clientOf(
+    connection: WebSocket,
+    socket: Socket,
+    refusal: string | undefined,
+  ): ClientSocket | undefined {
+    const client = new ClientSocket(connection, socket, this.buffers);
+    if (refusal !== undefined) {
+      client.close(this.options.forbiddenCode ?? FORBIDDEN, refusal);
+      return undefined;
+    }
+    socket.setKeepAlive(true, PROBE_MS);
+    return client;
+  }
+}
+
+/** Recognizes a WebSocket by its methods, because the application's `ws` may be another installation than ours. */
+function isWebSocket(value: object): value is WebSocket {
+  return ["on", "ping", "pause", "terminate"].every(
+    (name) => typeof Reflect.get(value, name) === "function",
+  );
 }
