@@ -3,15 +3,19 @@
  */
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
 
 import { DocumentContent } from "@quorate/documents/client";
 import type { Hooks } from "@quorate/documents/hooks";
-import type { Answer, DocumentServer } from "@quorate/documents/server";
+import type {
+  Answer,
+  DocumentServer,
+  DocumentUser,
+  UndeliveredChange,
+} from "@quorate/documents/server";
 
 import { QuorateError } from "../index.ts";
 import { Embedded, type NodeOptions } from "./embedded.ts";
+import { interceptUpgrades } from "./upgrades.ts";
 
 export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services"> {
   /** This instance's name, which must be one of those in `cluster`. Default `n1`. */
@@ -50,11 +54,14 @@ export class Documents {
 
   /**
    * Serves WebSocket clients at a path on your server. Hocuspocus clients connect to `path`, and y-websocket clients to
-   * `path/NAME`. Other paths are left to the server's other listeners.
+   * `path/NAME`. The server's other WebSocket handlers never see these connections, and keep all other paths.
    * @example
    * documents.mount(app.listen(3000));
    */
-  mount(server: Pick<Server, "on" | "off" | "listenerCount">, path: string = "/documents"): void {
+  mount(
+    server: Pick<Server, "on" | "off" | "emit" | "listeners">,
+    path: string = "/documents",
+  ): void {
     // Reject an Express or Koa app passed by mistake. It also accepts listeners, but never receives connections.
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
@@ -62,18 +69,33 @@ export class Documents {
     if (!path.startsWith("/"))
       throw new RangeError(`the path must begin with a slash, but is ${path}`);
     const start = path.replace(/\/+$/, "");
-    const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
+    const unmount = interceptUpgrades(server, (request, socket, head) => {
       const { url = "/" } = request;
       const rest = url.slice(start.length);
-      if (url.startsWith(start) && /^($|[/?])/.test(rest)) {
-        // The cast is safe because an HTTP server always passes a `Socket`.
-        this.server.upgrade(rest, request, socket as Socket, head);
-      } else if (server.listenerCount("upgrade") === 1) {
-        socket.on("error", () => {}).end(NOT_FOUND, () => socket.destroy());
-      }
-    };
-    server.on("upgrade", onUpgrade);
-    this.unmounts.push(() => server.off("upgrade", onUpgrade));
+      if (!url.startsWith(start) || !/^($|[/?])/.test(rest)) return false;
+      this.server.upgrade(rest, request, socket, head);
+      return true;
+    });
+    this.unmounts.push(unmount);
+  }
+
+  /**
+   * Serves a WebSocket from your framework's own route. Use it instead of {@link mount} if the route's middleware has to
+   * run first. Call it before your handler awaits anything, or pause the socket meanwhile, because the client's first
+   * messages would be lost. The origin is checked and `authenticate` is called, as with `mount`.
+   * @param socket - A WebSocket of the `ws` package, which `@fastify/websocket` and `websocket-express` also provide.
+   * @param name - The document of a y-websocket client, which is the end of its URL. Omit it for Hocuspocus clients.
+   * @throws TypeError if the socket is not from `ws` 8.4 or later.
+   * @example
+   * app.get("/collaboration", { websocket: true }, (socket, request) => documents.accept(socket, request));
+   */
+  accept(
+    socket: { readonly readyState: number; terminate(): void },
+    request: Pick<IncomingMessage, "headers" | "url" | "socket">,
+    name: string = "",
+  ): void {
+    if (name !== "") checkTexts({ name });
+    this.server.adopt(socket, request, name);
   }
 
   /**
@@ -96,13 +118,14 @@ export class Documents {
   /**
    * Gives your server code access to read and change any document, bypassing `authenticate`.
    * @param user - The author of the edits.
+   * @param context - What the `load` and `change` hooks get as their `context`. It needs a `user`.
    * @example
    * await documents.content("importer").apply("notes", update);
    * console.log(await documents.content().text("notes"));
    */
-  content(user?: string): DocumentContent {
-    if (user !== undefined) checkTexts({ user });
-    return new DocumentContent((...request) => this.server.trusted(user)(...request));
+  content(user?: string, context?: unknown): DocumentContent {
+    if (user !== undefined || context !== undefined) checkTexts({ user });
+    return new DocumentContent((...request) => this.server.trusted(user, context)(...request));
   }
 
   /**
@@ -154,18 +177,56 @@ export class Documents {
   }
 
   /**
-   * Closes a user's connections on all nodes. Once the call has resolved, no further edit from those connections is
-   * stored. The clients then reconnect, and `authenticate` decides again. Without that hook, the user's earlier tokens
-   * are refused.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the connections may
+   * Ends the access of a user, or of everyone who has a document open, on all nodes. `authenticate` then decides again
+   * for each of those clients, so change your own permissions first. Once the call has resolved, no edit is stored from
+   * a client that the hook has not admitted again. Without that hook, tokens that were issued earlier are refused.
+   * @param target - A user's name, `{ user }` or `{ document }`.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the access may
    *   have been ended, or may still be ended later. It is safe to call again.
    * @example
-   * banned.add("ann");
-   * await documents.revoke("ann");
+   * await documents.revoke({ user: "ann" });
+   * await documents.revoke({ document: "notes" });
    */
-  async revoke(user: string): Promise<void> {
-    checkTexts({ user });
-    valueOf(await this.server.administration.revoke(user));
+  async revoke(
+    target:
+      | string
+      | { readonly user: string; readonly document?: never }
+      | { readonly document: string; readonly user?: never },
+  ): Promise<void> {
+    const { user, document } =
+      typeof target === "object" ? target : { user: target, document: undefined };
+    if (user !== undefined && document !== undefined)
+      throw new TypeError("revoke takes a user or a document, but not both");
+    checkTexts(document === undefined ? { user } : { document });
+    const { administration } = this.server;
+    valueOf(
+      await (document === undefined
+        ? administration.revoke(user)
+        : administration.revokeDocument(document)),
+    );
+  }
+
+  /**
+   * Lists the users who have a document open, on all nodes, in the order of their names. A node that does not answer
+   * within two seconds is left out.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @example
+   * await documents.users("notes"); // [{ user: "ann", access: "write", connections: 2 }]
+   */
+  async users(name: string): Promise<readonly DocumentUser[]> {
+    checkTexts({ name });
+    return valueOf(await this.server.inquiries.users(name));
+  }
+
+  /**
+   * Lists up to 1,000 documents whose changes the `change` hook has not confirmed yet, with their last errors. Those with
+   * the most failures come first.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @example
+   * for (const { document, failures, error } of await documents.undelivered()) console.log(document, failures, error);
+   */
+  async undelivered(): Promise<readonly UndeliveredChange[]> {
+    return valueOf(await this.server.inquiries.undelivered());
   }
 
   /**
@@ -191,8 +252,6 @@ export class Documents {
     await this.node.stop(graceMs);
   }
 }
-
-const NOT_FOUND = "HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n";
 
 /** Rejects unknown options, because a misspelled `authenticate` would open all documents to every client. */
 function checkOptions(options: DocumentsOptions): void {

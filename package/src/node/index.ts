@@ -8,6 +8,7 @@ export { type ChangeEvent, type StateChange } from "./change-events.ts";
 export { type Machine } from "./machine.ts";
 export { type NodeOptions } from "./embedded.ts";
 export { Node, type Replicated } from "./node.ts";
+export type { DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 export { Documents, type DocumentsOptions } from "./documents.ts";
 export {
   type AuthenticateRequest,

@@ -33,7 +33,7 @@ export const access: AccessTable = (_t, file) => ({
         port: "http",
         rules: {
           operator:
-            "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete /documents/revoke",
+            "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete /documents/revoke /documents/users /documents/undelivered",
         },
         // Probe with a POST, because a GET would be taken as a request for the document with that name.
         admits: async (path, role) => {

@@ -1,5 +1,6 @@
 /** The exports for a program that embeds the documents service and runs it in the program's own thread. */
 
 export type { Answer } from "./gateway/administration.ts";
+export type { DocumentUser, UndeliveredChange } from "./gateway/inquiries.ts";
 export type { DocumentServer } from "./gateway/server.ts";
 export { prepareWith } from "./prepare.ts";

@@ -4,13 +4,18 @@ import { done, type Operation, operation, type OperationOutcome, refused } from 
 import * as v from "valibot";
 
 import type { Administration, Answer } from "./gateway/administration.ts";
+import type { Inquiries } from "./gateway/inquiries.ts";
 
 const MOST_LISTED = 1000;
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const name = v.string();
+const someName = v.pipe(name, v.nonEmpty());
 
-export function documentOperations(documents: Administration): readonly Operation[] {
+export function documentOperations(
+  documents: Administration,
+  inquiries: Inquiries,
+): readonly Operation[] {
   return [
     operation(
       "/documents/list",
@@ -34,11 +39,19 @@ export function documentOperations(documents: Administration): readonly Operatio
     }),
     operation(
       "/documents/revoke",
-      v.strictObject({ user: v.pipe(name, v.nonEmpty()) }),
-      async ({ user }) => {
-        return outcomeOf(await documents.revoke(user), () => ({}));
+      v.union([v.strictObject({ user: someName }), v.strictObject({ document: someName })]),
+      async (body) => {
+        const answer =
+          "user" in body ? documents.revoke(body.user) : documents.revokeDocument(body.document);
+        return outcomeOf(await answer, () => ({}));
       },
     ),
+    operation("/documents/users", v.strictObject({ name }), async (body) => {
+      return outcomeOf(await inquiries.users(body.name), (users) => ({ users }));
+    }),
+    operation("/documents/undelivered", v.strictObject({}), async () => {
+      return outcomeOf(await inquiries.undelivered(), (all) => ({ documents: all }));
+    }),
     operation("/documents/delete", v.strictObject({ name }), async (body) => {
       return outcomeOf(await documents.delete(body.name), () => ({}));
     }),

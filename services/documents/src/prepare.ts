@@ -82,7 +82,7 @@ function serviceOf(server: DocumentServer): ThreadService {
     size: () => server.size(),
     routes: server.routes,
     upgrades: server.upgrades,
-    operations: documentOperations(server.administration),
+    operations: documentOperations(server.administration, server.inquiries),
   };
 }
 

@@ -20,6 +20,7 @@ export interface DocumentsSettings {
   readonly documentsHookKeyFile: string;
   readonly documentsHookMs: number;
   readonly documentsChangeMs: number;
+  readonly documentsChangeCalls: number;
   readonly documentsOrigins: "*" | readonly string[];
   readonly documentsBytes: number;
   readonly documentsRate: number;
@@ -50,6 +51,13 @@ export const settings: SettingTable<DocumentsSettings> = {
       "debounce time of the change hook: it is called after this long without an edit, and at most five times as long after the first edit",
     ...wholeNumber("a whole number of milliseconds", 0, 3_600_000),
     fallback: 2000,
+  },
+  documentsChangeCalls: {
+    argument: "<number>",
+    description:
+      "maximum number of concurrent calls of the change hook; retries of failed calls take at most half of them",
+    ...wholeNumber("a whole number of calls", 1, 10_000),
+    fallback: 64,
   },
   documentsOrigins: {
     argument: "<list>",

@@ -1,4 +1,4 @@
-/** `quorate documents ls | export | import | versions | keep | restore | delete | revoke`. */
+/** `quorate documents ls | export | import | versions | keep | restore | delete | revoke | users | undelivered`. */
 
 import { buffer, text as readText } from "node:stream/consumers";
 
@@ -33,6 +33,19 @@ const listSchema = v.object({
 });
 const versionsSchema = v.object({
   versions: v.array(v.object({ timeMs: v.number(), label: v.string(), bytes: v.number() })),
+});
+const usersSchema = v.object({
+  users: v.array(v.object({ user: v.string(), access: v.string(), connections: v.number() })),
+});
+const undeliveredSchema = v.object({
+  documents: v.array(
+    v.object({
+      document: v.string(),
+      users: v.array(v.string()),
+      failures: v.number(),
+      error: v.optional(v.string()),
+    }),
+  ),
 });
 
 /** @throws CliError if no node answers. */
@@ -199,12 +212,62 @@ export async function remove(
 
 /** @throws CliError if no node answers. */
 export async function revoke(
-  user: string,
+  user: string | undefined,
+  flags: ClusterFlags & { readonly document?: string },
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  const { document } = flags;
+  if ((user === undefined) === (document === undefined)) {
+    throw new CliError({ code: "usage", reason: "give either a user or --document NAME" });
+  }
+  await ask(flags, "/documents/revoke", user === undefined ? { document } : { user }, v.unknown());
+  terminal.write(`the access ${user === undefined ? `to ${document}` : `of ${user}`} is revoked\n`);
+  return EXIT.fine;
+}
+
+/** @throws CliError if no node answers. */
+export async function users(
+  name: string,
   flags: ClusterFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  await ask(flags, "/documents/revoke", { user }, v.unknown());
-  terminal.write(`the access of ${user} is revoked\n`);
+  const { users: all } = await ask(flags, "/documents/users", { name }, usersSchema);
+  if (flags.json === true) terminal.write(`${JSON.stringify(all)}\n`);
+  else if (all.length === 0) terminal.write(`nobody has ${name} open\n`);
+  else {
+    const columns = [
+      { title: "USER" },
+      { title: "ACCESS" },
+      { title: "CONNECTIONS", align: "right" },
+    ] as const;
+    const rows = all.map(({ user, access, connections }) => [
+      user || "(anonymous)",
+      access,
+      String(connections),
+    ]);
+    terminal.write(table(columns, rows, terminal.paint));
+  }
+  return EXIT.fine;
+}
+
+/** @throws CliError if no node answers. */
+export async function undelivered(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
+  const { documents: all } = await ask(flags, "/documents/undelivered", {}, undeliveredSchema);
+  if (flags.json === true) terminal.write(`${JSON.stringify(all)}\n`);
+  else if (all.length === 0) terminal.write("no changes are waiting\n");
+  else {
+    const columns = [
+      { title: "DOCUMENT" },
+      { title: "FAILURES", align: "right" },
+      { title: "LAST ERROR" },
+    ] as const;
+    const rows = all.map(({ document, failures, error = "" }) => [
+      document,
+      String(failures),
+      error.replaceAll(/\s+/g, " "),
+    ]);
+    terminal.write(table(columns, rows, terminal.paint));
+  }
   return EXIT.fine;
 }
 

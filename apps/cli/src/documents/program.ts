@@ -7,12 +7,13 @@ import { addDefault } from "../default-command.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
+const load = () => import("./commands.ts");
+
 export function addDocuments(
   root: Command,
   terminal: Terminal,
   onEnd: (status: ExitStatus) => void,
 ): void {
-  const load = () => import("./commands.ts");
   const documents = root
     .command("documents")
     .description("list, export, import and restore shared documents")
@@ -62,12 +63,31 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   ).action(async (name, time, flags) =>
     onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
-  overHttp(
-    documents
-      .command("revoke <user>")
-      .description("disconnect a user on all nodes, and invalidate the user's earlier tokens"),
-  ).action(async (user, flags) => onEnd(await (await load()).revoke(user, flags, terminal)));
+  addSessionCommands(documents, terminal, onEnd);
   overHttp(documents.command("delete <name>").description("delete a document")).action(
     async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)),
   );
+}
+
+/** Adds the commands about connected clients and the delivery of their changes. */
+function addSessionCommands(
+  documents: Command,
+  terminal: Terminal,
+  onEnd: (status: ExitStatus) => void,
+): void {
+  overHttp(
+    documents
+      .command("revoke [user]")
+      .description("disconnect a user on all nodes, and invalidate the user's earlier tokens"),
+  )
+    .option("--document <name>", "instead, check the access of all clients of this document again")
+    .action(async (user, flags) => onEnd(await (await load()).revoke(user, flags, terminal)));
+  overHttp(documents.command("users <name>").description("list who has a document open")).action(
+    async (name, flags) => onEnd(await (await load()).users(name, flags, terminal)),
+  );
+  overHttp(
+    documents
+      .command("undelivered")
+      .description("list the documents that wait for the change hook, with their last errors"),
+  ).action(async (flags) => onEnd(await (await load()).undelivered(flags, terminal)));
 }

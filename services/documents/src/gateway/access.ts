@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from "node:http";
 
 import * as v from "valibot";
 
+import { contextText } from "../hooks/context.ts";
 import type { Hooks } from "../hooks/hooks.ts";
 import type { Author } from "../state/revocations.ts";
 import type { VerifyToken } from "./tokens.ts";
@@ -26,10 +27,17 @@ export type Permission =
       readonly canWrite: boolean;
       /** When the permission expires, in milliseconds since 1970. Infinity if it never does. */
       readonly untilMs: number;
-      readonly user?: string | undefined;
       /**
-       * When the permission was issued, such as a token's issue time. The permission is invalid if the user was revoked
-       * after this time. The field is absent if the permission was granted just now.
+       * When the `authenticate` hook wants to be asked again, in milliseconds since 1970. Unlike an expired token, this
+       * does not end the session if the hook admits the client again.
+       */
+      readonly recheckMs?: number | undefined;
+      readonly user?: string | undefined;
+      /** The context for the other hooks, as JSON. */
+      readonly context?: string | undefined;
+      /**
+       * When the permission was issued, such as a token's issue time. The permission is invalid if the user or the
+       * document was revoked after this time. The field is absent if the permission was granted just now.
        */
       readonly issuedMs?: number;
     }
@@ -50,6 +58,9 @@ export type Access = (
 
 const userSchema = v.pipe(v.string(), v.minLength(1), v.maxLength(500));
 const grantSchema = v.object({ user: userSchema, access: v.picklist(["read", "write"]) });
+/** An `untilMs` below this value, which is in 1973, must be a duration or a time in seconds. */
+const LEAST_UNTIL_MS = 1e11;
+const untilSchema = v.optional(v.pipe(v.number(), v.minValue(LEAST_UNTIL_MS)));
 
 /** Everyone may read and write everything. */
 export const openAccess: Access = () => {
@@ -100,8 +111,16 @@ export function hookAccess(
         'its result must be { user: string, access: "read" | "write" } or nothing',
       );
     }
+    const { user, access, untilMs: recheckMs } = grant;
+    if (!v.is(untilSchema, recheckMs)) {
+      throw new TypeError(
+        "untilMs must be a time in milliseconds since 1970, such as Date.now() + 60_000",
+      );
+    }
+    if (recheckMs !== undefined && recheckMs < nowMs) return denied("the access has expired");
     const untilMs = (claims?.exp ?? Infinity) * 1000;
-    return { type: "granted", canWrite: grant.access === "write", untilMs, user: grant.user };
+    const context = contextText(grant.context);
+    return { type: "granted", canWrite: access === "write", untilMs, recheckMs, user, context };
   };
 }
 

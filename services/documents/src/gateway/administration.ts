@@ -1,4 +1,4 @@
-/** The operator's commands for documents: list, keep and restore versions, delete, and revoke a user. */
+/** The operator's commands for documents: list, keep and restore versions, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
 import type { Outcome } from "@quorate/service";
@@ -93,6 +93,11 @@ export class Administration {
   /** Closes a user's sessions on all nodes. No later edit from those sessions is stored. */
   revoke(user: string): Promise<Answer<undefined>> {
     return this.execute({ type: "revoke", user });
+  }
+
+  /** Has all sessions of a document authenticated again, on all nodes. No edit is stored from them until then. */
+  revokeDocument(document: string): Promise<Answer<undefined>> {
+    return this.execute({ type: "revokeDocument", document });
   }
 
   /**

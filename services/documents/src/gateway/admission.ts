@@ -5,6 +5,8 @@
 
 import { ValueLost } from "@quorate/consensus";
 
+import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
+import { contextField } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { LoadRequest } from "../hooks/hooks.ts";
 import type { Editing } from "../rooms/editing.ts";
@@ -13,7 +15,8 @@ import type { Author } from "../state/revocations.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
-export interface AdmissionOptions extends Pick<HookCallsOptions, "onHookFailure"> {
+export interface AdmissionOptions
+  extends Pick<HookCallsOptions, "onHookFailure">, Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
   readonly authorize: HookCall<Credentials & { readonly document: string }, Permission>;
   readonly load?: HookCall<LoadRequest, unknown> | undefined;
@@ -63,19 +66,20 @@ export class Admission {
     // while we wait.
     const { epoch } = documents.revocations;
     const grant = (permission: Granted): void => {
-      const { user, issuedMs = Infinity } = permission;
-      if (user === undefined) return reply(permission);
-      const revocation = documents.revocations.byUser.get(user);
-      if (revocation !== undefined && issuedMs <= revocation.timeMs) {
+      const { user = "", context, issuedMs = Infinity } = permission;
+      if (issuedMs <= documents.revocations.lastMs(user, document)) {
         return reply({ type: "denied", reason: "the token was revoked" });
       }
-      const author = { user, epoch };
-      if (documents.revocations.isRevoked(author)) this.admit(document, credentials, reply);
-      else reply({ ...permission, author });
+      const author = { ...this.authorOf(user, context), epoch };
+      if (documents.revocations.isRevoked(author, document))
+        return this.admit(document, credentials, reply);
+      if (permission.canWrite) this.renewContext(document, author);
+      reply({ ...permission, author });
     };
     const onPermission = (permission: Permission): void => {
       if (permission.type === "denied") return reply(permission);
-      this.load(document, (hindrance) => (hindrance ? reply(hindrance) : grant(permission)));
+      const onLoaded: OnLoaded = (hindrance) => (hindrance ? reply(hindrance) : grant(permission));
+      this.load(document, onLoaded, permission.context);
     };
     const handlers = { reply: onPermission, onFailure: () => reply(NOT_AUTHENTICATED) };
     this.hooks.call("authenticate", authorize, { ...credentials, document }, handlers);
@@ -84,8 +88,9 @@ export class Admission {
   /**
    * Makes a document ready for use, and replies with undefined on success. This node then has all edits that were
    * stored before the call, and a new document has its initial content from the `load` hook.
+   * @param context - The caller's context for that hook, as JSON.
    */
-  load(name: string, reply: OnLoaded): void {
+  load(name: string, reply: OnLoaded, context?: string): void {
     const { documents, load } = this.options;
     this.calls.catchUp((isCurrent) => {
       if (!isCurrent) return reply(UNAVAILABLE);
@@ -99,10 +104,11 @@ export class Admission {
         for (const each of all.splice(0)) each(hindrance);
       };
       const handlers = {
+        context,
         reply: (content: unknown) => this.storeFirst(name, content, end),
         onFailure: () => end(NOT_LOADED),
       };
-      this.hooks.call("load", load, { document: name }, handlers);
+      this.hooks.call("load", load, { document: name, ...contextField(context) }, handlers);
     });
   }
 
@@ -110,8 +116,20 @@ export class Admission {
    * Returns the author to record when the application itself edits in a user's name. Such an edit is accepted even if
    * that user's access was revoked.
    */
-  authorOf(user: string): Author {
-    return { user, epoch: Number.MAX_SAFE_INTEGER };
+  authorOf(user: string, context?: string): Author {
+    // An author goes into the replicated log, so it carries the context only if a `change` hook needs it there.
+    const isNeeded = this.options.change !== undefined && context !== undefined;
+    return { user, epoch: Number.MAX_SAFE_INTEGER, ...(isNeeded && { context }) };
+  }
+
+  /**
+   * Gives a user's undelivered edits the user's new context. Otherwise the `change` hook could be retried for ever with
+   * a token that has expired. A failure is ignored, because the user's next edit or admission renews the context too.
+   */
+  private renewContext(document: string, { user, context }: Author): void {
+    const { changes } = this.options.documents;
+    if (context === undefined || !changes.isOutdated(document, user, context)) return;
+    this.calls.execute({ type: "renewContext", document, user, context }, () => {});
   }
 
   /**

@@ -64,6 +64,8 @@ const ATTEMPTS = 4;
  * incoming message of its size divided by this number.
  */
 const SYNC_STEP2_COST_DIVISOR = 16;
+/** How long a suspended session waits for the outcomes of its edits before its client is authenticated once more. */
+const SETTLE_MS = 100;
 /** After this long without a message to a client, it gets a keep-alive message. */
 const QUIET_MS = 20_000;
 
@@ -83,6 +85,13 @@ export class Connection {
   /** The addresses whose messages are ignored, because their token or one of their edits was refused. */
   private readonly refused = new Set<string>();
   private refusedBytes = 0;
+  /** The token with which each session was last admitted. It is needed to ask the `authenticate` hook again. */
+  private readonly tokens = new WeakMap<Session, string>();
+  /**
+   * The address whose buffered messages are being handled right after its admission. Its access does not expire during
+   * that, so that a client makes progress even if `untilMs` passes before the admission has finished.
+   */
+  private justAdmitted: string | undefined;
   private readonly early = new EarlyMessages();
   private readonly inbox: Inbox;
   /**
@@ -121,12 +130,14 @@ export class Connection {
 
   /**
    * Closes the connection if its user's access was revoked. The client then reconnects, and the application decides
-   * again.
+   * again. If only a document was revoked, its session is checked in place, so that the others are not interrupted.
    */
   checkRevoked(revocations: Revocations): void {
-    for (const { permission } of this.sessions.values()) {
-      if (!revocations.isRevoked(permission.author)) continue;
-      return this.options.socket.close(CLOSE.tryLater, "the access was revoked");
+    for (const session of this.sessions.values()) {
+      const { author } = session.permission;
+      if (revocations.isRevoked(author))
+        return this.options.socket.close(CLOSE.tryLater, "the access was revoked");
+      if (revocations.isRevoked(author, session.room.name)) this.recheck(session, "revoked");
     }
   }
 
@@ -162,11 +173,13 @@ export class Connection {
     if (!socket.isOpen) return;
     try {
       const reader = new Reader(data);
-      if (only !== undefined) return this.sessions.get("")?.receive(reader);
-      const address = text.read(reader);
+      const address = only === undefined ? text.read(reader) : "";
       if (address.length > ADDRESS_UNITS) throw new MalformedInput(nameFault(address));
-      if (this.inbox.defer(address, data)) return;
       const session = this.sessions.get(address);
+      // Check the access first. If it is due, that pauses the address, and this message waits for the result.
+      if (session?.permission.recheckMs !== undefined) session.checkToken();
+      if (this.inbox.defer(address, data)) return;
+      if (only !== undefined) return session?.receive(reader);
       const type = data[reader.offset];
       if (type === MESSAGE.auth) this.onAuth(address, reader);
       else if (type === MESSAGE.close) {
@@ -221,8 +234,23 @@ export class Connection {
       );
   }
 
-  /** Starts to open a document. Later messages for this address wait until the client is admitted or refused. */
-  private open(name: string, address: string, token: string): void {
+  /** Suspends a session, and asks the application again with the credentials that the client has last sent. */
+  private recheck(session: Session, cause: "expired" | "revoked"): void {
+    const { address, room } = session;
+    session.suspend();
+    // If the client is being authenticated already, that decision resumes the session.
+    if (this.inbox.isPaused(address)) return;
+    // A refusal may only mean that the cookie or token is outdated, and a new connection would bring the current one.
+    // After a revocation, though, the connection's other documents must not be interrupted for that.
+    const mayReconnect = cause === "expired" || this.sessions.size === 1;
+    this.open(room.name, address, this.tokens.get(session)!, mayReconnect);
+  }
+
+  /**
+   * Starts to open a document. Later messages for this address wait until the client is admitted or refused.
+   * @param mayReconnect - Whether a refusal makes the client connect again, instead of being final.
+   */
+  private open(name: string, address: string, token: string, mayReconnect = false): void {
     const { socket, admission, headers, parameters, clock } = this.options;
     let failures = 0;
     const attempt = (): void => admission.admit(name, { token, headers, parameters }, onAdmitted);
@@ -237,10 +265,13 @@ export class Connection {
           : clock.after(FAILED_MS, giveUp);
         return void this.retries.set(address, cancel);
       }
+      if (admitted.type === "granted" && this.sessions.get(address)?.isUnsettled)
+        return void this.retries.set(address, clock.after(SETTLE_MS, attempt));
       this.retries.delete(address);
+      this.justAdmitted = address;
       try {
-        if (admitted.type === "granted") this.begin(name, address, admitted);
-        else if (admitted.type === "denied")
+        if (admitted.type === "granted") this.begin(name, address, admitted, token);
+        else if (admitted.type === "denied" && !mayReconnect)
           this.refuse(address, admitted.reason, CLOSE.unauthorized);
         else if (admitted.type === "damaged") this.refuse(address, admitted.reason, CLOSE.damaged);
         else socket.close(CLOSE.tryLater, admitted.reason);
@@ -248,6 +279,7 @@ export class Connection {
         this.fail(error);
       }
       this.inbox.resume(address);
+      this.justAdmitted = undefined;
     };
     this.inbox.pause(address);
     attempt();
@@ -265,7 +297,7 @@ export class Connection {
     return failures < ATTEMPTS || this.sessions.size > 0;
   }
 
-  private begin(name: string, address: string, permission: Granted): void {
+  private begin(name: string, address: string, permission: Granted, token: string): void {
     const { socket, rooms, editing, schema, clock } = this.options;
     const prefix = address === "" ? new Uint8Array(0) : addressOf(address);
     const scope = permission.canWrite ? "read-write" : "readonly";
@@ -273,10 +305,10 @@ export class Connection {
     const isLate = this.forget(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
-      // The client has renewed its token. Keep its session, because a new session would miss the edits that are queued
+      // The client was authenticated again. Keep its session, because a new session would miss the edits that are queued
       // for the next broadcast.
-      known.permission = permission;
-      return;
+      this.tokens.set(known, token);
+      return known.resume(permission);
     }
     const room = rooms.open(name);
     const session: Session = new Session({
@@ -290,10 +322,14 @@ export class Connection {
       clock,
       onShown: (clients, isFirst) => rooms.tell(room, clients, isFirst),
       onStateless: (payload) => this.options.onStateless(session, payload),
+      onRecheck: () => {
+        if (this.justAdmitted !== address) this.recheck(session, "expired");
+      },
       onSyncStep2Sent: (bytes) => this.limit(bytes / SYNC_STEP2_COST_DIVISOR),
       onInvalid: (reason) => this.refuse(address, reason, CLOSE.malformed),
     });
     this.sessions.set(address, session);
+    this.tokens.set(session, token);
     room.sessions.add(session);
     session.begin(isLate);
     for (const message of this.early.take(address)) session.receive(new Reader(message));

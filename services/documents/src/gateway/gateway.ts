@@ -68,9 +68,9 @@ export class DocumentGateway {
   readonly admission: Admission;
   readonly feed: ChangeFeed;
   readonly stateless: Stateless;
+  readonly calls: StoreCalls;
   private readonly options: GatewayOptions;
   private readonly connections = new Map<Channel, Connection>();
-  private readonly calls: StoreCalls;
   private readonly hooks: HookCalls;
   private readonly stops: readonly (() => void)[];
   private nodes = 1;

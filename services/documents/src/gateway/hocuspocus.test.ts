@@ -191,14 +191,14 @@ test(
   limits,
   async (t) => {
     const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
-    const expiring = { ...lasting };
-    const { url, documents } = await startDocuments(t, {
+    const expiring = { ...lasting, untilMs: Date.now() + 3_600_000 };
+    const { url, documents, node } = await startDocuments(t, {
       access: (_name, { token }) => Promise.resolve(token === "" ? expiring : lasting),
     });
     const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
     const other = openWithYWebsocket(t, url, "b", { token: "lasting" });
     await until(() => [writer, reader, other].every(({ provider }) => provider.synced));
-    expiring.untilMs = 0;
+    t.mock.method(node.clock, "wallMs", () => expiring.untilMs);
     writer.text.insert(0, "late");
     other.text.insert(0, "secret");
     await until(() => !writer.provider.wsconnected && !reader.provider.wsconnected);

@@ -49,6 +49,10 @@ export class Inbox {
     return true;
   }
 
+  isPaused(address: string): boolean {
+    return this.byAddress.has(address);
+  }
+
   pause(address: string): void {
     this.byAddress.set(address, []);
     this.holdIfFull();

@@ -10,16 +10,22 @@ import { getHeapStatistics } from "node:v8";
 
 import type { Driver, Group, ServiceNode } from "@quorate/host";
 import { type AcceptUpgrade, json, type Route, send } from "@quorate/http";
-import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
-import type { Codec } from "@quorate/kernel";
+import { type ClientSocket, type UpgradeRequest, WebSocketPort } from "@quorate/http/websocket";
+import type { Codec, NodeId } from "@quorate/kernel";
 import { type Clock, drain, type StateSize } from "@quorate/service";
 
 import type { Application } from "../application.ts";
 import type { Send } from "../client/content.ts";
+import { contextText } from "../hooks/context.ts";
 import { hookCall } from "../hooks/hook-calls.ts";
 import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
-import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
+import {
+  presenceCodec,
+  PresenceLink,
+  type PresenceMessage,
+  type PresenceVocabulary,
+} from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
@@ -29,6 +35,7 @@ import type { Credentials } from "./access.ts";
 import type { Administration } from "./administration.ts";
 import { type Handshake, nameFault } from "./connection.ts";
 import { DocumentGateway, type GatewayOptions } from "./gateway.ts";
+import { Inquiries } from "./inquiries.ts";
 import { DocumentMetrics, type DocumentStats } from "./metrics.ts";
 
 export interface DocumentServerOptions extends Application, Pick<GatewayOptions, "onHookFailure"> {
@@ -70,6 +77,7 @@ export class DocumentServer {
   readonly routes: ReadonlyMap<string, Route>;
   /** The operator's commands. */
   readonly administration: Administration;
+  readonly inquiries: Inquiries;
   private readonly sockets: WebSocketPort;
   /** For each upgrade request, the part of its URL after the service's path. */
   private readonly targets = new WeakMap<IncomingMessage, string>();
@@ -90,28 +98,33 @@ export class DocumentServer {
       forbiddenCode: CLOSE.forbidden,
       messageBytes: MESSAGE_BYTES,
       partialBytes: options.partialBytes,
-      onConnection: (client, request) => this.accept(client, request),
+      onConnection: (client, request) =>
+        this.accept(client, request, roomOf(this.targets.get(request)!)),
     });
     const accept: AcceptUpgrade = (request, ...rest) =>
       this.upgrade(request.url!.slice(PATH.length), request, ...rest);
     this.upgrades = new Map([[PATH, accept]]);
-    this.gateway = new DocumentGateway({
+    const peers = (): readonly NodeId[] => [...node.peers.keys()];
+    const tell = (message: PresenceMessage, to = peers()): void => {
+      if (to.length > 0) this.link.request({ to, message }, () => {});
+    };
+    const gateway = new DocumentGateway({
       group,
       documents,
       quotaBytes: settings.documentsBytes,
       memoryQuotaBytes: LIST_BYTES,
       rate: settings.documentsRate,
-      clock: { ...clock, wallMs: node.clock.wallMs },
-      randomId: () => randomInt(1, 2 ** 32),
+      clock: { ...clock, wallMs: () => node.clock.wallMs() },
+      randomId,
       ...hooksOf(options),
       onOutcome: (outcome) => this.metrics.count(outcome),
       onError,
       atEnd: (write) => node.turn.atEnd(write),
       nodes: () => node.peers.size + 1,
-      tell: (message, to = [...node.peers.keys()]) => {
-        if (to.length > 0) this.link.request({ to, message }, () => {});
-      },
+      tell,
     });
+    this.gateway = gateway;
+    this.inquiries = new Inquiries({ gateway, documents, clock, peers, tell, randomId });
     this.administration = this.gateway.administration;
     const requests = new ContentRequests(documents, this.gateway);
     this.route = { pages, requests, updateBytes: MESSAGE_BYTES };
@@ -124,7 +137,10 @@ export class DocumentServer {
       process: new PresenceLink(),
       messages: presenceCodec,
       records: NO_RECORDS,
-      onOutput: (output) => this.gateway.rooms.onPeer(output),
+      onOutput: (output) => {
+        gateway.rooms.onPeer(output);
+        this.inquiries.onPeer(output);
+      },
       onNote: () => {},
       onError,
       stopped: "done",
@@ -155,6 +171,17 @@ export class DocumentServer {
   }
 
   /**
+   * Takes over a WebSocket that the application's framework has already accepted.
+   * @param name - The document of a y-websocket client, or "" for a Hocuspocus client.
+   * @throws TypeError if the socket is not from the `ws` package.
+   */
+  adopt(socket: object, request: UpgradeRequest, name: string): void {
+    const client = this.sockets.adopt(socket, request);
+    const { parameters } = roomOf(request.url ?? "");
+    if (client !== undefined) this.accept(client, request, { name, parameters });
+  }
+
+  /**
    * Answers a plain HTTP request that arrived at the application's own server.
    * @param target - The request's URL without the service's path.
    */
@@ -168,9 +195,11 @@ export class DocumentServer {
   /**
    * Returns a function through which the application itself reads and edits documents, without authentication.
    * @param user - The author recorded for its edits.
+   * @param context - What the `load` and `change` hooks get as their `context`.
+   * @throws TypeError if the context is not a short JSON value.
    */
-  trusted(user?: string): Send {
-    return this.route.requests.trusted(user);
+  trusted(user?: string, context?: unknown): Send {
+    return this.route.requests.trusted(user, contextText(context));
   }
 
   /** Sends a stateless message to all clients of a document. */
@@ -178,8 +207,12 @@ export class DocumentServer {
     this.gateway.stateless.broadcast(name, payload);
   }
 
-  private accept(client: ClientSocket, request: IncomingMessage): void {
-    const { name, parameters: searchParams } = roomOf(this.targets.get(request)!);
+  private accept(
+    client: ClientSocket,
+    request: UpgradeRequest,
+    room: ReturnType<typeof roomOf>,
+  ): void {
+    const { name, parameters: searchParams } = room;
     if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
     const fault = name === "" ? "" : nameFault(name);
     if (fault !== "") return client.close(CLOSE.malformed, fault);
@@ -202,6 +235,7 @@ export class DocumentServer {
     this.route.requests.close();
     feed.flush();
     await drain(() => editing.isBusy || feed.isBusy, graceMs);
+    this.inquiries.close();
     this.gateway.close();
     this.stopPinging();
     this.metrics.close();
@@ -219,6 +253,10 @@ export class DocumentServer {
   }
 }
 
+function randomId(): number {
+  return randomInt(1, 2 ** 32);
+}
+
 /** Wraps the application's hooks in the callback style that the gateway uses. */
 function hooksOf(options: DocumentServerOptions) {
   const { access, hooks, settings, node, onHookFailure } = options;
@@ -231,6 +269,7 @@ function hooksOf(options: DocumentServerOptions) {
     stateless: hooks.stateless && hookCall(hooks.stateless),
     hookMs: settings.documentsHookMs,
     changeMs: settings.documentsChangeMs,
+    changeCalls: settings.documentsChangeCalls,
     onHookFailure,
   };
 }

@@ -10,6 +10,7 @@
 import type { StoreCalls } from "../gateway/store-calls.ts";
 import type { Receipt } from "../state/changes.ts";
 import type { DocumentStore } from "../state/document-store.ts";
+import { contextField, messageOf } from "./context.ts";
 import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
 import type { DocumentChange } from "./hooks.ts";
 import { withContent } from "./readable.ts";
@@ -19,6 +20,16 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onE
   readonly change?: HookCall<DocumentChange, unknown> | undefined;
   /** Time without an edit after which a change is delivered. */
   readonly changeMs: number;
+  /** Maximum number of concurrent calls of the `change` hook. */
+  readonly changeCalls: number;
+}
+
+/** A document whose last call of the `change` hook has failed. */
+export interface DeliveryFailure {
+  readonly document: string;
+  /** Number of calls that have failed in a row. */
+  readonly failures: number;
+  readonly error: string;
 }
 
 /** The progress of reporting one changed document to the `change` hook. */
@@ -31,14 +42,16 @@ interface Delivery {
   firstMs: number | undefined;
   lastMs: number;
   failures: number;
+  /** The message of the last failure. It is meaningful only while `failures` is above 0. */
+  error: string;
   /** Cancels the timer that the delivery is waiting for, if there is one. */
   cancel: (() => void) | undefined;
 }
 
 /** A document that keeps changing is delivered anyway after this many times `changeMs`. */
 const MOST_DELAY = 5;
-/** Maximum number of concurrent calls of the `change` hook. */
-const CALLS = 8;
+/** Maximum length of the error message that is kept for a failing document. */
+const ERROR_UNITS = 300;
 /**
  * After a call of the hook has failed, it keeps occupying one of the slots for concurrent calls for this long. That
  * limits the rate of calls to an application that is down.
@@ -57,8 +70,15 @@ export class ChangeFeed {
   private readonly deliveries = new Map<string, Delivery>();
   /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
   private readonly due = new Set<Delivery>();
+  /**
+   * The same for documents whose last call has failed. They may take only half of the call slots, because a call that
+   * hangs holds its slot until the timeout. The other half stays free for healthy documents.
+   */
+  private readonly dueAgain = new Set<Delivery>();
   private readonly receipts: Receipt[] = [];
+  /** Number of running calls, and how many of them are retries. */
   private running = 0;
+  private retrying = 0;
   private isLeading = false;
   private isFlushing = false;
 
@@ -73,12 +93,24 @@ export class ChangeFeed {
     return this.isLeading && this.deliveries.size > 0;
   }
 
+  get hasHook(): boolean {
+    return this.options.change !== undefined;
+  }
+
+  /** Lists the documents whose last call on this node has failed. */
+  failures(): readonly DeliveryFailure[] {
+    if (!this.isLeading) return [];
+    return [...this.deliveries.values()]
+      .filter(({ failures }) => failures > 0)
+      .map(({ name, failures, error }) => ({ document: name, failures, error }));
+  }
+
   /**
    * Starts or stops calling the `change` hook. Call this method when the node's role changes, or when a snapshot has
    * replaced the state.
    */
   lead(isLeader: boolean): void {
-    this.isLeading = isLeader && this.options.change !== undefined;
+    this.isLeading = isLeader && this.hasHook;
     if (this.isLeading) {
       for (const name of this.options.documents.changes.pending.keys()) this.onChange(name);
     } else this.skipWaiting();
@@ -93,7 +125,14 @@ export class ChangeFeed {
       known.lastMs = nowMs;
       return;
     }
-    const delivery = { name, firstMs: nowMs, lastMs: nowMs, failures: 0, cancel: undefined };
+    const delivery = {
+      name,
+      firstMs: nowMs,
+      lastMs: nowMs,
+      failures: 0,
+      error: "",
+      cancel: undefined,
+    };
     this.deliveries.set(name, delivery);
     this.wait(delivery, this.delayOf(delivery));
   }
@@ -109,7 +148,7 @@ export class ChangeFeed {
       if (delivery.cancel === undefined) continue;
       delivery.cancel();
       delivery.cancel = undefined;
-      this.due.add(delivery);
+      this.enqueue(delivery);
     }
     this.startCalls();
   }
@@ -126,15 +165,27 @@ export class ChangeFeed {
       delivery.cancel = undefined;
       const leftMs = this.delayOf(delivery);
       if (leftMs > 0) return this.wait(delivery, leftMs);
-      this.due.add(delivery);
+      this.enqueue(delivery);
       this.startCalls();
     });
   }
 
+  private enqueue(delivery: Delivery): void {
+    (delivery.failures > 0 ? this.dueAgain : this.due).add(delivery);
+  }
+
   private startCalls(): void {
-    for (const delivery of this.due) {
-      if (this.isLeading && this.running === CALLS) return;
-      this.due.delete(delivery);
+    const { changeCalls } = this.options;
+    const hasSlot = (): boolean => this.running < changeCalls;
+    // Start the retries first, so that a steady stream of new changes cannot starve them.
+    this.startFrom(this.dueAgain, () => hasSlot() && this.retrying < Math.max(1, changeCalls >> 1));
+    this.startFrom(this.due, hasSlot);
+  }
+
+  private startFrom(queue: Set<Delivery>, mayStart: () => boolean): void {
+    for (const delivery of queue) {
+      if (this.isLeading && !mayStart()) return;
+      queue.delete(delivery);
       const isPending = this.options.documents.changes.pending.has(delivery.name);
       if (this.isLeading && isPending) this.deliver(delivery);
       else this.deliveries.delete(delivery.name);
@@ -143,21 +194,25 @@ export class ChangeFeed {
 
   private deliver(delivery: Delivery): void {
     const { clock, change: hook, onError } = this.options;
+    const retries = Number(delivery.failures > 0);
     const endCall = (): void => {
       this.running--;
+      this.retrying -= retries;
       this.startCalls();
     };
-    const onFailure = (): void => {
+    const onFailure = (error: unknown): void => {
+      delivery.error = messageOf(error).slice(0, ERROR_UNITS);
       this.wait(delivery, retryMs(++delivery.failures));
       clock.after(FAILED_MS, endCall);
     };
     this.running++;
+    this.retrying += retries;
     delivery.firstMs = undefined;
     let change: DocumentChange;
     try {
       change = this.changeOf(delivery.name);
     } catch (error) {
-      onFailure();
+      onFailure(error);
       return onError(error);
     }
     const receipt = { name: delivery.name, version: change.version };
@@ -166,7 +221,8 @@ export class ChangeFeed {
       if (this.receipts.push(receipt) === 1) clock.after(RECEIPT_MS, () => this.confirm());
       endCall();
     };
-    this.hooks.call("change", hook!, change, { reply, onFailure });
+    const context = this.options.documents.changes.contextOf(delivery.name);
+    this.hooks.call("change", hook!, change, { context, reply, onFailure });
   }
 
   /**
@@ -179,6 +235,7 @@ export class ChangeFeed {
     return withContent({
       document: name,
       users: users.map(({ user }) => user),
+      ...contextField(documents.changes.contextOf(name)),
       version,
       update: documents.read(name).encode(),
       isDeleted: !documents.documents.get(name)!.exists,

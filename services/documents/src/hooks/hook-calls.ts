@@ -5,6 +5,8 @@
 
 import type { Clock } from "@quorate/service";
 
+import { withoutContext } from "./context.ts";
+
 /**
  * A hook in the form in which the gateway calls it. It uses callbacks instead of promises, so that the simulator can
  * supply one.
@@ -21,6 +23,13 @@ export interface HookCallsOptions {
   readonly hookMs: number;
   readonly onHookFailure: (hook: string, error: unknown) => void;
   readonly onError: (error: unknown) => void;
+}
+
+interface CallHandlers<Answer> {
+  /** The context in the hook's argument, as JSON. Its values are masked in the hook's errors. */
+  readonly context?: string | undefined;
+  readonly reply: (answer: Answer) => void;
+  readonly onFailure: (error?: unknown) => void;
 }
 
 export class HookCalls {
@@ -41,7 +50,7 @@ export class HookCalls {
     name: string,
     hook: HookCall<Request, Answer>,
     request: Request,
-    handlers: { readonly reply: (answer: Answer) => void; readonly onFailure: () => void },
+    handlers: CallHandlers<Answer>,
   ): void {
     if (this.isClosed) return handlers.onFailure();
     const { clock, hookMs, onHookFailure, onError } = this.options;
@@ -56,8 +65,9 @@ export class HookCalls {
     };
     const fail = (error: unknown): void =>
       end(() => {
-        onHookFailure(name, error);
-        handlers.onFailure();
+        const safe = withoutContext(error, handlers.context);
+        onHookFailure(name, safe);
+        handlers.onFailure(safe);
       });
     const cancel = clock.after(hookMs, () => fail(new Error(`no answer within ${hookMs} ms`)));
     const abort = (): void => end(handlers.onFailure);

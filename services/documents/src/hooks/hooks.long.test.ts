@@ -9,15 +9,14 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/provider";
 import { until } from "@quorate/testkit/wait";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { WebSocket } from "ws";
 import * as Y from "yjs";
 
 import { tokenVerifier } from "../gateway/tokens.ts";
-import { type Editor, openWithYWebsocket, startDocuments } from "../service.fixture.ts";
+import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { CLOSE } from "../wire/channel.ts";
+import { connect, refusalOf } from "./clients.fixture.ts";
 import { hookHandler } from "./hook-handler.ts";
 import type { AuthenticateRequest, DocumentChange, Hooks } from "./hooks.ts";
 import { httpHooks } from "./http-hooks.ts";
@@ -40,38 +39,11 @@ function textOf(update: Uint8Array): string {
   return doc.getText("text").toJSON();
 }
 
-/** Returns a function that opens documents on one hocuspocus connection. */
-function connect(t: TestContext, url: string, cookie: string = "") {
-  class WithCookie extends WebSocket {
-    constructor(address: string) {
-      super(address, { headers: { cookie } });
-    }
-  }
-  const socket = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill: WithCookie });
-  t.after(() => socket.destroy());
-  return (name: string, token?: () => string) => {
-    const document = new Y.Doc();
-    const provider = new HocuspocusProvider({
-      websocketProvider: socket,
-      name,
-      document,
-      token: token ?? null,
-    });
-    provider.attach();
-    t.after(() => provider.destroy());
-    return { provider, text: document.getText("text") };
-  };
-}
-
 async function serve(t: TestContext, handler: RequestListener): Promise<string> {
   const server = createServer(handler).listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close().closeAllConnections());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-}
-
-function refusalOf({ provider }: Editor): Promise<{ code: number; reason: string }> {
-  return new Promise((resolve) => provider.once("closed", resolve));
 }
 
 async function folder(t: TestContext): Promise<string> {

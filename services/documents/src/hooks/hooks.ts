@@ -3,8 +3,8 @@
 import type { ReadableContent } from "./readable.ts";
 
 /**
- * The argument of the `authenticate` hook, which is called when a client wants to open a document or has renewed its
- * token.
+ * The argument of the `authenticate` hook, which is called when a client wants to open a document, when it has renewed
+ * its token, and when its access has expired or was revoked.
  */
 export interface AuthenticateRequest {
   readonly document: string;
@@ -24,11 +24,24 @@ export interface Grant {
   /** Identifies the user in changes, versions and revocations: 1 to 500 characters. */
   readonly user: string;
   readonly access: "read" | "write";
+  /**
+   * Data for the other hooks, such as the user's tenant or API token: a JSON value of at most 8,192 characters. It never
+   * appears in logs, the status page or versions. With a `change` hook it is written to the replicated log, and so can
+   * be in a backup.
+   */
+  readonly context?: unknown;
+  /**
+   * The time at which `authenticate` is asked again, in milliseconds since 1970. From then on the client can neither
+   * read nor write until the hook has admitted it again. By default, the access lasts as long as the connection.
+   */
+  readonly untilMs?: number | undefined;
 }
 
 /** The argument of the `load` hook, which is called when a client opens a document that the cluster has never had. */
 export interface LoadRequest {
   readonly document: string;
+  /** The context that `authenticate` returned for the client that opens the document. */
+  readonly context?: unknown;
 }
 
 /** The argument of the `change` hook, which is called after a document was edited, restored or deleted. */
@@ -36,6 +49,8 @@ export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
+  /** The context of the last of `users` who has one. It is absent if none has, as after a restore by an operator. */
+  readonly context?: unknown;
   /**
    * A safe integer that grows with each change. If a call has a lower version than an earlier call for the same
    * document, it is outdated.
@@ -53,6 +68,8 @@ export interface StatelessMessage {
   /** The sender's user. It is undefined if neither the `authenticate` hook nor a token has named one. */
   readonly user: string | undefined;
   readonly access: Grant["access"];
+  /** The context that `authenticate` returned for the sender. */
+  readonly context?: unknown;
 }
 
 /** The stateless messages to send in response to one that a client has sent. */

@@ -69,15 +69,16 @@ export class ContentRequests {
   /**
    * Returns a function that answers the application's own requests, which may use every document.
    * @param user - The author recorded for its edits.
+   * @param context - The context for the `load` and `change` hooks, as JSON.
    */
-  trusted(user: string | undefined): Send {
+  trusted(user: string | undefined, context?: string): Send {
     const { admission } = this.gateway;
-    const author = user === undefined ? undefined : admission.authorOf(user);
+    const author = user === undefined ? undefined : admission.authorOf(user, context);
     return async (name, query, update) => {
       const fault = faultOf(name, query);
       if (fault !== "") return refusal("badRequest", fault);
       const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) =>
-        admission.load(name, reply),
+        admission.load(name, reply, context),
       );
       if (hindrance?.type === "damaged") return refusal("damaged", hindrance.reason);
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);

@@ -164,7 +164,7 @@ export class Editing {
     let edits: Submitted[] = [];
     let bytes = 0;
     for (const group of this.gathered.splice(0)) {
-      const added = bytesOf(group);
+      const added = bytesOf(group) + contextBytesOf(group);
       if (bytes > 0 && bytes + added > COMMAND_BYTES) {
         this.execute(edits);
         [edits, bytes] = [[], 0];
@@ -212,6 +212,11 @@ export class Editing {
 
 function bytesOf(edits: readonly Submitted[]): number {
   return edits.reduce((sum, { edit }) => sum + edit.update.length, 0);
+}
+
+/** The bytes of the contexts that edits carry. They can be far more than those of the typed letters. */
+function contextBytesOf(edits: readonly Submitted[]): number {
+  return edits.reduce((sum, { edit }) => sum + (edit.author?.context?.length ?? 0), 0);
 }
 
 function outcomeOf(result: EditResult): EditOutcome {

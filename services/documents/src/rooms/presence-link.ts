@@ -1,5 +1,5 @@
 /**
- * Exchanges awareness states and stateless messages between nodes. Delivery is best effort, which is enough for
+ * Exchanges awareness states, stateless messages and inquiries between nodes. Delivery is best effort, which is enough for
  * awareness because clients renew their states every 15 s.
  */
 
@@ -9,14 +9,27 @@ import {
   type Codec,
   type Context,
   type NodeId,
+  oneOf,
   type Process,
   type RequestId,
   text,
+  uint,
   union,
   type VocabularyOf,
 } from "@quorate/kernel";
 
+/** Asks another node what only it knows: a document's users there, or its failed calls of the `change` hook. */
+export interface Inquiry {
+  readonly type: "inquiry";
+  /** A random number, which the answer repeats. */
+  readonly id: number;
+  readonly topic: "users" | "failures";
+  readonly document: string;
+}
+
 export type PresenceMessage =
+  | Inquiry
+  | { readonly type: "answer"; readonly id: number; readonly json: string }
   | {
       readonly type: "states";
       readonly document: string;
@@ -32,6 +45,8 @@ export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
   states: [1, { document: text, update: bytes, isFirst: bool }],
   ask: [2, { document: text }],
   stateless: [3, { document: text, payload: text }],
+  inquiry: [4, { id: uint, topic: oneOf(["users", "failures"]), document: text }],
+  answer: [5, { id: uint, json: text }],
 });
 
 export type PresenceVocabulary = VocabularyOf<{

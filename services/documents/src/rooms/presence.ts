@@ -40,6 +40,11 @@ const ABSENT: Uint8Array = Buffer.from("null");
  * after 30 s.
  */
 const EXPIRE_MS = 40_000;
+/**
+ * The clocks of departed clients are kept until a document has this many entries. y-protocols never forgets a clock, so
+ * a client that returns under its old id must be told which clock it has to exceed.
+ */
+const REMEMBERED = 1000;
 /** Maximum number of clients of a document, and maximum bytes of one state. */
 const CLIENTS = 10_000;
 const STATE_BYTES = 64 << 10;
@@ -159,6 +164,7 @@ export class Presence<Owner> {
     for (const { client, state, atMs } of this.entries.values()) {
       if (nowMs - atMs < EXPIRE_MS) continue;
       if (isAbsent(state)) {
+        if (this.entries.size <= REMEMBERED) continue;
         this.bytes -= state.length;
         this.entries.delete(client);
       } else {

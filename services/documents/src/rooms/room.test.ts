@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { bytes, Reader } from "@quorate/kernel";
 import { systemClock } from "@quorate/service";
+import * as Y from "yjs";
 
+import { messagesIn } from "../simulation/link-channel.ts";
 import { Room } from "./room.ts";
 
 const NOTHING = new Uint8Array(0);
 
-test("an edit is sent at once, and those that follow closely with one write for each client", (t) => {
+test("an edit is sent at once, and those that follow closely as one merged update for each client", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let now = 1000;
   let nodes = 1;
@@ -19,36 +22,51 @@ test("an edit is sent at once, and those that follow closely with one write for 
   });
   const written: number[] = [];
   for (let client = 0; client < 5; client++) {
-    const write = (frames: Uint8Array) => void written.push(frames.length);
+    const reader = new Y.Doc();
+    // Record how many letters each write adds. It must be a single message, whose update follows the two message types.
+    const write = (frames: Uint8Array): void => {
+      const [message, ...others] = messagesIn(frames);
+      assert.deepEqual(others, []);
+      const before = reader.getText("text").length;
+      Y.applyUpdate(reader, bytes.read(new Reader(message!.subarray(2))));
+      written.push(reader.getText("text").length - before);
+    };
     room.sessions.add({
       address: "",
       prefix: NOTHING,
       client,
       isLoading: false,
+      permission: { type: "granted", canWrite: true, untilMs: Infinity },
       write,
       send: () => {},
     });
   }
-  const message = new Uint8Array(8);
-  room.broadcast(message);
-  assert.deepEqual(written.splice(0), Array(5).fill(10));
-  for (let i = 0; i < 5; i++) room.broadcast(message);
+  const writer = new Y.Doc();
+  let typed: Uint8Array = NOTHING;
+  writer.on("update", (update: Uint8Array) => (typed = update));
+  const type = (): Uint8Array => {
+    writer.getText("text").insert(0, "a");
+    return typed;
+  };
+  room.sendUpdate(type());
+  assert.deepEqual(written.splice(0), Array(5).fill(1));
+  for (let i = 0; i < 5; i++) room.sendUpdate(type());
   now += 99;
   t.mock.timers.tick(99);
   assert.deepEqual(written, []);
   now += 1;
   t.mock.timers.tick(1);
-  assert.deepEqual(written.splice(0), Array(5).fill(50));
+  assert.deepEqual(written.splice(0), Array(5).fill(5));
   now += 100;
-  room.broadcast(message);
-  assert.deepEqual(written.splice(0), Array(5).fill(10));
+  room.sendUpdate(type());
+  assert.deepEqual(written.splice(0), Array(5).fill(1));
   // Add a second node. The room then assumes that the document has clients on that node too.
   nodes = 2;
-  room.broadcast(message);
+  room.sendUpdate(type());
   now += 199;
   t.mock.timers.tick(199);
   assert.deepEqual(written, []);
   now += 1;
   t.mock.timers.tick(1);
-  assert.deepEqual(written, Array(5).fill(10));
+  assert.deepEqual(written, Array(5).fill(1));
 });

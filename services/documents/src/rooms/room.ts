@@ -3,9 +3,18 @@
  * batches the messages that go to all of them.
  */
 
+import { DocumentError, mergeUpdates } from "@quorate/crdt/document";
 import { framesOf } from "@quorate/http";
 
-import { awarenessMessage, MESSAGE, QUERY_AWARENESS, statelessMessage } from "../wire/messages.ts";
+import type { Granted } from "../gateway/access.ts";
+import {
+  awarenessMessage,
+  MESSAGE,
+  QUERY_AWARENESS,
+  statelessMessage,
+  SYNC,
+  syncMessage,
+} from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 
@@ -25,6 +34,7 @@ export interface Member {
    * before the content that they build on.
    */
   readonly isLoading: boolean;
+  readonly permission: Granted;
   send(messages: readonly Uint8Array[]): void;
   /** Writes complete WebSocket frames. */
   write(frames: Uint8Array): void;
@@ -53,6 +63,11 @@ const REFRESH_MS = 50;
  */
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
+/**
+ * The updates of a batch are merged into one, so that an editor renders once for each batch. A batch with more bytes
+ * than this is sent as it is, because decoding and encoding a picture or a whole document would block the node.
+ */
+const MERGE_BYTES = 1 << 20;
 
 export interface RoomOptions extends Schedule {
   readonly name: string;
@@ -65,8 +80,8 @@ export class Room {
   readonly presence: Presence<Owner> = new Presence();
   readonly sessions: Set<Member> = new Set();
   private readonly options: RoomOptions;
-  /** The messages that are queued for the next broadcast to all sessions. */
-  private readonly messages: Uint8Array[] = [];
+  /** The updates that are queued for the next broadcast to all sessions. */
+  private readonly updates: Uint8Array[] = [];
   /** The clients whose awareness state has changed since the last broadcast. */
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
@@ -80,11 +95,11 @@ export class Room {
   }
 
   /**
-   * Queues a message for all sessions. It is sent at the end of this event-loop turn, or after a pause if the last
+   * Queues a stored update for all sessions. It is sent at the end of this event-loop turn, or after a pause if the last
    * write was recent.
    */
-  broadcast(message: Uint8Array): void {
-    this.messages.push(message);
+  sendUpdate(update: Uint8Array): void {
+    this.updates.push(update);
     this.write.at(this.wroteMs + this.pauseMs);
   }
 
@@ -113,15 +128,21 @@ export class Room {
   /**
    * Merges an awareness update from another node.
    *
+   * A client that returns there under its old id may have a lower clock than we remember, so that we ignore its state.
+   * The result is then an update to send back, which makes that node ask the client for a state with a higher clock.
+   *
    * @throws MalformedInput
    */
-  receive(update: Uint8Array, from: string, isFirst: boolean): void {
+  receive(update: Uint8Array, from: string, isFirst: boolean): Uint8Array | undefined {
     const states = readStates(update);
     const isReturn = isFirst && states.some(({ client }) => this.mayHaveReturned(client));
     const changed = this.presence.apply(states, { owner: from, nowMs: this.options.clock.now() });
     this.show(changed);
     this.recall(changed.filter((client) => !this.presence.has(client)));
     if (isReturn) this.refresh();
+    const [first] = states;
+    const ignored = isFirst && first && changed.length === 0 && this.presence.get(first.client);
+    return ignored ? removalOf(ignored) : undefined;
   }
 
   /**
@@ -190,7 +211,7 @@ export class Room {
   private flush(): void {
     this.wroteMs = this.options.clock.now();
     const { changed } = this;
-    const messages = this.messages.splice(0);
+    const messages = merged(this.updates.splice(0)).map((each) => syncMessage(SYNC.update, each));
     if (changed.size > 0) messages.push(awarenessMessage(this.presence.encode([...changed])));
     changed.clear();
     /** The encoded frames by address. Sessions with the same address share the same bytes. */
@@ -205,5 +226,17 @@ export class Room {
       if (own === undefined) frames.set(address, (own = framesOf(messages, prefix)));
       session.write(own);
     }
+  }
+}
+
+function merged(updates: readonly Uint8Array[]): readonly Uint8Array[] {
+  const bytes = updates.reduce((sum, { length }) => sum + length, 0);
+  if (updates.length < 2 || bytes > MERGE_BYTES) return updates;
+  try {
+    return [mergeUpdates(updates)];
+  } catch (error) {
+    // Updates that are valid one by one can exceed a limit of the decoder together. Clients still need them.
+    if (error instanceof DocumentError) return updates;
+    throw error;
   }
 }

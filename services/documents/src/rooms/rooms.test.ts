@@ -119,6 +119,22 @@ test("a user that was alone on its node is visible again at once after a break",
   assert.deepEqual([ann.states.size, bob.states.size], [2, 2]);
 });
 
+for (const node of ["n1", "n2"]) {
+  test(`a user who returns to ${node} under the same id, with a new clock, gets past the old clock at once`, (t) => {
+    const { connect, settle } = startNodes(t);
+    const [ann, bob] = users();
+    connect("n1", bob);
+    for (let x = 0; x < 20; x++) ann.show({ x }, 0);
+    const first = connect("n1", ann);
+    first.lose();
+    first.end();
+    settle();
+    const [again] = users();
+    connect(node, again);
+    assert.deepEqual([bob.states.get(1), again.states.size], [{}, 2]);
+  });
+}
+
 test("users that all change to another node see each other again at once", (t) => {
   const { connect, settle } = startNodes(t);
   const both = users();

@@ -6,7 +6,7 @@
 import { ValueLost } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
-import { SYNC, syncMessage } from "../wire/messages.ts";
+import type { Granted } from "../gateway/access.ts";
 import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
 import type { Session } from "./session.ts";
@@ -38,6 +38,11 @@ export class Rooms {
 
   isOpen(name: string): boolean {
     return this.rooms.has(name);
+  }
+
+  /** Returns the permission of each session that has a document open on this node. */
+  permissionsIn(name: string): readonly Granted[] {
+    return Array.from(this.rooms.get(name)?.sessions ?? [], ({ permission }) => permission);
   }
 
   /** Returns a document's room, and creates it if needed. The room stays open until its last session has left. */
@@ -75,7 +80,7 @@ export class Rooms {
   onUpdate(name: string, update: Uint8Array): void {
     const room = this.rooms.get(name);
     if (room === undefined || this.outdated.has(room)) return;
-    room.broadcast(syncMessage(SYNC.update, update));
+    room.sendUpdate(update);
   }
 
   /**
@@ -92,7 +97,7 @@ export class Rooms {
       // Handle one document per event-loop turn, because each has to be loaded and encoded in full.
       this.options.clock.soon(resendOne);
       try {
-        if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
+        if (room.sessions.size > 0) room.sendUpdate(read(room.name));
       } catch (error) {
         if (!(error instanceof ValueLost)) return onError(error);
         // The document is damaged or missing on this node's disk. Try again after its repair, because its readers must
@@ -116,6 +121,7 @@ export class Rooms {
       return;
     }
     const { from, message } = output;
+    if (message.type === "inquiry" || message.type === "answer") return;
     const room = this.rooms.get(message.document);
     if (room === undefined) return;
     if (message.type === "ask") {
@@ -125,7 +131,11 @@ export class Rooms {
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
     } else if (message.type === "stateless") room.announce(message.payload);
-    else room.receive(message.update, from, message.isFirst);
+    else {
+      const update = room.receive(message.update, from, message.isFirst);
+      if (update === undefined) return;
+      this.options.tell({ type: "states", document: room.name, update, isFirst: false }, [from]);
+    }
   }
 
   /** Removes clients that were silent for too long. */

@@ -49,11 +49,21 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   /** Called with the size of each SyncStep2 for the client, so that encoding it counts towards the rate limit. */
   readonly onSyncStep2Sent: (bytes: number) => void;
   readonly onStateless: (payload: string) => void;
+  /** Called when the time has come to ask the `authenticate` hook again. The handler suspends the session. */
+  readonly onRecheck: () => void;
   /**
    * Called when the client has sent an edit that can never be stored. The handler must stop the client from carrying on
    * as if the edit had been stored.
    */
   readonly onInvalid: (reason: string) => void;
+}
+
+/** What a session holds back while its client's access is being checked again. */
+interface Suspension {
+  /** The writes to the client, in order. They are dropped if the client is refused. */
+  readonly writes: (() => void)[];
+  /** The edits that were on their way when the document was revoked. They are stored if the client may still write. */
+  readonly refused: { readonly update: Uint8Array; readonly isUpdate: boolean }[];
 }
 
 const READ_ONLY = "this token allows only reading";
@@ -89,6 +99,8 @@ export class Session implements Member {
   private hasGap = false;
   private hasEdited = false;
   private hasEnded = false;
+  /** It is set while the client's access is being checked again. */
+  private suspension: Suspension | undefined;
 
   constructor(options: SessionOptions) {
     this.options = options;
@@ -113,17 +125,29 @@ export class Session implements Member {
   }
 
   send(messages: readonly Uint8Array[]): void {
-    if (this.checkToken()) this.socket.send(messages, this.prefix);
+    if (!this.checkToken()) return;
+    if (this.suspension) this.suspension.writes.push(() => this.socket.send(messages, this.prefix));
+    else this.socket.send(messages, this.prefix);
   }
 
   write(frames: Uint8Array): void {
-    if (this.checkToken()) this.socket.write(frames);
+    if (!this.checkToken()) return;
+    if (this.suspension) this.suspension.writes.push(() => this.socket.write(frames));
+    else this.socket.write(frames);
   }
 
-  /** Closes the connection if the token has expired. Returns whether it is valid. */
+  /**
+   * Closes the connection if the token has expired, and returns whether it is valid. If the `authenticate` hook is due
+   * to be asked again, this also suspends the session.
+   */
   checkToken(): boolean {
-    const { untilMs } = this.permission;
-    if (untilMs === Infinity || this.options.clock.wallMs() < untilMs) return true;
+    const { untilMs, recheckMs = Infinity } = this.permission;
+    if (untilMs === Infinity && recheckMs === Infinity) return true;
+    const nowMs = this.options.clock.wallMs();
+    if (nowMs < untilMs) {
+      if (nowMs >= recheckMs && !this.suspension && !this.hasEnded) this.options.onRecheck();
+      return true;
+    }
     // Choose the close code by the kind of client. A Hocuspocus client can reconnect with a new token. A y-websocket
     // client would reuse the expired token in its URL, so it must not retry.
     this.socket.close(
@@ -131,6 +155,31 @@ export class Session implements Member {
       "the token has expired",
     );
     return false;
+  }
+
+  /** Holds back all messages to the client until {@link resume}. The caller holds back those from the client. */
+  suspend(): void {
+    this.suspension ??= { writes: [], refused: [] };
+  }
+
+  /**
+   * Whether the session is suspended and some of its edits still have no outcome. It must not be resumed yet, because
+   * the log may refuse them, and they then have to be stored before any later edit.
+   */
+  get isUnsettled(): boolean {
+    return this.suspension !== undefined && this.edits.storing > 0 && !this.hasEnded;
+  }
+
+  /** Continues under a new permission, because the client has renewed its token or was admitted again. */
+  resume(permission: Granted): void {
+    const { suspension } = this;
+    this.permission = permission;
+    this.suspension = undefined;
+    for (const write of suspension?.writes ?? []) write();
+    for (const { update, isUpdate } of suspension?.refused ?? []) {
+      if (permission.canWrite) this.store(update, isUpdate);
+      else this.refuse(update, READ_ONLY);
+    }
   }
 
   /**
@@ -269,8 +318,9 @@ export class Session implements Member {
       // Acknowledge a SyncStep2 even if it depends on missing edits. It contains everything that the client has, so
       // asking the client again would not help.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
-      else if (outcome.type === "refused") this.refuse(update, outcome.reason);
-      else this.onStored(outcome);
+      else if (outcome.type !== "refused") this.onStored(outcome);
+      else if (this.suspension) this.suspension.refused.push({ update, isUpdate });
+      else this.refuse(update, outcome.reason);
     });
   }
 
@@ -338,7 +388,8 @@ export class Session implements Member {
     if (shown.length > 0) options.onShown(shown, isFirst);
     if (isReturn) room.refresh();
     // Other clients ignore a state with clock 0, so make this client send it again with a higher clock.
-    if (isFirst && first!.clock === 0) room.renew(this);
+    // The same goes for a client that returns under its old id with a clock that we have seen before.
+    if (isFirst && (first!.clock === 0 || changed.length === 0)) room.renew(this);
   }
 }
 

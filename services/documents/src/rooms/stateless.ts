@@ -3,6 +3,7 @@
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
 
+import { contextField } from "../hooks/context.ts";
 import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { StatelessMessage } from "../hooks/hooks.ts";
 import { STATELESS_UNITS, statelessMessage } from "../wire/messages.ts";
@@ -46,9 +47,16 @@ export class Stateless {
         session.send([statelessMessage(toSender)]);
     };
     const access = permission.canWrite ? "write" : "read";
-    const message = { document: room.name, payload, user: permission.user, access } as const;
+    const { user, context } = permission;
+    const message = {
+      document: room.name,
+      payload,
+      user,
+      access,
+      ...contextField(context),
+    } as const;
     // A failure is only logged. The call is not retried, because its effect could then happen twice.
-    this.hooks.call("stateless", this.hook, message, { reply, onFailure: () => {} });
+    this.hooks.call("stateless", this.hook, message, { context, reply, onFailure: () => {} });
   }
 
   /**

@@ -28,6 +28,7 @@ export function simulatedGateway(
     randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
     hookMs: 10_000,
     changeMs: 2000,
+    changeCalls: 8,
     onHookFailure: () => {},
     atEnd: (task) => turn.atEnd(task),
     nodes: () => nodes.length,

@@ -46,7 +46,9 @@ test("a receipt confirms only the changes and users up to its version", () => {
   const delivered = pending()!;
   edit("bob");
   apply({ type: "delivered", receipts: [delivered] });
-  assert.deepEqual(pending()!.users, [{ user: "bob", version: pending()!.version }]);
+  assert.deepEqual(pending()!.users, [
+    { user: "bob", version: pending()!.version, context: undefined },
+  ]);
   apply({ type: "delivered", receipts: [pending()!, delivered] });
   assert.deepEqual([pending(), store.changes.bytes], [undefined, 0]);
 });
@@ -68,6 +70,13 @@ test("a revocation refuses the edits of earlier sessions of that user only", () 
   assert.deepEqual([edit("ann"), edit("bob"), again], ["refused", "done", "done"]);
 });
 
+test("revoking a document refuses the edits of all its earlier sessions, and no others", () => {
+  const { apply, edit } = newStore();
+  apply({ type: "revokeDocument", document: "a" });
+  const again = edit("", { author: { user: "ann", epoch: 1 } });
+  assert.deepEqual([edit("ann"), again, edit("ann", { name: "b" })], ["refused", "done", "done"]);
+});
+
 test("a version has the authors since the one before it, also those of removed versions", () => {
   const { store, apply, edit } = newStore();
   for (let i = 0; i < 30; i++) {
@@ -83,8 +92,9 @@ test("a version has the authors since the one before it, also those of removed v
 
 test("a snapshot has the pending changes, revocations and authors", () => {
   const { store, apply, edit } = newStore();
-  edit("ann");
+  edit("", { author: { user: "ann", epoch: 0, context: '"token"' } });
   apply({ type: "revoke", user: "bob" });
+  apply({ type: "revokeDocument", document: "bob" });
   const copy = copyOf(store);
   assert.deepEqual([copy.changes, copy.revocations], [store.changes, store.revocations]);
   assert.deepEqual(copy.documents.get("a")!.authors, [{ user: "ann", timeMs: 1 }]);

@@ -10,7 +10,14 @@ export interface PendingChange {
   /** The version number of the document's last change. */
   readonly version: number;
   /** The users whose edits are unconfirmed, each with the version number of their last edit. */
-  readonly users: readonly { readonly user: string; readonly version: number }[];
+  readonly users: readonly PendingUser[];
+}
+
+export interface PendingUser {
+  readonly user: string;
+  readonly version: number;
+  /** The user's context as JSON, for the `change` hook. It leaves the state once the user's edits are confirmed. */
+  readonly context?: string | undefined;
 }
 
 /** Confirms that the application has received a document's changes up to this version. */
@@ -31,13 +38,32 @@ export class Changes {
    * Records a change to a document under a new version number.
    * @param user - The author, or "" if there is none.
    */
-  add(name: string, user: string, timeMs: number): void {
+  add(name: string, user: string, timeMs: number, context?: string): void {
     // Base the version number on the time in microseconds. The application's `change` hook then sees the numbers grow
     // even if the cluster is restored from a backup or set up anew.
     const version = (this.version = Math.max(this.version + 1, timeMs * 1000));
     const users = this.pending.get(name)?.users.filter((each) => each.user !== user) ?? [];
-    if (user !== "") users.push({ user, version });
+    if (user !== "") users.push({ user, version, context });
     this.set({ name, version, users });
+  }
+
+  /** Returns the context that the `change` hook gets for a document: that of the last editor who has one. */
+  contextOf(name: string): string | undefined {
+    return this.pending.get(name)?.users.findLast(({ context }) => context !== undefined)?.context;
+  }
+
+  /** Whether a user's unconfirmed edits of a document carry another context than this one. */
+  isOutdated(name: string, user: string, context: string): boolean {
+    const users = this.pending.get(name)?.users ?? [];
+    return users.some((each) => each.user === user && each.context !== context);
+  }
+
+  /** Replaces the context of a user's unconfirmed edits, because the token in the old one may have expired. */
+  renewContext(name: string, user: string, context: string): void {
+    const change = this.pending.get(name);
+    if (change === undefined) return;
+    const users = change.users.map((each) => (each.user === user ? { ...each, context } : each));
+    this.set({ ...change, users });
   }
 
   confirm({ name, version }: Receipt): void {
@@ -57,5 +83,9 @@ export class Changes {
 }
 
 function bytesOf(change: PendingChange | undefined): number {
-  return change === undefined ? 0 : ENTRY_BYTES * (1 + change.users.length);
+  if (change === undefined) return 0;
+  return change.users.reduce(
+    (sum, { context = "" }) => sum + ENTRY_BYTES + context.length,
+    ENTRY_BYTES,
+  );
 }

@@ -76,6 +76,15 @@ export type DocumentCommand =
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
   /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
+  /** Refuses all further edits of a document from its current sessions, until they have been authenticated again. */
+  | { readonly type: "revokeDocument"; readonly document: string }
+  /** Replaces the context with which a user's unconfirmed edits of a document are delivered. */
+  | {
+      readonly type: "renewContext";
+      readonly document: string;
+      readonly user: string;
+      readonly context: string;
+    }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
   /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
@@ -93,7 +102,7 @@ export type DocumentCommand =
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
-const author = option(struct<Author>({ user: text, epoch: uint }));
+const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
 
 /**
  * The tags are stored in logs, so never renumber them. Tag 4 is no longer supported: a member that finds it in the log
@@ -109,6 +118,8 @@ const COMMANDS = {
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   deleteDamaged: [10, { name: text }],
+  revokeDocument: [11, { document: text }],
+  renewContext: [12, { document: text, user: text, context: text }],
 } as const;
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);

@@ -37,7 +37,7 @@ import { Contents } from "./contents.ts";
 import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
-import { Revocations } from "./revocations.ts";
+import { type Author, Revocations } from "./revocations.ts";
 import { StoredDocument } from "./stored-document.ts";
 import { documentOf, namesOf, refOf } from "./value-names.ts";
 import type { Version } from "./versions.ts";
@@ -281,8 +281,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
     if (command.type === "revoke") {
-      this.revocations.add(command.user, timeMs);
+      this.revocations.add("user", command.user, timeMs);
       this.onRevoked();
+    } else if (command.type === "revokeDocument") {
+      this.revocations.add("document", command.document, timeMs);
+      this.onRevoked();
+    } else if (command.type === "renewContext") {
+      this.changes.renewContext(command.document, command.user, command.context);
     } else if (command.type === "delivered") {
       for (const receipt of command.receipts) this.changes.confirm(receipt);
     } else return this.change(command, timeMs);
@@ -350,7 +355,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private edit(edit: Edit, timeMs: number): EditResult {
     const { name, schema, isFirst, update, author, isLoad = false } = edit;
     if (isLoad && this.documents.has(name)) return DONE;
-    if (this.revocations.isRevoked(author)) return refused("revoked", "the access was revoked");
+    if (this.revocations.isRevoked(author, name))
+      return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
@@ -372,14 +378,15 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     document.schema = schema;
     this.documents.set(name, document);
     // Do not report the initial content as a change, because it came from the application.
-    if (!isLoad) this.record(document, author?.user ?? "", timeMs);
+    if (!isLoad) this.record(document, author, timeMs);
     this.onUpdate(name, update);
     return isIncomplete(this.opened.open(document), update) ? WAITING : DONE;
   }
 
-  private record(document: StoredDocument, user: string, timeMs: number): void {
+  private record(document: StoredDocument, author: Author | undefined, timeMs: number): void {
+    const user = author?.user ?? "";
     const { name, authors, versions, changedMs } = document;
-    this.changes.add(name, user, timeMs);
+    this.changes.add(name, user, timeMs, author?.context);
     if (user !== "") document.authors = withAuthor(authors, versions, { user, timeMs: changedMs });
   }
 

@@ -11,6 +11,8 @@ import {
   bytes,
   list,
   MalformedInput,
+  oneOf,
+  option,
   type Reader,
   struct,
   text,
@@ -19,7 +21,7 @@ import {
 } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
-import { Changes, type PendingChange } from "./changes.ts";
+import { Changes, type PendingChange, type PendingUser } from "./changes.ts";
 import type { Content, Contents } from "./contents.ts";
 import { PartialCommands, type StoredPart } from "./partial-commands.ts";
 import { type Revocation, Revocations } from "./revocations.ts";
@@ -28,8 +30,8 @@ import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /**
- * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 3 is
- * retired, and kind 4 marks the end of every snapshot.
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kinds 3, 21
+ * and 23 are retired, and kind 4 marks the end of every snapshot.
  */
 const CHANGED_DOCUMENT = 2;
 /** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
@@ -46,18 +48,23 @@ const VERSION = 8;
 const BASE = 9;
 /** A row with the preceding document's authors. It is omitted if there are none. */
 const AUTHORS = 20;
-const PENDING_CHANGE = 21;
+const PENDING_CHANGE = 25;
 /** A row with the version number of the last change to any document. */
 const LAST_CHANGE = 22;
-const REVOCATION = 23;
+const REVOCATION = 24;
 
 const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
 const changeCodec = struct<PendingChange>({
   name: text,
   version: uint,
-  users: list(struct<PendingChange["users"][number]>({ user: text, version: uint })),
+  users: list(struct<PendingUser>({ user: text, version: uint, context: option(text) })),
 });
-const revocationCodec = struct<Revocation>({ user: text, epoch: uint, timeMs: uint });
+const revocationCodec = struct<Revocation>({
+  scope: oneOf(["user", "document"]),
+  name: text,
+  epoch: uint,
+  timeMs: uint,
+});
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
@@ -126,7 +133,7 @@ export class DocumentRows implements RowSource {
     this.parts = parts;
     this.changes = [...changes.pending.values()];
     this.lastChange = changes.version;
-    this.revocations = [...revocations.byUser.values()];
+    this.revocations = revocations.all();
     this.onClose = onClose;
   }
 

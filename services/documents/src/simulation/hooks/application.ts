@@ -2,19 +2,21 @@
  * The simulated application. Its hooks are slow, fail and hang, and it checks the arguments with which they are called.
  */
 
-import { Doc, includes, SharedText } from "@quorate/crdt/document";
+import { Doc, includes, isIncomplete, SharedText } from "@quorate/crdt/document";
 import type { GatewayHost, Guarantee, ServiceRun } from "@quorate/simulation";
 
 import type { Permission } from "../../gateway/access.ts";
 import type { GatewayOptions } from "../../gateway/gateway.ts";
 import type { HookCall } from "../../hooks/hook-calls.ts";
 import type { DocumentChange } from "../../hooks/hooks.ts";
+import type { DocumentCommand } from "../../state/commands.ts";
 import type { DocumentStore } from "../../state/document-store.ts";
 import type { Down, Up } from "../link-channel.ts";
 import { letterOf } from "../notes.ts";
 
 export type Host = GatewayHost<DocumentStore>;
-export type Request = Up | { readonly type: "revoke"; readonly user: string };
+export type Request = Up | Revoke;
+export type Revoke = Extract<DocumentCommand, { type: "revoke" | "revokeDocument" }>;
 export type Run = ServiceRun<DocumentStore, Request, Down>;
 
 export const GUARANTEES: readonly Guarantee[] = [
@@ -25,10 +27,20 @@ export const GUARANTEES: readonly Guarantee[] = [
       "each stored edit reaches the hook with its user, and a higher version has all of a lower one",
   },
   { name: "revocation", sentence: "an edit that a user makes after a revocation is not stored" },
+  {
+    name: "recheck",
+    sentence: "a client that is checked again and keeps its access loses no edit",
+  },
+  {
+    name: "context",
+    sentence: "`load` gets a user's context, and `change` that of the last editor",
+  },
 ];
 
 const DENIED: Permission = { type: "denied", reason: "banned" };
 const HOOK_MS = 1000;
+/** The longest time after which the application wants to be asked again about a client. */
+const RECHECK_MS = 5000;
 /** The first client id for the templates that the `load` hook returns. It is above the visitors' client ids. */
 const FIRST_TEMPLATE = 1_000_000;
 
@@ -36,6 +48,9 @@ export class Application {
   readonly banned: Set<string> = new Set();
   /** The banned users whose revocation the cluster has confirmed. */
   readonly revoked: Set<string> = new Set();
+  /** The documents that have become read-only, and those among them whose revocation the cluster has confirmed. */
+  readonly locked: Set<string> = new Set();
+  readonly revokedDocuments: Set<string> = new Set();
   /** Set once the faults have ended. */
   isReliable = false;
   /** The `change` hook fails until this time, as if its receiver were down. */
@@ -59,12 +74,16 @@ export class Application {
   hooks(host: Host): Pick<GatewayOptions, "authorize" | "load" | "change" | "hookMs"> {
     return {
       hookMs: HOOK_MS,
-      authorize: this.unreliable(host, ({ token: user }): Permission => {
+      authorize: this.unreliable(host, ({ token: user, document }): Permission => {
         if (this.banned.has(user)) return DENIED;
-        return { type: "granted", canWrite: true, untilMs: Infinity, user };
+        const canWrite = !this.locked.has(document);
+        const recheckMs = host.clock.wallMs() + host.random.below(RECHECK_MS);
+        const context = JSON.stringify(user);
+        return { type: "granted", canWrite, untilMs: Infinity, recheckMs, user, context };
       }),
       // Return different content each time, like an application that builds the template anew.
-      load: this.unreliable(host, () => {
+      load: this.unreliable(host, ({ context }) => {
+        if (context === undefined) this.run.violated("context", "load has got no context");
         const doc = new Doc({ client: FIRST_TEMPLATE + this.loads });
         doc.root("template", SharedText).insert(0, letterOf(this.loads++));
         return doc.encode();
@@ -76,10 +95,10 @@ export class Application {
     };
   }
 
-  nextLetter(user: string): string {
+  nextLetter(user: string, document: string): string {
     const letter = letterOf(this.users.size);
     this.users.set(letter, user);
-    if (this.revoked.has(user)) this.forbidden.add(letter);
+    if (this.revoked.has(user) || this.revokedDocuments.has(document)) this.forbidden.add(letter);
     return letter;
   }
 
@@ -102,6 +121,11 @@ export class Application {
     }
   }
 
+  /** Checks that a stored update follows all earlier edits of its client. Visitors never send an edit twice. */
+  checkComplete(name: string, doc: Doc, update: Uint8Array): void {
+    if (isIncomplete(doc, update)) this.run.violated("recheck", `${name} has lost an earlier edit`);
+  }
+
   /**
    * Checks that the hook has received every letter of a document, once the node regards all its changes as delivered.
    */
@@ -113,6 +137,8 @@ export class Application {
   }
 
   private onChange(change: DocumentChange): void {
+    if (change.context !== change.users.at(-1))
+      this.run.violated("context", `a change of ${change.document} has another context`);
     const known = this.received.get(change.document);
     if (known?.version === change.version) this.run.mark("delivered-again");
     const [older, newer] =

@@ -35,7 +35,7 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["delivery"],
     ...SEARCH,
     inGateway(gateway) {
-      const calls = gateway["calls"];
+      const calls = gateway.calls;
       const execute = calls.execute.bind(calls);
       calls.execute = (command, reply) => {
         if (command.type !== "delivered") return execute(command, reply);
@@ -62,6 +62,39 @@ export const BUGS: readonly PlantedBug[] = [
     inStore(store) {
       const epoch = Infinity;
       alterEdits(store, (edit) => ({ ...edit, author: edit.author && { ...edit.author, epoch } }));
+    },
+  },
+  {
+    name: "recheck-drops-edits",
+    sentence:
+      "edits that a revocation has overtaken are stored once their client is admitted again",
+    breaks: ["recheck"],
+    ...SEARCH,
+    inGateway({ editing }) {
+      const storeAll = editing.storeAll.bind(editing);
+      editing.storeAll = (edits) =>
+        storeAll(
+          edits.map(({ edit, onOutcome }) => ({
+            edit,
+            onOutcome: (outcome) =>
+              onOutcome(
+                outcome.type === "refused" ? { type: "stored", isWaiting: false } : outcome,
+              ),
+          })),
+        );
+    },
+  },
+  {
+    name: "context-stays-on-its-node",
+    sentence: "an edit carries its author's context to the leader",
+    breaks: ["context"],
+    ...SEARCH,
+    inStore(store) {
+      const context = undefined;
+      alterEdits(store, (edit) => ({
+        ...edit,
+        author: edit.author && { ...edit.author, context },
+      }));
     },
   },
 ];

@@ -8,7 +8,7 @@ import { HooksWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "document-hooks",
-  version: 1,
+  version: 2,
   summary: "hooks of documents: first content, delivery of changes, revocations",
   engine: "raft",
   parameters: {
@@ -23,7 +23,7 @@ export const subject: Subject = serviceSubject({
   guarantees: GUARANTEES,
   marks: [
     { name: "delivered-again", text: "a change is delivered twice" },
-    { name: "revoked", text: "a user is revoked" },
+    { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,
   open: (run: Run) => new HooksWorkload(run),

@@ -48,7 +48,9 @@ export class Visitor {
 
   type(): void {
     const stop = this.doc.onUpdate((update) => this.provider.sendEdit(update));
-    this.doc.root("text", SharedText).insert(0, this.application.nextLetter(this.visit.user));
+    this.doc
+      .root("text", SharedText)
+      .insert(0, this.application.nextLetter(this.visit.user, this.visit.name));
     stop();
   }
 

@@ -1,6 +1,6 @@
 /**
  * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
- * application's hooks fail, and it bans users.
+ * application's hooks fail, and it bans users and locks documents.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -11,7 +11,7 @@ import { DocumentStore } from "../../state/document-store.ts";
 import type { PlantedBug } from "../bugs.ts";
 import type { Down } from "../link-channel.ts";
 import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
-import { Application, type Host, type Request, type Run } from "./application.ts";
+import { Application, type Host, type Request, type Revoke, type Run } from "./application.ts";
 import { BUGS } from "./bugs.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -54,6 +54,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     machine.onUpdate = (name, update) => {
       application.checkTemplate(name, machine.read(name));
       application.checkRevoked(name, machine.read(name));
+      application.checkComplete(name, machine.read(name), update);
       onUpdate(name, update);
     };
     return (link) => {
@@ -61,7 +62,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       return {
         onMessage: (up) => {
           if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
-          else if (up.type === "revoke") this.revoke(gateway, up.user);
+          else if (up.type === "revoke" || up.type === "revokeDocument") this.revoke(gateway, up);
         },
         onClose: () => handler.onClose(),
       };
@@ -79,6 +80,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     } else if (choice < 6) this.visit(node, random.below(USERS));
     else if (choice === 6) application.downUntilMs = run.now + random.below(OUTAGE_MS);
     else if (choice === 7) this.ban(node);
+    else if (choice < 11) this.recheck(node, choice === 8);
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
   }
 
@@ -122,17 +124,37 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
   private ban(node: NodeId): void {
     const user = this.userAt(0);
     this.application.banned.add(user);
+    this.request(node, { type: "revoke", user });
+  }
+
+  /** Revokes the newest document. Unless it is also locked, its visitors are admitted again and may type on. */
+  private recheck(node: NodeId, isLocking: boolean): void {
+    const document = `page ${this.newest}`;
+    if (isLocking) this.application.locked.add(document);
+    this.request(node, { type: "revokeDocument", document });
+  }
+
+  private request(node: NodeId, command: Revoke): void {
     const link = this.run.connect(node, { onMessage() {}, onClose() {} });
-    link.send({ type: "revoke", user });
+    link.send(command);
     link.close();
   }
 
-  private revoke(gateway: DocumentGateway, user: string): void {
-    gateway["calls"].execute({ type: "revoke", user }, ({ type }) => {
+  private revoke(gateway: DocumentGateway, command: Revoke): void {
+    const { application, visitors } = this;
+    const isLocked = "document" in command && application.locked.has(command.document);
+    const affected = (): readonly Visitor[] =>
+      visitors.filter(({ visit }) =>
+        "user" in command ? visit.user === command.user : visit.name === command.document,
+      );
+    // Let the visitors type now as well, so that edits are on their way when the revocation is applied.
+    for (const visitor of affected()) visitor.type();
+    gateway.calls.execute(command, ({ type }) => {
       if (type !== "done") return;
       this.run.mark("revoked");
-      this.application.revoked.add(user);
-      for (const visitor of this.visitors) if (visitor.visit.user === user) visitor.type();
+      if ("user" in command) application.revoked.add(command.user);
+      else if (isLocked) application.revokedDocuments.add(command.document);
+      for (const visitor of affected()) visitor.type();
     });
   }
 }
