@@ -12,6 +12,7 @@ export {
 } from "./core/events.ts";
 export { Draft, type Input } from "./types/draft.ts";
 export { contentOf, type Json, textOf } from "./types/export.ts";
+export { writeContent } from "./types/write-json.ts";
 export { type Attributes } from "./types/formatting.ts";
 export { SharedArray } from "./types/list.ts";
 export { SharedMap } from "./types/map.ts";
@@ -39,6 +40,7 @@ export { docBefore, joinDeltas, reverseDelta } from "./history/reverse-delta.ts"
 export { revert } from "./history/revert.ts";
 export { type Effect, effectOf } from "./sync/effect.ts";
 export { erasureOf } from "./sync/erasure.ts";
+export { covers, deletedUnits, type Ids, idsOf, idsOfUpdate } from "./sync/ids.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
 export { fitsInto, memoryOf } from "./sync/memory.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";

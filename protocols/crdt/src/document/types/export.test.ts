@@ -4,7 +4,7 @@ import { inflateSync } from "node:zlib";
 
 import * as Y from "yjs";
 
-import { contentOf, Doc, SharedArray, textOf } from "../index.ts";
+import { contentOf, Doc, type Json, SharedArray, textOf, writeContent } from "../index.ts";
 
 /** Builds a document the way a server holds it: from updates, without opening any root. */
 function received(write: (source: Y.Doc) => void): Doc {
@@ -85,6 +85,11 @@ test("a document of Lexical has a line for each block, and the attributes of eac
   const json = JSON.stringify(contentOf(doc)["root"]);
   assert.match(json, /"content":\[\{"type":"paragraph"/);
   assert.match(json, /\{"type":"text","attrs":\{[^}]*"__format":1,[^}]*\},"text":"this"\}/);
+  const edited = JSON.parse(json.replace('"this"', '"that"')) as { content: Json[] };
+  edited.content.push(edited.content[0]!);
+  doc.become(1);
+  writeContent(doc, { root: edited });
+  assert.deepEqual(contentOf(doc), { root: edited });
 });
 
 test("types that are nested too deeply are rejected before the stack overflows", () => {

@@ -1,8 +1,10 @@
 /**
  * A document as JSON and as text, for a reader without the editor's schema, such as a search index.
  *
- * An update does not state the kind of a root, so it is inferred from the content. XML becomes ProseMirror's JSON, as
- * y-prosemirror maps it. The nested texts of Lexical and Slate become nodes of the same form.
+ * An update does not state the kind of a root, and Yjs 14 does not state the kind of a nested type either, so the kind
+ * is inferred from the content. XML becomes ProseMirror's JSON, as y-prosemirror maps it. The nested texts of Lexical
+ * and Slate become nodes of the same form, and so does any type whose content would not fit into a string, an array or
+ * an object. `write-json.ts` goes the other way.
  */
 
 import {
@@ -10,7 +12,6 @@ import {
   type Branch,
   MAP,
   TEXT,
-  UNOPENED,
   XML_ELEMENT,
   XML_FRAGMENT,
   XML_HOOK,
@@ -34,15 +35,19 @@ import { childTexts, live, MAX_DEPTH } from "./json.ts";
 
 /** What `JSON.parse` returns. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
-type JsonObject = { readonly [key: string]: Json };
+export type JsonObject = { readonly [key: string]: Json };
 
-type TreeNode = {
+/** A node in ProseMirror's JSON. */
+export type TreeNode = {
   readonly type: string;
   readonly attrs?: JsonObject;
   readonly marks?: readonly JsonObject[];
   readonly content?: readonly TreeNode[];
   text?: string;
 };
+
+/** The JSON that a shared type becomes: a string, an array, an object with its keys, or a {@link TreeNode}. */
+export type Form = "text" | "array" | "map" | "node";
 
 /** y-prosemirror appends a hash to the name of a mark that may overlap others of its type. */
 const MARK_HASH = /--[a-zA-Z0-9+/=]{8}$/;
@@ -59,9 +64,7 @@ const INLINE = /^(link|autolink|mark)$/;
  */
 export function contentOf(doc: Doc): Readonly<Record<string, Json>> {
   const { store } = doc;
-  return Object.fromEntries(
-    rootsOf(store).map(([root, kind]) => [root.name, branchJson(store, root, kind, 0)]),
-  );
+  return Object.fromEntries(rootsOf(store).map((root) => [root.name, branchJson(store, root, 0)]));
 }
 
 /**
@@ -71,42 +74,59 @@ export function contentOf(doc: Doc): Readonly<Record<string, Json>> {
  */
 export function textOf(doc: Doc, name?: string): string {
   const { store } = doc;
-  const texts = rootsOf(store).flatMap(([root, kind]) => {
+  const texts = rootsOf(store).flatMap((root) => {
     if (name !== undefined && name !== root.name) return [];
-    if (kind === TEXT) return [childTexts(store, root)];
-    return kind === ARRAY || kind === MAP ? [] : [linesOf(elementOf(store, root, 0))];
+    const form = formOf(store, root);
+    if (form === "text") return [childTexts(store, root)];
+    return form === "node" ? [linesOf(elementOf(store, root, 0))] : [];
   });
   return texts.join("\n");
 }
 
-/**
- * Returns the non-empty roots with their kinds. They are sorted by name, because replicas create them in different
- * orders.
- */
-function rootsOf(store: Store): readonly (readonly [root: Branch, kind: number])[] {
+/** Returns the non-empty roots. They are sorted by name, because replicas create them in different orders. */
+function rootsOf(store: Store): readonly Branch[] {
   return [...store.roots.values()]
-    .map((root) => [root, kindOf(store, root)] as const)
-    .filter(([, kind]) => kind !== UNOPENED)
-    .toSorted(([a], [b]) => (a.name < b.name ? -1 : 1));
+    .filter((root) => !isEmpty(store, root))
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Infers a root's kind from its content. Returns {@link UNOPENED} for an empty root. */
-function kindOf(store: Store, root: Branch): number {
-  let found = keysOf(store, root).length > 0 ? MAP : UNOPENED;
-  for (const item of live(store, root)) {
-    const kind = store.kind(item);
-    if (kind === STRING || kind === EMBED || kind === FORMAT) return TEXT;
-    const isXml = kind === TYPE && (store.content[item] as Branch).kind >= XML_ELEMENT;
-    found = isXml && found !== ARRAY ? XML_FRAGMENT : ARRAY;
+/** Whether a shared type has neither children nor keys. */
+export function isEmpty(store: Store, branch: Branch): boolean {
+  return (branch.children?.length ?? 0) === 0 && keysOf(store, branch).length === 0;
+}
+
+/** Chooses the simplest form that holds all values of a shared type. */
+export function formOf(store: Store, branch: Branch): Form {
+  // Yjs 14 declares all of its types without a name as XML fragments, so that kind says nothing about the content.
+  const kind = branch.isRoot ? XML_FRAGMENT : branch.kind;
+  if (kind === XML_ELEMENT || kind === XML_TEXT) return "node";
+  const forms = new Set<Form>();
+  if (keysOf(store, branch).length > 0 || kind === MAP || kind === XML_HOOK) forms.add("map");
+  if (kind === TEXT) forms.add("text");
+  if (kind === ARRAY) forms.add("array");
+  let hasXml = false;
+  for (const item of live(store, branch)) {
+    const content = store.kind(item);
+    if (content === EMBED) return "node";
+    if (content === STRING) forms.add("text");
+    else if (content === TYPE && isXml(store.content[item] as Branch)) hasXml = true;
+    else if (content !== FORMAT) forms.add("array");
   }
-  return found;
+  const [form] = forms;
+  return form === undefined || forms.size > 1 || (hasXml && form !== "array") ? "node" : form;
 }
 
-function branchJson(store: Store, branch: Branch, kind: number, depth: number): Json {
+function isXml({ kind }: Branch): boolean {
+  return kind >= XML_ELEMENT && kind !== XML_FRAGMENT;
+}
+
+/** Returns a shared type as JSON, in the form that {@link formOf} chooses. */
+export function branchJson(store: Store, branch: Branch, depth: number): Json {
   checkDepth(depth);
-  if (kind === TEXT) return childTexts(store, branch);
-  if (kind === MAP || kind === XML_HOOK) return keysJson(store, branch, depth);
-  if (kind !== ARRAY) return elementOf(store, branch, depth);
+  const form = formOf(store, branch);
+  if (form === "text") return childTexts(store, branch);
+  if (form === "map") return keysJson(store, branch, depth);
+  if (form === "node") return elementOf(store, branch, depth);
   return Array.from(live(store, branch)).flatMap((item) => {
     const length = store.visible(item);
     return Array.from({ length }, (_, offset) => unitJson(store, item, offset, depth));
@@ -114,7 +134,7 @@ function branchJson(store: Store, branch: Branch, kind: number, depth: number): 
 }
 
 /** Returns the keys that have a value, in sorted order, each with the item that holds the value. */
-function keysOf(store: Store, { keys }: Branch): readonly (readonly [string, number])[] {
+export function keysOf(store: Store, { keys }: Branch): readonly (readonly [string, number])[] {
   return Array.from(keys ?? [], ([key, { last }]) => [key, last] as const)
     .filter(([, item]) => item !== NONE && !store.isDeleted(item))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -128,10 +148,11 @@ function keysJson(store: Store, branch: Branch, depth: number): JsonObject {
   );
 }
 
-function unitJson(store: Store, item: number, offset: number, depth: number): Json {
+/** Returns one unit of an item as JSON. */
+export function unitJson(store: Store, item: number, offset: number, depth: number): Json {
   const kind = store.kind(item);
   const value = valueAt(kind, store.content[item]!, offset);
-  if (kind === TYPE) return branchJson(store, value as Branch, (value as Branch).kind, depth + 1);
+  if (kind === TYPE) return branchJson(store, value as Branch, depth + 1);
   return kind === SUBDOCUMENT ? { guid: (value as Subdocument).guid } : valueJson(value as Value);
 }
 
@@ -143,7 +164,8 @@ function valueJson(value: Value): Json {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, valueJson(each)]));
 }
 
-function elementOf(store: Store, branch: Branch, depth: number): TreeNode {
+/** Returns a shared type as a node with attributes and children. */
+export function elementOf(store: Store, branch: Branch, depth: number): TreeNode {
   const attrs = keysJson(store, branch, depth);
   const content = childrenOf(store, branch, depth);
   const isDocument = branch.isRoot || branch.kind === XML_FRAGMENT;
@@ -171,8 +193,16 @@ function childrenOf(store: Store, branch: Branch, depth: number): TreeNode[] {
       marks = undefined;
     } else if (kind === STRING) {
       addText(nodes, store.content[item] as string, (marks ??= marksOf(formats)));
-    } else if (kind === TYPE) addType(nodes, store, store.content[item] as Branch, depth + 1);
-    else nodes.push({ type: "embed", attrs: { value: unitJson(store, item, 0, depth) } });
+    } else if (kind === TYPE) {
+      addType(nodes, store, store.content[item] as Branch, (marks ??= marksOf(formats)), depth + 1);
+    } else {
+      marks ??= marksOf(formats);
+      // One item can hold a whole run of values.
+      for (let offset = 0; offset < store.visible(item); offset++) {
+        const attrs = { value: unitJson(store, item, offset, depth) };
+        nodes.push({ type: "embed", attrs, ...(marks.length > 0 && { marks }) });
+      }
+    }
   }
   return nodes;
 }
@@ -185,24 +215,34 @@ function addText(nodes: TreeNode[], text: string, marks: readonly JsonObject[]):
   else nodes.push({ type: "text", text, ...(marks.length > 0 && { marks }) });
 }
 
-function addType(nodes: TreeNode[], store: Store, child: Branch, depth: number): void {
+function addType(
+  nodes: TreeNode[],
+  store: Store,
+  child: Branch,
+  marks: readonly JsonObject[],
+  depth: number,
+): void {
   if (child.kind === XML_TEXT && keysOf(store, child).length === 0) {
     for (const node of childrenOf(store, child, depth)) nodes.push(node);
     return;
   }
-  const node = elementOf(store, child, depth);
+  const node = { ...elementOf(store, child, depth), ...(marks.length > 0 && { marks }) };
   // Lexical stores the attributes of a text in a map that comes before the text.
-  if (child.kind === MAP && !BREAK.test(node.type)) node.text = "";
+  if (child.kind === MAP && node.attrs?.["__type"] !== undefined && !BREAK.test(node.type))
+    node.text = "";
   nodes.push(node);
 }
 
 function marksOf(formats: ReadonlyMap<string, Value>): readonly JsonObject[] {
-  return [...formats.keys()].toSorted().map((key): JsonObject => {
-    const value = valueJson(formats.get(key));
-    const attrs = typeof value === "object" && value !== null ? value : { value };
-    const type = key.replace(MARK_HASH, "");
-    return Object.keys(attrs).length > 0 ? { type, attrs } : { type };
-  });
+  return [...formats.keys()].toSorted().map((key) => markOf(key, formats.get(key)));
+}
+
+/** Returns one formatting attribute of a text as a ProseMirror mark. */
+export function markOf(key: string, format: Value): JsonObject {
+  const value = valueJson(format);
+  const attrs = typeof value === "object" && value !== null ? value : { value };
+  const type = key.replace(MARK_HASH, "");
+  return Object.keys(attrs).length > 0 ? { type, attrs } : { type };
 }
 
 function linesOf({ type, text, content = [] }: TreeNode): string {
@@ -214,7 +254,8 @@ function linesOf({ type, text, content = [] }: TreeNode): string {
   return content.map(linesOf).join(isLine ? "" : "\n");
 }
 
-function checkDepth(depth: number): void {
+/** Refuses nesting that would overflow the call stack. */
+export function checkDepth(depth: number): void {
   if (depth > MAX_DEPTH) throw new DocumentError("too-large", "shared types nested too deeply");
 }
 
