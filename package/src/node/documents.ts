@@ -15,9 +15,16 @@ import type {
 
 import { QuorateError } from "../index.ts";
 import { Embedded, type NodeOptions } from "./embedded.ts";
+import { type Scratch, scratchFor } from "./scratch.ts";
 import { interceptUpgrades } from "./upgrades.ts";
 
-export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services"> {
+export interface DocumentsOptions
+  extends Hooks, Omit<NodeOptions, "name" | "services" | "dataDir"> {
+  /**
+   * Directory for this node's data, on a disk that lasts. Without it, your database is the only storage: the `load` and
+   * `change` hooks are required, and a crash loses the edits that `change` has not stored yet.
+   */
+  readonly dataDir?: string | undefined;
   /** This instance's name, which must be one of those in `cluster`. Default `n1`. */
   readonly name?: string;
 }
@@ -28,6 +35,8 @@ const HOOKS = ["authenticate", "load", "change", "stateless"];
 /** Serves shared documents from your application's HTTP server. */
 export class Documents {
   private readonly node: Embedded;
+  /** The temporary directory of an instance without a `dataDir`. */
+  private readonly scratch: Scratch | undefined;
   /** The document server. It is set at startup, and again when the service restarts after a failure. */
   private server!: DocumentServer;
   /** The functions that undo each {@link mount}. */
@@ -42,14 +51,30 @@ export class Documents {
   static async start(options: DocumentsOptions): Promise<Documents> {
     checkOptions(options);
     const { prepareWith } = await import("@quorate/documents/server");
-    const documents = new Documents(options);
-    const prepare = prepareWith(options, (server) => (documents.server = server));
-    await documents.node.start({ ownServices: { documents: prepare } });
-    return documents;
+    const scratch = options.dataDir === undefined ? scratchFor(options) : undefined;
+    try {
+      const documents = new Documents(options, scratch);
+      const prepare = prepareWith(options, (server) => (documents.server = server));
+      await documents.node.start({ ownServices: { documents: prepare } });
+      return documents;
+    } catch (error) {
+      scratch?.remove();
+      throw error;
+    }
   }
 
-  private constructor({ name = "n1", ...options }: DocumentsOptions) {
-    this.node = new Embedded({ ...options, name, services: ["documents"] });
+  private constructor(
+    { name = "n1", dataDir = "", ...options }: DocumentsOptions,
+    scratch: Scratch | undefined,
+  ) {
+    this.scratch = scratch;
+    this.node = new Embedded({
+      ...options,
+      dataDir,
+      ...scratch?.options,
+      name,
+      services: ["documents"],
+    });
   }
 
   /**
@@ -166,6 +191,21 @@ export class Documents {
   }
 
   /**
+   * Makes the cluster ask the `load` hook for a document again. Call it after you have replaced the document in your
+   * database. Open editors get the new content, and a client that returns later cannot merge the old content back. The
+   * document's versions and its undelivered changes are discarded.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
+   *   have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
+   * @example
+   * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
+   * await documents.unload("notes");
+   */
+  async unload(name: string): Promise<void> {
+    checkTexts({ name });
+    valueOf(await this.server.administration.unload(name));
+  }
+
+  /**
    * Sends a stateless message to a document's clients, on all nodes.
    * @throws Error if the payload is longer than 2^20 characters.
    * @example
@@ -240,16 +280,19 @@ export class Documents {
   }
 
   /**
-   * Stops the node. It first spends up to `graceMs` storing edits in progress and delivering pending changes, and then
-   * disconnects the clients.
+   * Stops the node. It disconnects the clients, and spends up to `graceMs` storing edits in progress and delivering
+   * pending changes. The default is 3 s, or 8 s without a `dataDir`.
+   * @throws Error if there is no `dataDir` and the `change` hook has not stored all edits in time. The message names a
+   *   directory in which they are kept.
    * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
    *   stored.
    * @example
    * process.once("SIGTERM", () => void documents.stop());
    */
-  async stop(graceMs: number = 3000): Promise<void> {
+  async stop(graceMs: number = this.scratch ? 8000 : 3000): Promise<void> {
     for (const unmount of this.unmounts.splice(0)) unmount();
     await this.node.stop(graceMs);
+    this.scratch?.close(this.server.stats().undelivered);
   }
 }
 

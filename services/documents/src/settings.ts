@@ -21,6 +21,8 @@ export interface DocumentsSettings {
   readonly documentsHookMs: number;
   readonly documentsChangeMs: number;
   readonly documentsChangeCalls: number;
+  readonly documentsUnloadMs: number;
+  readonly documentsRefreshMs: number;
   readonly documentsOrigins: "*" | readonly string[];
   readonly documentsBytes: number;
   readonly documentsRate: number;
@@ -58,6 +60,21 @@ export const settings: SettingTable<DocumentsSettings> = {
       "maximum number of concurrent calls of the change hook; retries of failed calls take at most half of them",
     ...wholeNumber("a whole number of calls", 1, 10_000),
     fallback: 64,
+  },
+  documentsUnloadMs: {
+    argument: "<ms>",
+    description:
+      "time after which a closed document whose changes were delivered is unloaded, so that the load hook is asked again; 0 keeps documents",
+    ...wholeNumber("a whole number of milliseconds", 0, 2_592_000_000),
+    fallback: 0,
+    isCompared: true,
+  },
+  documentsRefreshMs: {
+    argument: "<ms>",
+    description:
+      "interval at which the load hook is asked again for open documents, to merge what other instances have stored; 0 never asks again",
+    ...wholeNumber("a whole number of milliseconds", 0, 3_600_000),
+    fallback: 0,
   },
   documentsOrigins: {
     argument: "<list>",

@@ -29,8 +29,12 @@ export interface DocumentVersion {
   readonly bytes: number;
 }
 
-/** Sends the request `GET /documents/NAME?QUERY`, or `PATCH` if there is an update. */
-export type Send = (name: string, query: URLSearchParams, update?: Uint8Array) => Promise<Reply>;
+/** Sends the request `GET /documents/NAME?QUERY`, or `PATCH` if the body is an update, or `PUT` if it is JSON text. */
+export type Send = (
+  name: string,
+  query: URLSearchParams,
+  body?: Uint8Array | string,
+) => Promise<Reply>;
 
 export interface Reply {
   readonly status: number;
@@ -116,6 +120,28 @@ export class DocumentContent {
     return (await this.parsed(name, { ...options }, update))!;
   }
 
+  /**
+   * Gives the document this content, which has the form that {@link json} returns, and creates the document if necessary.
+   * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
+   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
+   *   been stored, or may still be stored later, so read the document before you write again.
+   * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a limit.
+   * @example
+   * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
+   */
+  async write(
+    name: string,
+    content: Readonly<Record<string, Json>>,
+    options: ApplyOptions = {},
+  ): Promise<void> {
+    if (typeof content !== "object" || ArrayBuffer.isView(content)) {
+      throw new TypeError(
+        "the content must be an object with the roots by name; use apply for a Yjs update",
+      );
+    }
+    await this.call(name, { ...options }, JSON.stringify(content));
+  }
+
   private async parsed<T>(
     name: string,
     query: object,
@@ -128,11 +154,11 @@ export class DocumentContent {
   private async call(
     name: string,
     query: object,
-    update?: Uint8Array,
+    body?: Uint8Array | string,
   ): Promise<Reply["body"] | undefined> {
     if (typeof name !== "string") throw new TypeError("the name of a document must be a string");
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
-    const reply = await this.send(name, new URLSearchParams(given), update);
+    const reply = await this.send(name, new URLSearchParams(given), body);
     if (reply.status === 200) return reply.body;
     const { code, error } = refusalIn(reply);
     if (code === "notFound") return undefined;

@@ -31,14 +31,14 @@ export class DocumentClient extends DocumentContent {
 
 function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientOptions): Send {
   const failover = new Failover(endpoints, { isRandom: true });
-  return async (name, query, update) => {
+  return async (name, query, given) => {
     if (/^\.{0,2}$/.test(name))
       throw new RangeError(`"${name}" cannot be used as a document name in a URL`);
     const own = typeof token === "string" ? token : await token();
     const headers = own === "" ? {} : { Authorization: `Bearer ${own}` };
-    const method = update === undefined ? "GET" : "PATCH";
+    const method = given === undefined ? "GET" : typeof given === "string" ? "PUT" : "PATCH";
     // The cast is needed because the browser's `fetch` types exclude arrays in shared memory.
-    const body = (update ?? null) as Uint8Array<ArrayBuffer> | null;
+    const body = (given ?? null) as Uint8Array<ArrayBuffer> | string | null;
     const attempt = (endpoint: string, leftMs: number): Promise<Reply> => {
       const url = `${serviceUrl(endpoint)}/${encodeURIComponent(name)}?${query.toString()}`;
       // Give each node only its share of the timeout, so that one that hangs leaves time for the others.
@@ -47,7 +47,8 @@ function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientO
         new Request(url, { method, headers, body, signal, credentials: "include" }),
       );
     };
-    const effect = update === undefined ? "none" : "idempotent";
+    // JSON is not sent again after an unknown outcome, because two nodes could each insert the same difference.
+    const effect = ({ GET: "none", PATCH: "idempotent", PUT: "once" } as const)[method];
     return failover.run(attempt, { effect, deadline: performance.now() + timeoutMs });
   };
 }

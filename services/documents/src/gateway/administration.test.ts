@@ -9,6 +9,7 @@ import * as Y from "yjs";
 import { Administration } from "./administration.ts";
 import { startDocuments } from "../service.fixture.ts";
 import { commandCodec, type DocumentCommand } from "../state/commands.ts";
+import type { OnLoaded } from "../storage/loading.ts";
 import { StoreCalls } from "./store-calls.ts";
 
 /**
@@ -38,7 +39,12 @@ async function withVersion(t: TestContext) {
   const randomId = (): number => ++ids;
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
-  const administration = new Administration(store, calls, randomId);
+  const loading = {
+    hasHook: false,
+    recall: (_: string, reply: OnLoaded) => reply(undefined),
+    reload() {},
+  };
+  const administration = new Administration(store, calls, loading, randomId);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");
   submit({ type: "keep", name: "a", label: "first" });
@@ -49,7 +55,7 @@ async function withVersion(t: TestContext) {
   return {
     administration,
     /** The administration of a second node that shares the same log. */
-    other: new Administration(store, calls, randomId),
+    other: new Administration(store, calls, loading, randomId),
     store,
     text,
     submit,

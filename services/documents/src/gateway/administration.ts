@@ -10,6 +10,7 @@ import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
+import type { Loading } from "../storage/loading.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
@@ -35,14 +36,23 @@ export type Answer<T> =
  */
 const RESTORE_ATTEMPTS = 3;
 
+type AdministrationLoading = Pick<Loading, "hasHook" | "recall" | "reload">;
+
 export class Administration {
   private readonly documents: DocumentStore;
   private readonly calls: StoreCalls;
+  private readonly loading: AdministrationLoading;
   private readonly randomId: () => number;
 
-  constructor(documents: DocumentStore, calls: StoreCalls, randomId: () => number) {
+  constructor(
+    documents: DocumentStore,
+    calls: StoreCalls,
+    loading: AdministrationLoading,
+    randomId: () => number,
+  ) {
     this.documents = documents;
     this.calls = calls;
+    this.loading = loading;
     this.randomId = randomId;
   }
 
@@ -77,11 +87,27 @@ export class Administration {
   }
 
   /** Keeps the current state as a version. */
-  keep(name: string, label: string): Promise<Answer<undefined>> {
+  async keep(name: string, label: string): Promise<Answer<undefined>> {
+    if (!(await this.recall(name))) return { type: "unavailable" };
     return this.execute({ type: "keep", name, label });
   }
 
-  delete(name: string): Promise<Answer<undefined>> {
+  /** Discards a document, so that the `load` hook is asked for it again. */
+  async unload(name: string): Promise<Answer<undefined>> {
+    if (!this.loading.hasHook) {
+      return {
+        type: "refused",
+        reason: "unload needs a load hook; use delete to remove a document",
+      };
+    }
+    const answer = await this.execute({ type: "unload", name });
+    if (answer.type === "done")
+      await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
+    return answer;
+  }
+
+  async delete(name: string): Promise<Answer<undefined>> {
+    if (!(await this.recall(name))) return { type: "unavailable" };
     return new Promise((resolve) => {
       this.calls.execute({ type: "delete", name }, (outcome) => {
         const isDamaged = outcome.type === "refused" && outcome.reason === "valueLost";
@@ -143,6 +169,13 @@ export class Administration {
       if (error instanceof ValueLost) return undefined;
       throw error;
     }
+  }
+
+  /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
+  private recall(name: string): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)),
+    );
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {

@@ -1,25 +1,21 @@
 /**
  * The steps before each use of a document: the client is authenticated, this node catches up with the log, and a
- * document that the cluster has never had is fetched through the `load` hook.
+ * document that the cluster does not have is fetched through the `load` hook.
  */
 
 import { ValueLost } from "@quorate/consensus";
 
 import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
-import { contextField } from "../hooks/context.ts";
-import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
-import type { LoadRequest } from "../hooks/hooks.ts";
-import type { Editing } from "../rooms/editing.ts";
+import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import type { Author } from "../state/revocations.ts";
+import { type Loading, type OnLoaded, UNAVAILABLE } from "../storage/loading.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
-export interface AdmissionOptions
-  extends Pick<HookCallsOptions, "onHookFailure">, Pick<ChangeFeedOptions, "change"> {
+export interface AdmissionOptions extends Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
   readonly authorize: HookCall<Credentials & { readonly document: string }, Permission>;
-  readonly load?: HookCall<LoadRequest, unknown> | undefined;
 }
 
 /**
@@ -35,28 +31,19 @@ export interface Hindrance {
 
 export type Admitted = Granted | Extract<Permission, { type: "denied" }> | Hindrance;
 
-type OnLoaded = (hindrance: Hindrance | undefined) => void;
-
-const UNAVAILABLE: Hindrance = {
-  type: "unavailable",
-  reason: "this node cannot reach a majority of the members",
-};
 const NOT_AUTHENTICATED: Hindrance = { type: "failed", reason: "the access could not be checked" };
-const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
 
 export class Admission {
   private readonly options: AdmissionOptions;
   private readonly hooks: HookCalls;
   private readonly calls: StoreCalls;
-  private readonly editing: Editing;
-  /** For each document whose `load` hook is running, the callers that wait for it. */
-  private readonly loading = new Map<string, OnLoaded[]>();
+  private readonly loading: Loading;
 
-  constructor(options: AdmissionOptions, hooks: HookCalls, calls: StoreCalls, editing: Editing) {
+  constructor(options: AdmissionOptions, hooks: HookCalls, calls: StoreCalls, loading: Loading) {
     this.options = options;
     this.hooks = hooks;
     this.calls = calls;
-    this.editing = editing;
+    this.loading = loading;
   }
 
   /** Authenticates a client, then does what {@link load} does. */
@@ -91,24 +78,9 @@ export class Admission {
    * @param context - The caller's context for that hook, as JSON.
    */
   load(name: string, reply: OnLoaded, context?: string): void {
-    const { documents, load } = this.options;
     this.calls.catchUp((isCurrent) => {
       if (!isCurrent) return reply(UNAVAILABLE);
-      if (load === undefined || documents.documents.has(name)) return this.whenIntact(name, reply);
-      const waiting = this.loading.get(name);
-      if (waiting !== undefined) return void waiting.push(reply);
-      const all = [reply];
-      this.loading.set(name, all);
-      const end: OnLoaded = (hindrance) => {
-        this.loading.delete(name);
-        for (const each of all.splice(0)) each(hindrance);
-      };
-      const handlers = {
-        context,
-        reply: (content: unknown) => this.storeFirst(name, content, end),
-        onFailure: () => end(NOT_LOADED),
-      };
-      this.hooks.call("load", load, { document: name, ...contextField(context) }, handlers);
+      this.whenIntact(name, reply, context);
     });
   }
 
@@ -133,44 +105,19 @@ export class Admission {
   }
 
   /**
-   * Replies once the document can be read. If the document is damaged on this node's disk, the reply waits for the
-   * repair.
+   * Goes on to load the document once it can be read. If it is damaged on this node's disk, that waits for the repair.
    */
-  private whenIntact(name: string, reply: OnLoaded): void {
+  private whenIntact(name: string, reply: OnLoaded, context: string | undefined): void {
     try {
       this.options.documents.check(name);
     } catch (error) {
       if (!(error instanceof ValueLost)) throw error;
       // After the repair, call `load` again instead of replying from here. `load` reads through the replicated group,
       // so `reply` is never called while a command is half applied, and its errors are caught.
-      if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply));
+      if (error.whenFetched !== undefined)
+        return error.whenFetched(() => this.load(name, reply, context));
       return reply({ type: error.isFinal ? "damaged" : "unavailable", reason: error.message });
     }
-    reply(undefined);
-  }
-
-  /**
-   * Stores the content that the `load` hook returned. If several nodes do this at once, the state machine applies only
-   * the first content that reaches the log.
-   */
-  private storeFirst(name: string, content: unknown, end: OnLoaded): void {
-    const { documents, onHookFailure } = this.options;
-    const fail = (reason: string): void => {
-      onHookFailure("load", new Error(`the content of ${name} cannot be stored: ${reason}`));
-      end(NOT_LOADED);
-    };
-    if (documents.documents.has(name)) return end(undefined);
-    if (content === undefined || content === null) {
-      // The hook returned nothing. Catch up with the log again, because another node may have loaded and edited the
-      // document while the hook ran.
-      return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
-    }
-    if (!(content instanceof Uint8Array)) return fail("it is not a Uint8Array");
-    const edit = { name, schema: 0, isFirst: false, isLoad: true, update: content };
-    this.editing.store(edit, (outcome) => {
-      if (outcome.type === "stored") end(undefined);
-      else if (outcome.type === "unknown") end(UNAVAILABLE);
-      else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
-    });
+    this.loading.prepare(name, context, reply);
   }
 }

@@ -14,6 +14,8 @@ import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
 import { Stateless, type StatelessOptions } from "../rooms/stateless.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
+import { Dropping, type DroppingOptions } from "../storage/dropping.ts";
+import { Loading, type LoadingOptions } from "../storage/loading.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { Administration } from "./administration.ts";
 import { Admission, type AdmissionOptions } from "./admission.ts";
@@ -28,6 +30,8 @@ export interface GatewayOptions
     HookCallsOptions,
     AdmissionOptions,
     ChangeFeedOptions,
+    LoadingOptions,
+    DroppingOptions,
     StatelessOptions,
     Pick<ConnectionOptions, "rate"> {
   readonly group: CallableGroup<DocumentResult> &
@@ -52,7 +56,7 @@ const LEADERLESS_TICKS = 2;
 /** After this long without an edit, a document is written to disk. It is also closed, unless a client has it open. */
 const IDLE_MS = 30_000;
 /** Time budget for one pass of writing and closing idle documents, so that the event loop is not blocked for long. */
-const UNLOADING_MS = 10;
+const CLOSING_MS = 10;
 /**
  * The gateway asks for a checkpoint each time this many bytes of idle documents have been written to disk, so that a
  * restart has less of the log to replay. If the in-memory index of all documents is larger than this, the gateway uses
@@ -72,33 +76,53 @@ export class DocumentGateway {
   private readonly options: GatewayOptions;
   private readonly connections = new Map<Channel, Connection>();
   private readonly hooks: HookCalls;
+  private readonly dropping: Dropping;
   private readonly stops: readonly (() => void)[];
   private nodes = 1;
   /** Number of successive ticks without a leader. */
   private leaderless = 0;
   /** The value of `documents.values.appendedBytes` when this gateway last asked for a checkpoint. */
   private checkpointedBytes = 0;
-  private cancelUnloading: (() => void) | undefined;
+  private cancelClosing: (() => void) | undefined;
 
   constructor(options: GatewayOptions) {
     const { group, documents, clock } = options;
     this.options = options;
     this.calls = new StoreCalls(options);
-    this.administration = new Administration(documents, this.calls, options.randomId);
     const quota = new Quota(documents, group, options);
     this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
-    this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
+    this.rooms = new Rooms({
+      ...options,
+      nodes: () => this.nodes,
+      onOpenElsewhere: (names) => names.forEach((name) => this.dropping.onUse(name)),
+    });
+    this.dropping = new Dropping(options, this.calls, this.rooms);
     this.hooks = new HookCalls(options);
-    this.admission = new Admission(options, this.hooks, this.calls, this.editing);
+    const loading = new Loading(
+      { ...options, onUse: (name) => this.dropping.onUse(name) },
+      this.hooks,
+      this.calls,
+      this.editing,
+    );
+    this.admission = new Admission(options, this.hooks, this.calls, loading);
+    this.administration = new Administration(documents, this.calls, loading, options.randomId);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
-    this.feed = new ChangeFeed(options, this.hooks, this.calls);
+    this.feed = new ChangeFeed(
+      { ...options, change: options.change && loading.merging(options.change) },
+      this.hooks,
+      this.calls,
+    );
     documents.onUpdate = (name, update) => {
       this.rooms.onUpdate(name, update);
       this.feed.onChange(name);
     };
+    documents.onUnload = (name) => this.rooms.sendAway(name);
     documents.onRevoked = () => this.checkRevoked();
     documents.onInstall = () => {
       this.checkpointedBytes = 0;
+      for (const name of this.rooms.names()) {
+        if (documents.documents.get(name)?.isUnloaded === true) this.rooms.sendAway(name);
+      }
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
     };
     const stopListening = group.listen(({ type }) => {
@@ -108,10 +132,17 @@ export class DocumentGateway {
         // log would report older content than it did before the restart.
         const { role, hasCaughtUp } = group.status();
         this.feed.lead(role === "leader" && hasCaughtUp);
+        this.dropping.lead(role === "leader" && hasCaughtUp);
       }
       if (type === "restored") this.checkRevoked();
     });
-    this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
+    const stopRefreshing = loading.startRefreshing((name) => this.rooms.isOpen(name));
+    this.stops = [
+      stopListening,
+      stopRefreshing,
+      this.dropping.close,
+      clock.every(TICK_MS, () => this.tick()),
+    ];
   }
 
   /** Returns the statistics for the node's status and metrics. */
@@ -156,12 +187,17 @@ export class DocumentGateway {
     this.connections.delete(socket);
   }
 
-  /** Shuts the gateway down, and disconnects its clients so that they move to other nodes. */
-  close(): void {
+  /** Disconnects all clients before a shutdown, so that they move to other nodes. */
+  dismissClients(): void {
     for (const socket of this.connections.keys())
       socket.close(CLOSE.restart, "this node is stopping");
+  }
+
+  /** Shuts the gateway down. */
+  close(): void {
+    this.dismissClients();
     for (const stop of this.stops) stop();
-    this.cancelUnloading?.();
+    this.cancelClosing?.();
     this.feed.lead(false);
     this.hooks.close();
     this.calls.close();
@@ -171,7 +207,7 @@ export class DocumentGateway {
   private tick(): void {
     this.nodes = this.options.nodes();
     this.rooms.expire();
-    this.unload();
+    this.closeIdle();
     this.checkLeader();
     for (const connection of this.connections.values()) connection.tick();
   }
@@ -195,10 +231,10 @@ export class DocumentGateway {
   }
 
   /** Writes idle documents to disk and closes them. If the time budget runs out, it continues after a pause. */
-  private unload(): void {
+  private closeIdle(): void {
     const { documents, group, clock } = this.options;
     const beforeMs = group.nowMs - IDLE_MS;
-    const deadline = clock.now() + UNLOADING_MS;
+    const deadline = clock.now() + CLOSING_MS;
     let changedBytes = 0;
     for (const document of documents.openDocuments()) {
       if (document.changedMs >= beforeMs) {
@@ -214,8 +250,8 @@ export class DocumentGateway {
         if (!(error instanceof ValueLost)) throw error;
       }
       if (clock.now() <= deadline) continue;
-      this.cancelUnloading?.();
-      this.cancelUnloading = clock.after(10 * UNLOADING_MS, () => this.unload());
+      this.cancelClosing?.();
+      this.cancelClosing = clock.after(10 * CLOSING_MS, () => this.closeIdle());
       return;
     }
     if (changedBytes < REREAD_BYTES) this.shortenLog();

@@ -62,6 +62,8 @@ const MESSAGE_BYTES = 100 << 20;
 export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /** Interval between pings. A client that sends nothing between two pings is considered gone. */
 const PING_MS = 30_000;
+/** The share of a shutdown's grace period for which clients stay connected, to get their last acknowledgements. */
+const ACKNOWLEDGING_SHARE = 1 / 4;
 
 /** The record codec of the awareness process, which never persists anything. */
 const NO_RECORDS: Codec<never> = {
@@ -226,15 +228,19 @@ export class DocumentServer {
   }
 
   /**
-   * Shuts down gracefully. First it waits, for at most `graceMs`, until edits are stored and the `change` hook has
-   * received all changes. Then it disconnects the clients, so that they move to other nodes.
+   * Shuts down gracefully, within `graceMs`. It acknowledges the edits in progress, disconnects the clients so that they
+   * move to other nodes, and waits until the `change` hook has received all changes.
    */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;
     const { editing, feed } = this.gateway;
     this.route.requests.close();
+    const deadline = performance.now() + graceMs;
+    await drain(() => editing.isBusy, graceMs * ACKNOWLEDGING_SHARE);
+    // Disconnect the clients before the last deliveries. While people keep typing, there would always be a newer edit.
+    this.gateway.dismissClients();
     feed.flush();
-    await drain(() => editing.isBusy || feed.isBusy, graceMs);
+    await drain(() => editing.isBusy || feed.isBusy, deadline - performance.now());
     this.inquiries.close();
     this.gateway.close();
     this.stopPinging();
@@ -268,6 +274,8 @@ function hooksOf(options: DocumentServerOptions) {
     change: hooks.change && hookCall(hooks.change),
     stateless: hooks.stateless && hookCall(hooks.stateless),
     hookMs: settings.documentsHookMs,
+    unloadMs: settings.documentsUnloadMs,
+    refreshMs: settings.documentsRefreshMs,
     changeMs: settings.documentsChangeMs,
     changeCalls: settings.documentsChangeCalls,
     onHookFailure,

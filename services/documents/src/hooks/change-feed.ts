@@ -11,6 +11,7 @@ import type { StoreCalls } from "../gateway/store-calls.ts";
 import type { Receipt } from "../state/changes.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { contextField, messageOf } from "./context.ts";
+import { encodeWhole } from "../storage/known-ids.ts";
 import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
 import type { DocumentChange } from "./hooks.ts";
 import { withContent } from "./readable.ts";
@@ -237,7 +238,7 @@ export class ChangeFeed {
       users: users.map(({ user }) => user),
       ...contextField(documents.changes.contextOf(name)),
       version,
-      update: documents.read(name).encode(),
+      update: encodeWhole(documents.read(name)),
       isDeleted: !documents.documents.get(name)!.exists,
     });
   }

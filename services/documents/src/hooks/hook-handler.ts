@@ -69,7 +69,8 @@ async function run(
   }
   if (call.type === "load" && load !== undefined) {
     const body = await load(call);
-    return body === null || body === undefined ? NOTHING : { status: 200, type: BYTES, body };
+    if (body === null || body === undefined) return NOTHING;
+    return body instanceof Uint8Array ? { status: 200, type: BYTES, body } : json(200, body);
   }
   if (call.type === "change" && change !== undefined) {
     await change({ ...call, update: Buffer.from(call.update, "base64") });

@@ -1,5 +1,7 @@
 /** The hooks through which a node consults and notifies the application, and their arguments. */
 
+import type { Json } from "@quorate/crdt/document";
+
 import type { ReadableContent } from "./readable.ts";
 
 /**
@@ -96,12 +98,17 @@ export interface Hooks {
     | ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>)
     | undefined;
   /**
-   * Returns a new document's initial content as a Yjs update, or nothing for an empty document. Clients wait for the
+   * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
+   * cluster does not have the document, and at each refresh (`--documents-refresh-ms`). Clients wait for the
    * result. Several nodes may call the hook for one document, but only one result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */
-  readonly load?: ((request: LoadRequest) => Awaitable<Uint8Array | null | undefined>) | undefined;
+  readonly load?:
+    | ((
+        request: LoadRequest,
+      ) => Awaitable<Uint8Array | Readonly<Record<string, Json>> | null | undefined>)
+    | undefined;
   /**
    * Called on the leader when a document has not changed for `--documents-change-ms`, or has kept changing for five times
    * as long. Each change is delivered at least once.

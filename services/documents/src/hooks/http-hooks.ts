@@ -3,6 +3,8 @@
  * hook's name in `type` and any `update` in base64. The application's side is in `hook-handler.ts`.
  */
 
+import type { Json } from "@quorate/crdt/document";
+
 import type { Grant, Hooks, StatelessAnswer } from "./hooks.ts";
 import { signedHeaders } from "./signature.ts";
 
@@ -32,7 +34,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
     });
     const { status } = response;
     const bytes = Buffer.from(await response.arrayBuffer());
-    if (statuses.includes(status)) return { status, bytes };
+    if (statuses.includes(status)) return { status, bytes, headers: response.headers };
     throw new Error(`status ${status}: ${bytes.toString("utf8", 0, 200)}`);
   };
   const all: Hooks = {
@@ -42,8 +44,10 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       return status === 200 ? (JSON.parse(bytes.toString()) as Grant) : undefined;
     },
     load: async (request) => {
-      const { status, bytes } = await post("load", request, [200, 204]);
-      return status === 200 ? bytes : undefined;
+      const { status, bytes, headers } = await post("load", request, [200, 204]);
+      if (status === 204) return undefined;
+      const isJson = headers.get("content-type")?.startsWith("application/json") === true;
+      return isJson ? (JSON.parse(bytes.toString()) as Record<string, Json>) : bytes;
     },
     change: (change) => {
       const update = Buffer.from(change.update).toString("base64");

@@ -3,10 +3,9 @@
  * extension.
  */
 
-import { includes } from "@quorate/crdt/document";
-
+import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
-import { copyOf, type ReadableContent, withContent } from "./readable.ts";
+import { type ReadableContent, withContent } from "./readable.ts";
 
 export interface PostgresHooksOptions {
   /**
@@ -30,7 +29,7 @@ export interface PostgresHooksOptions {
 
 /** A `Pool` or a `Client` of `pg`. */
 interface Database {
-  query(sql: string, values: unknown[]): Promise<{ rows: unknown[]; rowCount: number | null }>;
+  query(sql: string, values: unknown[]): Promise<{ rows: unknown[] }>;
 }
 
 /**
@@ -38,6 +37,9 @@ interface Database {
  * node calls it again later.
  */
 const ATTEMPTS = 10;
+/** Memory limit for the cache of rows, and the memory that a row takes besides its content. */
+const RECENT_BYTES = 64 << 20;
+const ROW_BYTES = 1000;
 
 /**
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
@@ -52,7 +54,7 @@ export function postgresHooks(
   database: Database,
   { table: given = "documents", columns = {} }: PostgresHooksOptions = {},
 ): {
-  readonly load: (request: LoadRequest) => Promise<Uint8Array | undefined>;
+  readonly load: (request: Pick<LoadRequest, "document">) => Promise<Uint8Array | undefined>;
   readonly change: (change: Pick<DocumentChange, "document" | "update">) => Promise<void>;
 } {
   const table = given.split(".").map(quoted).join(".");
@@ -60,41 +62,80 @@ export function postgresHooks(
   const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
   const written = [data, ...forms.map((form) => quoted(columns[form]!))];
   const places = written.map((_, index) => `$${index + 2}`).join();
-  // `xmin` changes with each write of a row, so it serves as the version for a compare-and-swap.
-  const select = `SELECT NULLIF(${data}, '') AS data, xmin::text FROM ${table} WHERE ${name} = $1`;
+  // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
+  const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data
+    FROM ${table} WHERE ${name} = $1`;
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
-    ON CONFLICT (${name}) DO NOTHING`;
+    ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
-    WHERE ${name} = $1 AND xmin::text = $${written.length + 2}`;
-  const rowOf = async (document: string) => {
-    const { rows } = await database.query(select, [document]);
-    return rows[0] as { readonly data: Uint8Array | null; readonly xmin: string } | undefined;
+    WHERE ${name} = $1 AND xmin::text = $${written.length + 2} RETURNING xmin::text`;
+  const recent = new RecentRows();
+  const rowOf = async (document: string): Promise<Row | undefined> => {
+    const known = recent.get(document);
+    const { rows } = await database.query(select, [document, known?.xmin ?? ""]);
+    const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
+    if (found === undefined) return undefined;
+    const row =
+      found.xmin === known?.xmin
+        ? known
+        : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
+    recent.set(document, row);
+    return row;
   };
   return {
     load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
     change: async ({ document, update }) => {
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
-        const content = withContent({ update: row?.data ? merged(update, row.data) : update });
+        const whole = row?.data ? merged(update, row.data) : update;
+        const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
-        const values = [document, Buffer.from(content.update), ...derived];
-        const { rowCount } = await (row === undefined
+        const values = [
+          document,
+          Buffer.from(whole.buffer, whole.byteOffset, whole.length),
+          ...derived,
+        ];
+        const { rows } = await (row === undefined
           ? database.query(insert, values)
           : database.query(replace, [...values, row.xmin]));
-        if (rowCount === 1) return;
+        const stored = rows[0] as Pick<Row, "xmin"> | undefined;
+        if (stored !== undefined) return recent.set(document, { data: whole, xmin: stored.xmin });
       }
       throw new Error(`the row of ${document} keeps changing, or a policy forbids writing it`);
     },
   };
 }
 
-function merged(update: Uint8Array, stored: Uint8Array): Uint8Array {
-  if (includes(copyOf(update), stored)) return update;
-  // Load the stored document first, and merge the update into it. An outdated update may still contain content that was
-  // deleted since, and this order keeps that content out of the row.
-  const doc = copyOf(stored);
-  doc.apply(update);
-  return doc.encode();
+/** A row's content, and its `xmin`. That changes with each write, so it serves as the row's version. */
+interface Row {
+  readonly data: Uint8Array | null;
+  readonly xmin: string;
+}
+
+/** The rows that were used last. While a row's version stays the same, it is neither transferred nor decoded again. */
+class RecentRows {
+  private readonly rows = new Map<string, Row>();
+  private bytes = 0;
+
+  get(name: string): Row | undefined {
+    return this.rows.get(name);
+  }
+
+  set(name: string, row: Row): void {
+    this.delete(name);
+    this.rows.set(name, row);
+    this.bytes += ROW_BYTES + (row.data?.length ?? 0);
+    for (const oldest of this.rows.keys()) {
+      if (this.bytes <= RECENT_BYTES) return;
+      this.delete(oldest);
+    }
+  }
+
+  private delete(name: string): void {
+    const row = this.rows.get(name);
+    if (row !== undefined) this.bytes -= ROW_BYTES + (row.data?.length ?? 0);
+    this.rows.delete(name);
+  }
 }
 
 /**

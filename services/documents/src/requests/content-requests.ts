@@ -3,8 +3,10 @@
  * the node.
  */
 
+import { randomInt } from "node:crypto";
+
 import { ValueLost } from "@quorate/consensus";
-import { contentOf, type Doc, textOf } from "@quorate/crdt/document";
+import { contentOf, type Doc, type Json, textOf, writeContent } from "@quorate/crdt/document";
 import { type HttpResponse, json } from "@quorate/http";
 
 import type { Send } from "../client/content.ts";
@@ -16,13 +18,14 @@ import type { DocumentGateway } from "../gateway/gateway.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
+import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 
 export interface ContentRequest {
   readonly name: string;
   readonly query: URLSearchParams;
-  /** The update to apply, or undefined for a read. */
-  readonly update?: Uint8Array | undefined;
+  /** An update to apply, JSON text to write, or undefined for a read. */
+  readonly body?: Uint8Array | string | undefined;
   readonly author?: Author | undefined;
 }
 
@@ -60,6 +63,8 @@ export class ContentRequests {
    * {@link close}.
    */
   private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
+  /** For each document, the latest write of JSON that has no answer yet. */
+  private readonly writes = new Map<string, Promise<unknown>>();
 
   constructor(documents: DocumentStore, gateway: DocumentGateway) {
     this.documents = documents;
@@ -74,7 +79,7 @@ export class ContentRequests {
   trusted(user: string | undefined, context?: string): Send {
     const { admission } = this.gateway;
     const author = user === undefined ? undefined : admission.authorOf(user, context);
-    return async (name, query, update) => {
+    return async (name, query, body) => {
       const fault = faultOf(name, query);
       if (fault !== "") return refusal("badRequest", fault);
       const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) =>
@@ -82,7 +87,7 @@ export class ContentRequests {
       );
       if (hindrance?.type === "damaged") return refusal("damaged", hindrance.reason);
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
-      return this.answer({ name, query, update, author });
+      return this.answer({ name, query, body, author });
     };
   }
 
@@ -95,9 +100,11 @@ export class ContentRequests {
   /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
   async answer(request: ContentRequest): Promise<Answer> {
     try {
-      return request.update === undefined
-        ? this.read(request)
-        : await this.apply(request, request.update);
+      const { body } = request;
+      if (body === undefined) return this.read(request);
+      return await (typeof body === "string"
+        ? this.write(request, body)
+        : this.apply(request, body));
     } catch (error) {
       if (isInvalid(error)) return refusal("badRequest", error.message);
       if (!(error instanceof ValueLost)) throw error;
@@ -125,6 +132,36 @@ export class ContentRequests {
         resolve(value);
       });
     });
+  }
+
+  /**
+   * Stores the difference between a document and JSON. Writes to one document take turns, because two differences that
+   * were computed from the same state would both be applied, and insert their common text twice.
+   */
+  private async write(request: ContentRequest, text: string): Promise<Answer> {
+    const { name } = request;
+    let content: Json;
+    try {
+      content = JSON.parse(text) as Json;
+    } catch (error) {
+      return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
+    }
+    const run = async (): Promise<Answer> => {
+      if (this.documents.documents.get(name)?.isUnloaded === true)
+        return refusal("unavailable", "the document was unloaded");
+      const client = randomInt(1, 2 ** 32);
+      const update = differenceOf(this.documents.read(name), client, (copy) =>
+        writeContent(copy, content),
+      );
+      return await this.apply(request, update);
+    };
+    const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
+    this.writes.set(name, turn);
+    try {
+      return await turn;
+    } finally {
+      if (this.writes.get(name) === turn) this.writes.delete(name);
+    }
   }
 
   private read({ name, query }: ContentRequest): Answer {

@@ -1,5 +1,5 @@
 /**
- * The HTTP routes `GET` and `PATCH /documents/NAME`. They allow the same web origins and users as the WebSocket
+ * The HTTP routes `GET`, `PATCH` and `PUT /documents/NAME`. They allow the same web origins and users as the WebSocket
  * endpoint.
  */
 
@@ -17,7 +17,7 @@ export interface RouteOptions {
   readonly updateBytes: number;
 }
 
-const METHODS = ["GET", "HEAD", "PATCH"];
+const METHODS = ["GET", "HEAD", "PATCH", "PUT"];
 /** Timeout for uploading an update. */
 const UPLOAD_MS = 600_000;
 
@@ -56,7 +56,7 @@ async function answerAllowed(
   const { method = "", headers } = request;
   if (method === "OPTIONS") return preflight(request);
   if (!METHODS.includes(method)) {
-    const error = `${method} is not allowed: GET reads a document, and PATCH applies an update`;
+    const error = `${method} is not allowed: GET reads a document, PATCH applies an update, and PUT writes JSON`;
     return { ...json(405, { error }), headers: { Allow: METHODS.join(", ") } };
   }
   const { name, parameters: query } = roomOf(end);
@@ -69,11 +69,12 @@ async function answerAllowed(
   if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
   if (admitted.type === "damaged") return refusal("damaged", admitted.reason);
   if (admitted.type !== "granted") return refusal("unavailable", admitted.reason);
-  if (method !== "PATCH") return requests.answer({ name, query });
+  if (method === "GET" || method === "HEAD") return requests.answer({ name, query });
   if (!admitted.canWrite) return refusal("forbidden", "this client may only read");
   const update = await readBytes(request, updateBytes, UPLOAD_MS);
   if (!(update instanceof Uint8Array)) return json(update.status, { error: update.error });
-  return requests.answer({ name, query, update, author: admitted.author });
+  const body = method === "PUT" ? new TextDecoder().decode(update) : update;
+  return requests.answer({ name, query, body, author: admitted.author });
 }
 
 function preflight({ headers }: IncomingMessage): HttpResponse {

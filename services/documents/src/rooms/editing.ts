@@ -221,6 +221,8 @@ function contextBytesOf(edits: readonly Submitted[]): number {
 
 function outcomeOf(result: EditResult): EditOutcome {
   if (result.type === "done") return { type: "stored", isWaiting: result.isWaiting };
+  // Treat this like a lost command: the client reconnects, which loads the document, and sends the edit again.
+  if (result.reason === "unloaded") return { type: "unknown", reason: result.text };
   return { type: result.reason === "malformed" ? "invalid" : "refused", reason: result.text };
 }
 

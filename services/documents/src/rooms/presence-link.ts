@@ -8,6 +8,7 @@ import {
   bytes,
   type Codec,
   type Context,
+  list,
   type NodeId,
   oneOf,
   type Process,
@@ -39,6 +40,8 @@ export type PresenceMessage =
     }
   /** Asks for the states of the other node's clients. */
   | { readonly type: "ask"; readonly document: string }
+  /** Lists documents that the sender's clients have open, so that the leader does not unload them. */
+  | { readonly type: "open"; readonly documents: readonly string[] }
   | { readonly type: "stateless"; readonly document: string; readonly payload: string };
 
 export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
@@ -47,6 +50,7 @@ export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
   stateless: [3, { document: text, payload: text }],
   inquiry: [4, { id: uint, topic: oneOf(["users", "failures"]), document: text }],
   answer: [5, { id: uint, json: text }],
+  open: [10, { documents: list(text) }],
 });
 
 export type PresenceVocabulary = VocabularyOf<{

@@ -7,9 +7,10 @@ import { ValueLost } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Granted } from "../gateway/access.ts";
+import { CLOSE } from "../wire/channel.ts";
 import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
-import type { Session } from "./session.ts";
+import { Session } from "./session.ts";
 
 /** How long to wait before trying again to send a document that is damaged on disk. It is usually repaired by then. */
 const RESEND_MS = 500;
@@ -17,6 +18,8 @@ const RESEND_MS = 500;
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
   /** Sends a message to some nodes; by default to all others. */
   readonly tell: (message: PresenceMessage, to?: readonly NodeId[]) => void;
+  /** Called when another node reports the documents that its clients have open. */
+  readonly onOpenElsewhere?: (names: readonly string[]) => void;
 }
 
 export class Rooms {
@@ -43,6 +46,19 @@ export class Rooms {
   /** Returns the permission of each session that has a document open on this node. */
   permissionsIn(name: string): readonly Granted[] {
     return Array.from(this.rooms.get(name)?.sessions ?? [], ({ permission }) => permission);
+  }
+
+  /** Returns the names of the documents that this node's clients have open. */
+  names(): readonly string[] {
+    return [...this.rooms.keys()];
+  }
+
+  /** Disconnects a document's clients because it was unloaded. They reconnect, which loads it again. */
+  sendAway(name: string): void {
+    for (const session of this.rooms.get(name)?.sessions ?? []) {
+      if (session instanceof Session)
+        session.socket.close(CLOSE.tryLater, "the document was unloaded");
+    }
   }
 
   /** Returns a document's room, and creates it if needed. The room stays open until its last session has left. */
@@ -122,6 +138,7 @@ export class Rooms {
     }
     const { from, message } = output;
     if (message.type === "inquiry" || message.type === "answer") return;
+    if (message.type === "open") return this.options.onOpenElsewhere?.(message.documents);
     const room = this.rooms.get(message.document);
     if (room === undefined) return;
     if (message.type === "ask") {

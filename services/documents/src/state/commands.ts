@@ -36,11 +36,25 @@ interface AnonymousEdit {
 
 export interface Edit extends AnonymousEdit {
   readonly author?: Author | undefined;
-  /**
-   * Whether this is the initial content from the `load` hook. It has no effect if a document of that name has ever
-   * existed.
-   */
-  readonly isLoad?: boolean | undefined;
+  /** Present if the update comes from the `load` hook. */
+  readonly load?: Load | undefined;
+}
+
+const LOADS = [
+  /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
+  "row",
+  /** Like `row`, but the update also deletes what the document had before it was unloaded. The application gets it as a change. */
+  "replacement",
+  /** The application has no content for an unloaded document. */
+  "nothing",
+  /** What another instance of the application has stored. It is merged into the loaded document. */
+  "refresh",
+] as const;
+
+export interface Load {
+  readonly kind: (typeof LOADS)[number];
+  /** How often the document had been unloaded when the hook was called. After a further unload, its result is outdated. */
+  readonly unloads: number;
 }
 
 /** Gives a document the content of a version. */
@@ -94,6 +108,10 @@ export type DocumentCommand =
    * sync.
    */
   | { readonly type: "deleteDamaged"; readonly name: string }
+  /** Discards a document with its versions and undelivered changes, so that it is loaded again at its next use. */
+  | { readonly type: "unload"; readonly name: string }
+  /** Unloads a document, unless it has undelivered changes or a labelled version. */
+  | { readonly type: "drop"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
@@ -103,6 +121,7 @@ export type DocumentCommand =
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
+const load = option(struct<Load>({ kind: oneOf(LOADS), unloads: uint }));
 
 /**
  * The tags are stored in logs, so never renumber them. Tag 4 is no longer supported: a member that finds it in the log
@@ -114,12 +133,14 @@ const COMMANDS = {
   keep: [3, { name: text, label: text }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
-  edits: [7, { edits: list(struct<Edit>({ ...edit, author, isLoad: option(bool) })) }],
+  edits: [7, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   deleteDamaged: [10, { name: text }],
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
+  unload: [15, { name: text }],
+  drop: [16, { name: text }],
 } as const;
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
@@ -148,6 +169,8 @@ const REFUSALS = [
   "incomplete",
   /** The author's access was revoked. */
   "revoked",
+  /** The document was unloaded. The edit can be sent again once it has been loaded. */
+  "unloaded",
 ] as const;
 
 export type EditResult =

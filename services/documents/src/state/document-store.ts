@@ -21,6 +21,7 @@ import {
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
+import type { Remains } from "../storage/rows.ts";
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes } from "./changes.ts";
 import {
@@ -30,6 +31,7 @@ import {
   type Edit,
   type EditResult,
   isKnown,
+  type Load,
   type Restore,
   resultCodec,
 } from "./commands.ts";
@@ -62,6 +64,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onRevoked: () => void = () => {};
   /** Called whenever this node applies a change to a document. It is not part of the replicated state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
+  /** Called whenever this node unloads a document. It is not part of the replicated state. */
+  onUnload: (name: string) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
   /**
@@ -119,13 +123,41 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Opens a document, which the caller must not change. Returns an empty one if it does not exist.
+   * Opens a document, which the caller must not change. Returns an empty one if it does not exist or is unloaded.
    * @throws ValueLost if this node's disk has lost the document.
    */
   read(name: string): Doc {
     const document = this.documents.get(name);
-    if (document === undefined) return new StoredDocument(this.contents, name).open();
+    // The remains of an unloaded document must never reach a client, because they would delete all of its content.
+    if (document === undefined || document.isUnloaded)
+      return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
+  }
+
+  /** Whether the cluster has a document, perhaps as a deleted one. If not, the `load` hook is asked for it. */
+  isLoaded(name: string): boolean {
+    return this.documents.get(name)?.isUnloaded === false;
+  }
+
+  /** Returns how often a document has been unloaded. */
+  unloadsOf(name: string): number {
+    return this.documents.get(name)?.unloads ?? 0;
+  }
+
+  /**
+   * Returns what is left of a document, or undefined unless it is unloaded.
+   * @throws ValueLost if this node's disk has lost it.
+   */
+  remainsOf(name: string): Remains | undefined {
+    const document = this.documents.get(name);
+    if (document?.deletedUnits === undefined) return undefined;
+    return { doc: this.opened.open(document), deletedUnits: document.deletedUnits };
+  }
+
+  /** Whether a document can be unloaded without losing an undelivered change or a labelled version. */
+  mayDrop(name: string): boolean {
+    if (!this.isLoaded(name) || this.changes.pending.has(name)) return false;
+    return this.documents.get(name)!.versions.every(({ label }) => label === "");
   }
 
   /**
@@ -312,6 +344,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
+    if (command.type === "drop" && !this.mayDrop(command.name)) return DONE;
+    if (command.type === "unload" || command.type === "drop")
+      return this.unload(command.name, timeMs);
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -327,6 +362,48 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       this.onUpdate(command.name, update);
       this.opened.close(document);
     }
+    return DONE;
+  }
+
+  /**
+   * Unloads a document. Even an unknown one gets an entry, because its `load` hook may be running, and must not store
+   * the row that the application has just replaced.
+   */
+  private unload(name: string, timeMs: number): EditResult {
+    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+    this.capture(document);
+    this.opened.open(document);
+    document.unload(timeMs);
+    this.documents.set(name, document);
+    this.opened.close(document);
+    this.changes.confirm({ name, version: Infinity });
+    this.onUnload(name);
+    return DONE;
+  }
+
+  /** Stores content from the `load` hook, unless another node's load or a further unload came first. */
+  private load({ name, update }: Edit, { kind, unloads }: Load, timeMs: number): EditResult {
+    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (kind === "refresh"))
+      return DONE;
+    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+    this.capture(document);
+    if (kind === "nothing") {
+      // The document is now like a deleted one, so that no client can bring its former content back.
+      document.deletedUnits = undefined;
+      return DONE;
+    }
+    if (kind === "refresh") this.opened.open(document);
+    try {
+      if (kind === "refresh") document.apply(update, timeMs);
+      else document.reload(update, timeMs);
+    } catch (error) {
+      return malformed(error);
+    }
+    this.documents.set(name, document);
+    this.opened.open(document);
+    // The application already has its own content. It lacks only the deletions that a replacement adds.
+    if (kind === "replacement") this.changes.add(name, "", timeMs);
+    this.onUpdate(name, update);
     return DONE;
   }
 
@@ -353,11 +430,12 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private edit(edit: Edit, timeMs: number): EditResult {
-    const { name, schema, isFirst, update, author, isLoad = false } = edit;
-    if (isLoad && this.documents.has(name)) return DONE;
+    const { name, schema, isFirst, update, author, load } = edit;
+    if (load !== undefined) return this.load(edit, load, timeMs);
     if (this.revocations.isRevoked(author, name))
       return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+    if (document.isUnloaded) return refused("unloaded", "the document is being loaded again");
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
       return refused("schema", text);
@@ -372,13 +450,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       if (!document.exists && includes(document.open(), update)) return DONE;
       document.apply(update, timeMs);
     } catch (error) {
-      // Turn any error into a refusal. The same update causes it on every node, and must not stop them all.
-      return refused("malformed", error instanceof Error ? error.message : String(error));
+      return malformed(error);
     }
     document.schema = schema;
     this.documents.set(name, document);
-    // Do not report the initial content as a change, because it came from the application.
-    if (!isLoad) this.record(document, author, timeMs);
+    this.record(document, author, timeMs);
     this.onUpdate(name, update);
     return isIncomplete(this.opened.open(document), update) ? WAITING : DONE;
   }
@@ -395,9 +471,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 }
 
-function checksumOf({ name, checksum, versions, restores }: StoredDocument): number {
+function checksumOf({ name, checksum, versions, restores, unloads }: StoredDocument): number {
   const bytes = utf8(name);
-  return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
+  return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores + unloads;
+}
+
+/** Turns any error of an update into a refusal. The same update causes it on every node, and must not stop them all. */
+function malformed(error: unknown): EditResult {
+  return refused("malformed", error instanceof Error ? error.message : String(error));
 }
 
 function refused(

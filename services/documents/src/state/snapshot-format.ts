@@ -52,6 +52,8 @@ const PENDING_CHANGE = 25;
 /** A row with the version number of the last change to any document. */
 const LAST_CHANGE = 22;
 const REVOCATION = 24;
+/** A row that tells how often the preceding document was unloaded, and whether it still is. It is omitted if it never was. */
+const UNLOADS = 30;
 
 const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
 const changeCodec = struct<PendingChange>({
@@ -65,6 +67,9 @@ const revocationCodec = struct<Revocation>({
   epoch: uint,
   timeMs: uint,
 });
+
+type Unloads = Pick<StoredDocument, "unloads" | "deletedUnits">;
+const unloadsCodec = struct<Unloads>({ unloads: uint, deletedUnits: option(uint) });
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
@@ -87,6 +92,7 @@ interface Row {
   readonly state: DocumentState;
   readonly versions: readonly Version[];
   readonly restores: number;
+  readonly unloads: Unloads | undefined;
   readonly authors: readonly Authorship[];
   readonly base: Content | undefined;
 }
@@ -107,6 +113,8 @@ export class DocumentRows implements RowSource {
   private versions: readonly Version[] = [];
   /** How often the document being written was restored. It is reset to 0 once that number is in the snapshot. */
   private restores = 0;
+  /** The unloads of the document being written, until they are in the snapshot. */
+  private unloads: Unloads | undefined;
   /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];
   /**
@@ -157,6 +165,11 @@ export class DocumentRows implements RowSource {
       this.restores = 0;
       return RESTORES;
     }
+    if (this.unloads !== undefined) {
+      unloadsCodec.write(writer, this.unloads);
+      this.unloads = undefined;
+      return UNLOADS;
+    }
     if (this.authors.length > 0) {
       authorsCodec.write(writer, this.authors);
       this.authors = [];
@@ -178,6 +191,7 @@ export class DocumentRows implements RowSource {
     if (row === undefined) return this.writeOther(writer);
     this.versions = row.versions;
     this.restores = row.restores;
+    this.unloads = row.unloads;
     this.authors = row.authors;
     this.base = row.base;
     documentCodec.write(writer, row.state);
@@ -226,8 +240,9 @@ export class DocumentRows implements RowSource {
 
 function rowOf(document: StoredDocument): Row {
   const state = document.state();
-  const { versions, restores, authors, base } = document;
-  return { state, versions, restores, authors, base };
+  const { versions, restores, authors, base, deletedUnits } = document;
+  const unloads = document.unloads > 0 ? { unloads: document.unloads, deletedUnits } : undefined;
+  return { state, versions, restores, unloads, authors, base };
 }
 
 export class DocumentReader implements RowSink {
@@ -261,6 +276,8 @@ export class DocumentReader implements RowSink {
       last.addVersion({ timeMs, label, content: contentCodec.read(reader) });
     } else if (kind === RESTORES && last !== undefined) {
       last.restores = uint.read(reader);
+    } else if (kind === UNLOADS && last !== undefined) {
+      Object.assign(last, unloadsCodec.read(reader));
     } else if (kind === AUTHORS && last !== undefined) {
       last.authors = authorsCodec.read(reader);
     } else if (kind === PENDING_CHANGE) {

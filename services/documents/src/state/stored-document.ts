@@ -9,9 +9,11 @@
 
 import type { ValueRef } from "@quorate/consensus";
 import {
+  deletedUnits,
   Doc,
   docBefore,
   erasureOf,
+  idsOf,
   joinDeltas,
   load,
   reverseDelta,
@@ -62,6 +64,13 @@ export class StoredDocument {
   authors: readonly Authorship[] = [];
   /** How often the document has been restored. A deletion does not reset this count. */
   restores = 0;
+  /** How often the document has been unloaded. */
+  unloads = 0;
+  /**
+   * Defined while the document is unloaded: how many of its units had been deleted before. The next load uses it to tell
+   * whether the application has put an earlier state back.
+   */
+  deletedUnits: number | undefined;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
   /**
@@ -103,6 +112,11 @@ export class StoredDocument {
    */
   get exists(): boolean {
     return this.edits > 0;
+  }
+
+  /** Whether the document waits to be loaded again. Only the ids of its content are kept meanwhile. */
+  get isUnloaded(): boolean {
+    return this.deletedUnits !== undefined;
   }
 
   get isStored(): boolean {
@@ -159,6 +173,35 @@ export class StoredDocument {
    */
   apply(update: Uint8Array, timeMs: number): void {
     this.open().apply(update);
+    this.noteEdit(update, timeMs);
+  }
+
+  /** Discards the content and all versions, and keeps only their ids. */
+  unload(timeMs: number): void {
+    this.unloads++;
+    if (this.isUnloaded) return;
+    const [ids, { schema }] = [idsOf(this.open()), this];
+    this.delete(timeMs);
+    this.schema = schema;
+    this.deletedUnits = deletedUnits(ids, ids);
+  }
+
+  /**
+   * Replaces what is left of an unloaded document by this content.
+   * @throws DocumentError if the update is invalid; the document is unchanged then.
+   */
+  reload(update: Uint8Array, timeMs: number): void {
+    const doc = new Doc(this.contents.options);
+    doc.apply(update);
+    this.doc = doc;
+    this.deletedUnits = undefined;
+    this.checksum = 0;
+    this.resize(0);
+    this.noteEdit(update, timeMs);
+  }
+
+  /** Does the bookkeeping for an update that has been applied. */
+  private noteEdit(update: Uint8Array, timeMs: number): void {
     const { content } = this;
     this.content = undefined;
     if (content !== undefined) this.former = { stamp: this.stamp, ref: content.ref };

@@ -15,7 +15,7 @@ import type { Down, Up } from "../link-channel.ts";
 import { letterOf } from "../notes.ts";
 
 export type Host = GatewayHost<DocumentStore>;
-export type Request = Up | Revoke;
+export type Request = Up | Revoke | { readonly type: "drop"; readonly name: string };
 export type Revoke = Extract<DocumentCommand, { type: "revoke" | "revokeDocument" }>;
 export type Run = ServiceRun<DocumentStore, Request, Down>;
 
@@ -34,6 +34,10 @@ export const GUARANTEES: readonly Guarantee[] = [
   {
     name: "context",
     sentence: "`load` gets a user's context, and `change` that of the last editor",
+  },
+  {
+    name: "reload",
+    sentence: "a document that was dropped and loaded again has all of its stored edits",
   },
 ];
 
@@ -81,9 +85,10 @@ export class Application {
         const context = JSON.stringify(user);
         return { type: "granted", canWrite, untilMs: Infinity, recheckMs, user, context };
       }),
-      // Return different content each time, like an application that builds the template anew.
-      load: this.unreliable(host, ({ context }) => {
+      // Unless the document has a row, return different content each time, like an application that builds the template anew.
+      load: this.unreliable(host, ({ document, context }) => {
         if (context === undefined) this.run.violated("context", "load has got no context");
+        if (this.hasRow(document)) return this.received.get(document)!.update;
         const doc = new Doc({ client: FIRST_TEMPLATE + this.loads });
         doc.root("template", SharedText).insert(0, letterOf(this.loads++));
         return doc.encode();
@@ -93,6 +98,19 @@ export class Application {
         this.unreliable(host, () => this.onChange(change))(change, reply, fail);
       },
     };
+  }
+
+  /** Whether the `change` hook has stored the document, so that `load` returns it. */
+  hasRow(name: string): boolean {
+    return this.received.has(name);
+  }
+
+  /** Checks a document as it was loaded against its letters at the time when it was dropped. */
+  checkReloaded(name: string, doc: Doc, dropped: string): void {
+    const text = textOf(doc);
+    this.run.mark("reloaded");
+    for (const letter of dropped)
+      if (!text.includes(letter)) this.run.violated("reload", `${name} has lost ${letter}`);
   }
 
   nextLetter(user: string, document: string): string {
@@ -175,6 +193,6 @@ function docOf({ update }: DocumentChange): Doc {
   return doc;
 }
 
-function textOf(doc: Doc): string {
+export function textOf(doc: Doc): string {
   return doc.root("text", SharedText).toString();
 }

@@ -13,7 +13,7 @@ export const BUGS: readonly PlantedBug[] = [
     sentence: "the state machine applies only the first load of a document",
     breaks: ["load-once"],
     ...SEARCH,
-    inStore: (store) => alterEdits(store, (edit) => ({ ...edit, isLoad: false })),
+    inStore: (store) => alterEdits(store, (edit) => ({ ...edit, load: undefined })),
   },
   {
     name: "failed-load-is-empty",
@@ -43,6 +43,15 @@ export const BUGS: readonly PlantedBug[] = [
         const receipts = command.receipts.map(({ name }) => ({ name, version }));
         execute({ ...command, receipts }, reply);
       };
+    },
+  },
+  {
+    name: "drops-undelivered-changes",
+    sentence: "a document is dropped only when the application has all of its changes",
+    breaks: ["reload"],
+    ...SEARCH,
+    inStore(store) {
+      store.mayDrop = (name) => store.isLoaded(name);
     },
   },
   {

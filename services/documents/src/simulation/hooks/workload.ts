@@ -1,6 +1,6 @@
 /**
  * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
- * application's hooks fail, and it bans users and locks documents.
+ * application's hooks fail, and it bans users and locks documents. Delivered documents are dropped and loaded again.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -9,9 +9,16 @@ import type { Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
 import type { DocumentGateway } from "../../gateway/gateway.ts";
 import { DocumentStore } from "../../state/document-store.ts";
 import type { PlantedBug } from "../bugs.ts";
-import type { Down } from "../link-channel.ts";
+import type { Down, Up } from "../link-channel.ts";
 import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
-import { Application, type Host, type Request, type Revoke, type Run } from "./application.ts";
+import {
+  Application,
+  type Host,
+  type Request,
+  type Revoke,
+  type Run,
+  textOf,
+} from "./application.ts";
 import { BUGS } from "./bugs.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -50,8 +57,17 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       changeMs: CHANGE_MS,
     });
     this.bug?.inGateway?.(gateway);
-    const { onUpdate } = machine;
+    const { onUpdate, onUnload } = machine;
+    /** The letters of each document after its last update on this node, and the documents that were dropped since. */
+    const [letters, dropped] = [new Map<string, string>(), new Set<string>()];
+    machine.onUnload = (name) => {
+      dropped.add(name);
+      onUnload(name);
+    };
     machine.onUpdate = (name, update) => {
+      if (dropped.delete(name))
+        application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
+      letters.set(name, textOf(machine.read(name)));
       application.checkTemplate(name, machine.read(name));
       application.checkRevoked(name, machine.read(name));
       application.checkComplete(name, machine.read(name), update);
@@ -63,6 +79,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
         onMessage: (up) => {
           if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
           else if (up.type === "revoke" || up.type === "revokeDocument") this.revoke(gateway, up);
+          else if (up.type === "drop") gateway.calls.execute(up, () => {});
         },
         onClose: () => handler.onClose(),
       };
@@ -81,6 +98,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     else if (choice === 6) application.downUntilMs = run.now + random.below(OUTAGE_MS);
     else if (choice === 7) this.ban(node);
     else if (choice < 11) this.recheck(node, choice === 8);
+    else if (choice < 14) this.dropAndVisit(node, `page ${this.newest - random.below(3)}`);
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
   }
 
@@ -114,8 +132,14 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     return `user ${this.application.banned.size + index}`;
   }
 
-  private visit(node: NodeId, index: number): void {
-    const name = `page ${this.newest}`;
+  /** Asks to drop a document even if it is open or has undelivered changes, while a visitor opens it again. */
+  private dropAndVisit(node: NodeId, name: string): void {
+    if (!this.application.hasRow(name)) return;
+    this.request(node, { type: "drop", name });
+    this.visit(node, 0, name);
+  }
+
+  private visit(node: NodeId, index: number, name = `page ${this.newest}`): void {
     const visit = { node, name, user: this.userAt(index), client: ++this.clients };
     const count = this.visitors.push(new Visitor(this.run, this.application, visit));
     if (count > VISITORS) this.visitors.shift()!.close();
@@ -134,7 +158,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     this.request(node, { type: "revokeDocument", document });
   }
 
-  private request(node: NodeId, command: Revoke): void {
+  private request(node: NodeId, command: Exclude<Request, Up>): void {
     const link = this.run.connect(node, { onMessage() {}, onClose() {} });
     link.send(command);
     link.close();

@@ -1,0 +1,39 @@
+/**
+ * Remembers the ids in the whole-document updates that pass between the node and the application's database. Finding
+ * out whether one state includes another then costs no decoding, which for a large document would take longer than
+ * storing it.
+ */
+
+import { covers, type Doc, type Ids, idsOf, idsOfUpdate } from "@quorate/crdt/document";
+
+const known = new WeakMap<Uint8Array, Ids>();
+
+/** Encodes a whole document, and remembers the ids in the result. */
+export function encodeWhole(doc: Doc): Uint8Array {
+  const update = doc.encode();
+  rememberIds(update, doc);
+  return update;
+}
+
+/** Remembers the ids in an update, by taking them from a document that consists of exactly that update. */
+export function rememberIds(update: Uint8Array, doc: Doc): void {
+  known.set(update, idsOf(doc));
+}
+
+/**
+ * Returns the ids in an update, which must not be modified afterwards.
+ * @throws DocumentError if the update is invalid.
+ */
+export function idsIn(update: Uint8Array): Ids {
+  let ids = known.get(update);
+  if (ids === undefined) known.set(update, (ids = idsOfUpdate(update)));
+  return ids;
+}
+
+/**
+ * Whether the update `whole` has everything in the update `part`.
+ * @throws DocumentError if one of them is invalid.
+ */
+export function hasAllOf(whole: Uint8Array, part: Uint8Array): boolean {
+  return covers(idsIn(whole), idsIn(part));
+}
