@@ -3,18 +3,21 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 
-import { getSchema } from "@tiptap/core";
-import { StarterKit } from "@tiptap/starter-kit";
-import { prosemirrorJSONToYDoc } from "@tiptap/y-tiptap";
 import express from "express";
 import pg from "pg";
-import { Documents } from "quorate/node";
-import * as Y from "yjs";
+import { Documents, postgresHooks } from "quorate/node";
 
 import { index, search } from "./search.mjs";
 import { addUser, logIn, logOut, userOf } from "./users.mjs";
 
-const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER } = process.env;
+const {
+  DATABASE_URL,
+  HOST = "127.0.0.1",
+  PORT = "3000",
+  NAME = "n1",
+  CLUSTER,
+  DISKLESS,
+} = process.env;
 
 const db = new pg.Pool({ connectionString: DATABASE_URL }).on("error", console.error);
 await db.query(readFileSync("schema.sql", "utf8"));
@@ -27,16 +30,17 @@ const heading = {
   attrs: { level: 1 },
   content: [{ type: "text", text: "Untitled" }],
 };
-const template = { type: "doc", content: [heading, { type: "paragraph" }] };
-const schema = getSchema([StarterKit]);
+const template = { default: { type: "doc", content: [heading, { type: "paragraph" }] } };
+const notes = postgresHooks(db, { table: "notes" });
 
 const documents = await Documents.start({
   name: NAME,
-  dataDir: `data/${NAME}`,
+  // Without a directory, the table is the only storage, and instances can come and go.
+  dataDir: DISKLESS ? undefined : `data/${NAME}`,
   flags: { host: HOST, cluster: CLUSTER },
   authenticate: ({ headers }) => userOf(db, headers.cookie),
-  load: () => Y.encodeStateAsUpdate(prosemirrorJSONToYDoc(schema, template, "default")),
-  change: (change) => index(db, change),
+  load: async (request) => (await notes.load(request)) ?? template,
+  change: (change) => Promise.all([notes.change(change), index(db, change)]),
 });
 
 const app = express().use(express.static("public"), express.json());

@@ -15,6 +15,7 @@ import { InstalledPackage } from "../package/installed-package.ts";
 import { Application } from "./applications.fixture.ts";
 import { useExample } from "./example-editor.fixture.ts";
 import { moveAndReturn } from "./from-hocuspocus.fixture.ts";
+import { deployWhileTyping } from "./rolling-deployment.fixture.ts";
 
 const installed = new InstalledPackage();
 const postgres = new PostgresServer();
@@ -30,6 +31,13 @@ after(async () => {
 
 test("the example editor", (t) => {
   return useExample(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
+});
+
+test("the example editor keeps every letter through rolling deployments without disks", (t) => {
+  return deployWhileTyping(
+    t,
+    new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")),
+  );
 });
 
 test("an application moves from Hocuspocus and back, as the guide says", (t) => {

@@ -16,9 +16,10 @@ import type { Application } from "./applications.fixture.ts";
 
 const COPIES = [0, 1, 2];
 /** The text of the editor, without the names at the carets. */
-const TEXT = `document.querySelector("#editor .tiptap").editor.getText({ blockSeparator: "|" })`;
+export const TEXT = `document.querySelector("#editor .tiptap").editor.getText({ blockSeparator: "|" })`;
 
-export async function useExample(t: TestContext, application: Application): Promise<void> {
+/** Copies the example into the application's folder, and bundles its page. */
+export async function buildExample(application: Application): Promise<void> {
   fs.cpSync(path.join(ROOT, "examples/editor"), application.directory, {
     recursive: true,
     filter: (file) => !/editor\/(node_modules|data)$/.test(file),
@@ -30,6 +31,16 @@ export async function useExample(t: TestContext, application: Application): Prom
     COMMAND_MS,
   );
   assert.equal(built.status, 0, built.stderr);
+}
+
+export async function launchBrowser(t: TestContext): Promise<Browser> {
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+  t.after(() => browser.close());
+  return browser;
+}
+
+export async function useExample(t: TestContext, application: Application): Promise<void> {
+  await buildExample(application);
   const { host } = application;
   const CLUSTER = COPIES.map((at) => `n${at}=${host}:${PORT_BASE + 1 + at * NODE_PORTS}`).join();
   const start = (at: number): Promise<void> => {
@@ -37,8 +48,7 @@ export async function useExample(t: TestContext, application: Application): Prom
     return application.start(`n${at}`, [process.execPath, "server.mjs"], variables);
   };
   await Promise.all(COPIES.map(start));
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
-  t.after(() => browser.close());
+  const browser = await launchBrowser(t);
   const open = (user: string, at: number) => logIn(browser, `http://${host}:${3000 + at}`, user);
   const [ann, bob] = await Promise.all([open("ann", 0), open("bob", 1)]);
   const shows = (text: string, ...pages: Page[]) =>
@@ -94,7 +104,7 @@ export async function useExample(t: TestContext, application: Application): Prom
   });
 }
 
-async function logIn(browser: Browser, url: string, user: string): Promise<Page> {
+export async function logIn(browser: Browser, url: string, user: string): Promise<Page> {
   const page = await (await browser.newContext()).newPage();
   // Use a generous timeout, because the machine may be busy and this test does not measure time.
   page.setDefaultTimeout(2 * DEADLINE_MS);
