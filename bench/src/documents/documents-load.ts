@@ -221,6 +221,12 @@ export class DocumentLoad {
     return { letters, delays: Float64Array.from(this.delays) };
   }
 
+  /** Types one letter, and waits until all editors have it. */
+  async typeLetter(): Promise<void> {
+    this.typeOne(this.typed++ % this.people.length);
+    await this.settled();
+  }
+
   close(): void {
     for (const { socket } of this.people) socket.close();
   }

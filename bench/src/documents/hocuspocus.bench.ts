@@ -25,7 +25,7 @@ import { Program } from "@quorate/testkit/programs";
 import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
 import { percentile, report, type Row } from "../report.ts";
 import { fill, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
-import { measureTyping, rowOf, type Server, startNodes } from "./servers.ts";
+import { HOCUSPOCUS, measureTyping, rowOf, type Server, startNodes } from "./servers.ts";
 
 const NODES = Number(process.env["QUORATE_BENCH_NODES"] ?? 1);
 const PEOPLE = 3;
@@ -42,25 +42,6 @@ const SETTINGS: LoadSettings = {
 const CLOSING_MS = 45_000;
 /** Number of documents that are opened one after another to measure the time to open. */
 const OPENED = 200;
-
-/**
- * Source code of the Hocuspocus server. It has the default settings, except that it does not disconnect idle editors.
- * Our editors are idle whenever another server is being measured.
- */
-const HOCUSPOCUS = `
-const { createRequire } = require("node:module");
-const [folder, connectionString, address, port] = process.argv.slice(1);
-const peer = createRequire(folder + "/");
-const pool = new (peer("pg").Pool)({ connectionString });
-const database = new (peer("@hocuspocus/extension-database").Database)({
-  fetch: async ({ documentName }) =>
-    (await pool.query("SELECT data FROM documents WHERE name = $1", [documentName])).rows[0]?.data ?? null,
-  store: ({ documentName, state }) =>
-    pool.query("INSERT INTO documents VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET data = $2", [documentName, state]),
-});
-const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(port), quiet: true, timeout: 3_600_000, extensions: [database] });
-pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
-`;
 
 /** Source of a program that embeds a Quorate node in its own thread and HTTP server, the way Hocuspocus is run. */
 const EMBEDDED = `

@@ -13,6 +13,25 @@ import { DocumentLoad, type LoadSettings } from "./documents-load.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
 
+/**
+ * Source code of the Hocuspocus server. It has the default settings, except that it does not disconnect idle editors.
+ * Our editors are idle whenever another server is being measured.
+ */
+export const HOCUSPOCUS = `
+const { createRequire } = require("node:module");
+const [folder, connectionString, address, port] = process.argv.slice(1);
+const peer = createRequire(folder + "/");
+const pool = new (peer("pg").Pool)({ connectionString });
+const database = new (peer("@hocuspocus/extension-database").Database)({
+  fetch: async ({ documentName }) =>
+    (await pool.query("SELECT data FROM documents WHERE name = $1", [documentName])).rows[0]?.data ?? null,
+  store: ({ documentName, state }) =>
+    pool.query("INSERT INTO documents VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET data = $2", [documentName, state]),
+});
+const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(port), quiet: true, timeout: 3_600_000, extensions: [database] });
+pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
+`;
+
 export interface Server {
   readonly name: string;
   readonly urls: readonly string[];

@@ -1,0 +1,142 @@
+/**
+ * Measures what storage in PostgreSQL costs an application, with embedded Quorate and with Hocuspocus 4. Both run on
+ * Node 22 with their default settings, on the same table layout. PostgreSQL's own CPU time is not counted.
+ *
+ *     npm run peers -- debian hocuspocus node-22
+ *     npm run bench -w bench -- document-storage
+ *
+ * It types six bursts of five letters into an open document of 2.5 MB, and waits after each burst until the row has
+ * changed. Then it opens 300 stored documents of 3,000 edits for the first time.
+ *
+ * `QUORATE_BENCH_SCALE` (1) shrinks both for a trial run. `QUORATE_BENCH_PROFILE` names a directory for CPU profiles.
+ */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import pg from "pg";
+import * as Y from "yjs";
+
+import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
+import { report } from "../report.ts";
+import { type Content, DocumentLoad, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
+import { HOCUSPOCUS } from "./servers.ts";
+
+const SCALE = Number(process.env["QUORATE_BENCH_SCALE"] ?? 1);
+const PROFILE = process.env["QUORATE_BENCH_PROFILE"];
+const DOCUMENTS = Math.ceil(300 * SCALE);
+const SESSIONS = Math.ceil(2330 * SCALE);
+const EDITS_PER_SESSION = 250;
+const BURSTS = 6;
+const LETTERS = 5;
+/** Time for a server to finish background work, such as closing documents, before its CPU time is read. */
+const SETTLE_MS = 1000;
+
+/** Source of an application that embeds Quorate. With an empty `dataDir`, the table is its only storage. */
+const QUORATE = `
+const [folder, connectionString, address, port, entry, dataDir] = process.argv.slice(1);
+const pool = new (require("node:module").createRequire(folder + "/")("pg").Pool)({ connectionString });
+import(entry).then(async ({ Documents, postgresHooks }) => {
+  await pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)");
+  const documents = await Documents.start({ ...(dataDir && { dataDir }), ...postgresHooks(pool) });
+  documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
+  process.once("SIGTERM", () => documents.stop().finally(() => process.exit()));
+});
+`;
+
+/** A text with a long history: each session types and corrects at a few places, under a client id of its own. */
+function longHistory(): Content {
+  const doc = new Y.Doc();
+  const text = doc.getText("text");
+  doc.clientID = 0;
+  text.insert(0, "ab");
+  let seed = 1;
+  const below = (count: number): number => (seed = (seed * 48_271) % 2_147_483_647) % count;
+  for (let session = 0; session < SESSIONS; session++) {
+    doc.clientID = 2 ** 31 + session;
+    doc.transact(() => {
+      // Edit near the start, because Yjs would take minutes to find random positions in so long a list.
+      let at = 2 + below(Math.min(200, text.length - 1));
+      for (let edit = 0; edit < EDITS_PER_SESSION; edit++) {
+        if (below(6) === 0 && at > 2) text.delete(--at, 1);
+        else text.insert(at++, String.fromCharCode(97 + below(26)));
+      }
+    });
+  }
+  return { client: 0, update: Y.encodeStateAsUpdate(doc), places: [[0, 1]] };
+}
+
+const settingsOf = (content: Content): LoadSettings => {
+  return { documents: 1, peoplePerDocument: 1, lettersPerSecond: 0, content, provider: "hocuspocus" };
+};
+
+/** Returns the CPU seconds of one server for opening, and for storing. */
+async function measure(source: string, ...flags: string[]): Promise<readonly [opening: number, storing: number]> {
+  const port = nextPortBase();
+  const url = `ws://${HOST}:${port}`;
+  const profiling = PROFILE === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${PROFILE}`];
+  const all = [...profiling, "-e", source, peerFile("hocuspocus", ""), databaseUrl, HOST, `${port}`, ...flags];
+  const server = new Program(peerFile("node-22", "env/bin/node"), all);
+  const timed = async (work: () => Promise<void>): Promise<number> => {
+    await pause(SETTLE_MS);
+    const before = cpuSeconds([server.pid]);
+    await work();
+    await pause(SETTLE_MS);
+    return cpuSeconds([server.pid]) - before;
+  };
+  const rowVersion = async (): Promise<unknown> =>
+    (await db.query<{ xmin: string }>("SELECT xmin::text FROM documents WHERE name = 'bench-0'")).rows[0]!.xmin;
+  try {
+    await server.prints(/listens/);
+    await db.query("INSERT INTO documents SELECT 'bench-' || n, $1 FROM generate_series(1, $2) AS n", [small.update, DOCUMENTS]);
+    await db.query("INSERT INTO documents VALUES ('bench-0', $1)", [large.update]);
+    const load = await DocumentLoad.open([url], settingsOf(large));
+    const storing = await timed(async () => {
+      for (let burst = 0; burst < BURSTS; burst++) {
+        const before = await rowVersion();
+        for (let letter = 0; letter < LETTERS; letter++) await load.typeLetter();
+        await until(async () => (await rowVersion()) !== before);
+      }
+    });
+    const opening = await timed(async () => {
+      for (let document = 1; document <= DOCUMENTS; document++) await timeToOpen(url, document, settingsOf(small));
+    });
+    load.close();
+    return [opening, storing];
+  } finally {
+    await server.terminate();
+    await db.query("DROP TABLE IF EXISTS documents");
+  }
+}
+
+const [small, large] = [writtenText(1, 3000), longHistory()];
+const postgres = new PostgresServer();
+await postgres.start();
+const databaseUrl = postgres.url.replace("@", `:${postgres.password}@`);
+const db = new pg.Pool({ connectionString: databaseUrl });
+const dataDir = mkdtempSync(path.join(tmpdir(), "documents-"));
+try {
+  const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
+  const peer = await measure(HOCUSPOCUS);
+  const results = { Hocuspocus: peer, "with dataDir": await measure(QUORATE, entry, dataDir), "without a disk": await measure(QUORATE, entry, "") };
+  report(
+    `opening ${DOCUMENTS} documents of ${small.update.length} bytes; storing ${BURSTS} edits of one with ${large.update.length} bytes`,
+    Object.entries(results).map(([server, [opening, storing]]) => ({
+      server,
+      "opening, CPU s": opening.toFixed(2),
+      "opening ratio": (opening / peer[0]).toFixed(2),
+      "storing, CPU s": storing.toFixed(2),
+      "storing ratio": (storing / peer[1]).toFixed(2),
+    })),
+  );
+} finally {
+  await db.end();
+  await postgres.remove();
+  rmSync(dataDir, { recursive: true });
+}
