@@ -55,6 +55,8 @@ class Person {
   readonly socket: WebSocketClient;
   /** Resolves when the document has been received. */
   readonly opened: Promise<void>;
+  /** Number of messages that have arrived. */
+  received = 0;
   private readonly client: number;
   /** The prefix that addresses the document in every Hocuspocus message. */
   private readonly address: Uint8Array;
@@ -67,6 +69,7 @@ class Person {
     this.address = isHocuspocus ? encode(text, name) : new Uint8Array();
     let onDocument = (): void => {};
     this.socket = new WebSocketClient(isHocuspocus ? url : `${url}/${name}`, (whole) => {
+      this.received++;
       const message = whole.subarray(this.address.length);
       if (message[0] !== SYNC) return;
       if (message[1] === STEP_1) this.send([SYNC, STEP_2], Buffer.of(0, 0));
@@ -113,8 +116,10 @@ class Person {
   }
 }
 
+let decoded: { readonly update: Uint8Array; readonly keys: readonly number[] } = { update: new Uint8Array(), keys: [] };
+
 /**
- * Returns the key (client and clock) of each letter in an update. There may be several, because Hocuspocus merges
+ * Returns the key (client and clock) of each letter in an update. There may be several, because servers merge
  * updates that arrive together.
  */
 function keysOf(update: Uint8Array): readonly number[] {
@@ -122,7 +127,12 @@ function keysOf(update: Uint8Array): readonly number[] {
     const reader = new Reader(update.subarray(2));
     return [uint.read(reader) * CLOCKS + uint.read(reader)];
   }
-  return Y.decodeUpdate(update).structs.map(({ id }) => id.client * CLOCKS + id.clock);
+  // Decoding is slow, and all people in a document get the same bytes, so remember the last result.
+  if (Buffer.compare(update, decoded.update) !== 0) {
+    const keys = Y.decodeUpdate(update).structs.map(({ id }) => id.client * CLOCKS + id.clock);
+    decoded = { update: new Uint8Array(update), keys };
+  }
+  return decoded.keys;
 }
 
 /**
@@ -225,6 +235,11 @@ export class DocumentLoad {
   async typeLetter(): Promise<void> {
     this.typeOne(this.typed++ % this.people.length);
     await this.settled();
+  }
+
+  /** The mean number of messages that a person has received so far. */
+  get messages(): number {
+    return this.people.reduce((sum, { received }) => sum + received, 0) / this.people.length;
   }
 
   close(): void {

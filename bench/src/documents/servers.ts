@@ -50,8 +50,9 @@ export interface Measured {
   readonly p99: number;
 }
 
-export async function startNodes(nodes: number): Promise<Server> {
-  const cluster = startQuorate({ services: "documents", names: NAMES.slice(0, nodes) });
+/** @param checkout - Another checkout of this repository, whose program is started instead of ours. */
+export async function startNodes(nodes: number, checkout?: string): Promise<Server> {
+  const cluster = startQuorate({ services: "documents", names: NAMES.slice(0, nodes) }, checkout);
   await cluster.ready;
   const urls = cluster.ports.map((port) => `ws://${HOST}:${port - 2}/documents`);
   const name = nodes === 1 ? "one node" : `${nodes} nodes`;

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Awareness } from "@quorate/crdt/document";
 import { bytes, Reader } from "@quorate/kernel";
 import { systemClock } from "@quorate/service";
 import * as Y from "yjs";
 
 import { messagesIn } from "../simulation/link-channel.ts";
+import { MESSAGE } from "../wire/messages.ts";
 import { Room } from "./room.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -69,4 +71,55 @@ test("an edit is sent at once, and those that follow closely as one merged updat
   now += 1;
   t.mock.timers.tick(1);
   assert.deepEqual(written, Array(5).fill(1));
+});
+
+test("while 200 people type, a client gets five updates a second, and cursors with every second one", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  let now = 0;
+  const clock = { ...systemClock, now: () => now };
+  const room = new Room({ name: "a", atEnd: (write) => write(), clock, nodes: () => 1 });
+  const [doc, shown] = [new Y.Doc(), new Awareness({ client: 0 })];
+  let count = 0;
+  room.sessions.add({
+    address: "",
+    prefix: NOTHING,
+    client: 0,
+    isLoading: false,
+    permission: { type: "granted", canWrite: true, untilMs: Infinity },
+    send: () => {},
+    write: (frames) => {
+      for (const message of messagesIn(frames)) {
+        count++;
+        if (message[0] === MESSAGE.sync)
+          Y.applyUpdate(doc, bytes.read(new Reader(message.subarray(2))));
+        else shown.apply(bytes.read(new Reader(message.subarray(1))), now);
+      }
+    },
+  });
+  const pass = (ms: number): void => {
+    now += ms;
+    t.mock.timers.tick(ms);
+  };
+  const people = Array.from({ length: 200 }, (_, i) => new Awareness({ client: i + 1 }));
+  const move = (person: Awareness, at: number): void => {
+    person.show({ at }, now);
+    room.receive(person.encode(), "n2", false);
+  };
+  for (const person of people) move(person, 0);
+  pass(200);
+  count = 0;
+  for (const person of people) {
+    const typed = new Y.Doc();
+    typed.getText("text").insert(0, "x");
+    room.sendUpdate(Y.encodeStateAsUpdate(typed));
+    move(person, 1);
+    pass(5);
+  }
+  assert.equal(count, 5 + 2);
+  pass(200);
+  assert.equal(doc.getText("text").length, 200);
+  assert.deepEqual(
+    [...shown.states.values()],
+    people.map(() => ({ at: 1 })),
+  );
 });

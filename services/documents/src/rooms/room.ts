@@ -68,6 +68,11 @@ const MAX_WRITE_MS = 200;
  * than this is sent as it is, because decoding and encoding a picture or a whole document would block the node.
  */
 const MERGE_BYTES = 1 << 20;
+/**
+ * While a document with more users than this is being edited, only every second batch has awareness states. An editor
+ * redraws all cursors for each such message, and nobody follows that many cursors closely.
+ */
+const CROWD = 50;
 
 export interface RoomOptions extends Schedule {
   readonly name: string;
@@ -85,6 +90,8 @@ export class Room {
   /** The clients whose awareness state has changed since the last broadcast. */
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
+  /** Whether the last broadcast had awareness states. */
+  private hasShown = false;
   private readonly write: NextRun;
   private cancelRefresh: (() => void) | undefined;
 
@@ -212,8 +219,12 @@ export class Room {
     this.wroteMs = this.options.clock.now();
     const { changed } = this;
     const messages = merged(this.updates.splice(0)).map((each) => syncMessage(SYNC.update, each));
-    if (changed.size > 0) messages.push(awarenessMessage(this.presence.encode([...changed])));
-    changed.clear();
+    const mayWait = this.hasShown && messages.length > 0 && this.presence.count > CROWD;
+    this.hasShown = changed.size > 0 && !mayWait;
+    if (this.hasShown) {
+      messages.push(awarenessMessage(this.presence.encode([...changed])));
+      changed.clear();
+    } else if (changed.size > 0) this.write.at(this.wroteMs + this.pauseMs);
     /** The encoded frames by address. Sessions with the same address share the same bytes. */
     const frames = new Map<string, Uint8Array>();
     for (const session of this.sessions) {
