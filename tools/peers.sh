@@ -20,7 +20,7 @@ declare -A recipes=(
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
   [etcd-tests]="etcd_tests_from_source bookworm"
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
-  [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4"
+  [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4 ws@8"
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [hashicorp-raft]="hashicorp_raft_from_source bookworm $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.

@@ -53,12 +53,27 @@ async function serve(t: TestContext, hooks: Hooks): Promise<readonly string[]> {
   return [...urls, "--documents-hook-key-file", keyFile, "--documents-change-ms", "50"];
 }
 
+/** Checks that a follower knows the users of all nodes, and the error that only the leader has seen. */
+async function inspectAt(follower: string): Promise<void> {
+  // Repeat each question, because a node that answers too slowly is left out.
+  const prints = (pattern: RegExp, ...words: string[]) =>
+    until(`${words[0]} prints ${pattern}`, async () =>
+      pattern.test((await quorate("documents", ...words, "--endpoints", follower)).stdout),
+    );
+  await prints(/ann +write +3/, "users", "letter");
+  await prints(/letter +\d+ +status 500: .*down .*\[context\]/, "undelivered");
+}
+
 test("a cluster loads once, revokes on all nodes, and delivers after an outage and a fail-over", async (t) => {
   const banned = new Set<string>();
   const changes: DocumentChange[] = [];
-  let [loads, refusals, isDown] = [0, 0, true];
+  let [asked, loads, refusals, isDown] = [0, 0, 0, true];
   const flags = await serve(t, {
-    authenticate: ({ token }) => (banned.has(token) ? undefined : { user: token, access: "write" }),
+    authenticate: ({ token }) => {
+      asked++;
+      if (banned.has(token)) return undefined;
+      return { user: token, access: "write", context: { key: `secret of ${token}` } };
+    },
     load: async () => {
       loads++;
       await until("all nodes have asked", () => loads >= NAMES.length);
@@ -66,7 +81,10 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
       doc.getText("text").insert(0, "Dear ");
       return Y.encodeStateAsUpdate(doc);
     },
-    change: (change) => (isDown ? assert.fail(`down ${++refusals}`) : changes.push(change)),
+    change: (change) =>
+      isDown
+        ? assert.fail(`down ${++refusals}: ${JSON.stringify(change.context)}`)
+        : changes.push(change),
     stateless: ({ user, payload }) => ({ toOthers: `${user}: ${payload}` }),
   });
   await withCluster({ services: "documents", flags }, async (cluster) => {
@@ -80,6 +98,15 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
     anns[0]!.copy.sendStateless("look");
     await until(() => anns.slice(1).every(({ messages }) => messages[0] === "ann: look"));
 
+    const leader = await cluster.leader();
+    await inspectAt(cluster.http(NAMES.find((name) => name !== leader)!));
+    const checked = asked;
+    await quorate("documents", "revoke", "--document", "letter", "--endpoints", cluster.http("n1"));
+    await until(
+      "the clients of all nodes are checked again",
+      () => asked >= checked + NAMES.length,
+    );
+
     banned.add("ann");
     const revoked = await quorate("documents", "revoke", "ann", "--endpoints", cluster.http("n2"));
     assert.match(revoked.stdout, /revoked/, revoked.stderr);
@@ -90,11 +117,16 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
 
     await cluster.process(await cluster.leader()).killed();
     isDown = false;
-    const { users, update, json } = await until("the new leader delivers", () => changes[0]);
+    const { users, update, json, context } = await until(
+      "the new leader delivers",
+      () => changes[0],
+    );
     const delivered = new Y.Doc();
     Y.applyUpdate(delivered, update);
     assert.deepEqual([users, delivered.getText("text").toJSON()], [["ann"], "Dear Bob"]);
     assert.deepEqual(json, { text: "Dear Bob" });
+    assert.deepEqual(context, { key: "secret of ann" });
+    for (const name of NAMES) assert.doesNotMatch(cluster.process(name).stderr, /secret of/);
   });
 });
 
