@@ -61,6 +61,13 @@ test("documents are served at a path of the application's server, with its hooks
   const express = Object.assign(new EventEmitter(), { listen() {} });
   assert.throws(() => documents.mount(express as never), /app\.listen/);
 
+  assert.throws(() => documents.accept({} as never, {} as never), /WebSocket of the ws package/);
+  await assert.rejects(documents.revoke({ user: "ann", document: "letter" } as never), /not both/);
+  await assert.rejects(documents.revoke({ name: "letter" } as never), /non-empty string/);
+  assert.deepEqual(await documents.users("letter"), [
+    { user: "ann", access: "write", connections: 1 },
+  ]);
+
   users.clear();
   await documents.revoke("ann");
   await until(() => letter.status === "refused");

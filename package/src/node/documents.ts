@@ -235,7 +235,7 @@ export class Documents {
   ): Promise<void> {
     const { user, document } =
       typeof target === "object" ? target : { user: target, document: undefined };
-    if (user !== undefined && document !== undefined)
+    if ([user, document].every((name) => name !== undefined))
       throw new TypeError("revoke takes a user or a document, but not both");
     checkTexts(document === undefined ? { user } : { document });
     const { administration } = this.server;

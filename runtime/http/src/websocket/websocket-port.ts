@@ -71,7 +71,7 @@ export class WebSocketPort {
    * @throws TypeError if the arguments are not such a WebSocket and its request.
    */
   adopt(connection: object, request: UpgradeRequest): ClientSocket | undefined {
-    if (!isWebSocket(connection) || typeof request.socket?.write !== "function") {
+    if (!isWebSocket(connection) || !("socket" in request)) {
       throw new TypeError(
         "expected a WebSocket of the ws package, version 8.4 or later, and its HTTP request",
       );

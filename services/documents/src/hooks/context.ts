@@ -19,8 +19,9 @@ const ERROR_UNITS = 4000;
  */
 export function contextText(context: unknown): string | undefined {
   if (context === undefined) return undefined;
-  const text: string | undefined = JSON.stringify(context);
-  if (text !== undefined && text.length <= CONTEXT_UNITS) return text;
+  // The result is undefined for a function, although its type says otherwise.
+  const text: unknown = JSON.stringify(context);
+  if (typeof text === "string" && text.length <= CONTEXT_UNITS) return text;
   throw new TypeError(`the context must be a JSON value of at most ${CONTEXT_UNITS} characters`);
 }
 
