@@ -9,24 +9,13 @@ import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
 import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import type { Author } from "../state/revocations.ts";
-import { type Loading, type OnLoaded, UNAVAILABLE } from "../storage/loading.ts";
+import { type Hindrance, type Loading, type OnLoaded, UNAVAILABLE } from "../storage/loading.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 export interface AdmissionOptions extends Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
   readonly authorize: HookCall<Credentials & { readonly document: string }, Permission>;
-}
-
-/**
- * Why a document cannot be used right now.
- * - `failed`: a hook has failed.
- * - `unavailable`: this node cannot serve the document, but another node may.
- * - `damaged`: no member has a good copy of the document.
- */
-export interface Hindrance {
-  readonly type: "failed" | "unavailable" | "damaged";
-  readonly reason: string;
 }
 
 export type Admitted = Granted | Extract<Permission, { type: "denied" }> | Hindrance;

@@ -39,7 +39,7 @@ export interface Grant {
   readonly untilMs?: number | undefined;
 }
 
-/** The argument of the `load` hook, which is called when a client opens a document that the cluster has never had. */
+/** The argument of the `load` hook, which is called when a client opens a document that the cluster does not have, and at each refresh. */
 export interface LoadRequest {
   readonly document: string;
   /** The context that `authenticate` returned for the client that opens the document. */

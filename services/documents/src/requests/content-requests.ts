@@ -11,7 +11,7 @@ import { type HttpResponse, json } from "@quorate/http";
 
 import type { Send } from "../client/content.ts";
 import type { Credentials } from "../gateway/access.ts";
-import type { Admitted, Hindrance } from "../gateway/admission.ts";
+import type { Admitted } from "../gateway/admission.ts";
 import { versionsOf } from "../gateway/administration.ts";
 import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
@@ -20,6 +20,7 @@ import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
+import type { Hindrance } from "../storage/loading.ts";
 
 export interface ContentRequest {
   readonly name: string;

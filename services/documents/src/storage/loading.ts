@@ -10,7 +10,6 @@ import { ValueLost } from "@quorate/consensus";
 import { covers, diffUpdate, idsOf } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
-import type { Hindrance } from "../gateway/admission.ts";
 import type { StoreCalls } from "../gateway/store-calls.ts";
 import { contextField } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
@@ -33,6 +32,17 @@ export interface LoadingOptions
   readonly onUse?: (name: string) => void;
   /** Returns a random integer below 2^32. */
   readonly randomId: () => number;
+}
+
+/**
+ * Why a document cannot be used right now.
+ * - `failed`: a hook has failed.
+ * - `unavailable`: this node cannot serve the document, but another node may.
+ * - `damaged`: no member has a good copy of the document.
+ */
+export interface Hindrance {
+  readonly type: "failed" | "unavailable" | "damaged";
+  readonly reason: string;
 }
 
 export type OnLoaded = (hindrance: Hindrance | undefined) => void;

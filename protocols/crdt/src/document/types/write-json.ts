@@ -203,8 +203,7 @@ class JsonWriter {
       return draft(TEXT, (text) => this.write(text, json));
     if (form === "node" && isObject(json) && json["type"] === "doc")
       return draft(XML_FRAGMENT, (fragment) => this.write(fragment, json));
-    // The cast is safe, because every JSON value is a value of a document.
-    return json as Input;
+    return json;
   }
 
   private writeNode(branch: Branch, { attrs = {}, content = [] }: TreeNode): void {
@@ -252,8 +251,7 @@ class JsonWriter {
   /** Returns a new child, as the kind of shared type that its editor expects. */
   private childOf(node: TreeNode): Input {
     const { type, attrs = {} } = node;
-    // The cast is safe, because every JSON value is a value of a document.
-    if (type === "embed" && attrs["value"] !== undefined) return attrs["value"] as Input;
+    if (type === "embed" && attrs["value"] !== undefined) return attrs["value"];
     const kind = kindOf(node);
     return new Draft(kind, kind === XML_ELEMENT ? type : "", (_, branch) =>
       this.writeNode(branch, node),

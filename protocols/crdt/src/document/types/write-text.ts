@@ -160,7 +160,7 @@ export class TextEditor {
       taken.add(key);
       const { value, ...others } = attrs as JsonObject;
       const isBare = typeof value !== "object" && Object.keys(others).length === 0;
-      change.set(key, (isBare && !this.hasOnlyObjects ? (value ?? attrs) : attrs) as Value);
+      change.set(key, isBare && !this.hasOnlyObjects ? (value ?? attrs) : attrs);
     }
     return Object.fromEntries(change);
   }
