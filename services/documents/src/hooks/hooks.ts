@@ -1,10 +1,12 @@
 /** The hooks through which a node consults and notifies the application, and their arguments. */
 
+import type { Json } from "@quorate/crdt/document";
+
 import type { ReadableContent } from "./readable.ts";
 
 /**
- * The argument of the `authenticate` hook, which is called when a client wants to open a document or has renewed its
- * token.
+ * The argument of the `authenticate` hook, which is called when a client wants to open a document, when it has renewed
+ * its token, and when its access has expired or was revoked.
  */
 export interface AuthenticateRequest {
   readonly document: string;
@@ -24,11 +26,24 @@ export interface Grant {
   /** Identifies the user in changes, versions and revocations: 1 to 500 characters. */
   readonly user: string;
   readonly access: "read" | "write";
+  /**
+   * Data for the other hooks, such as the user's tenant or API token: a JSON value of at most 8,192 characters. It never
+   * appears in logs, the status page or versions. With a `change` hook it is written to the replicated log, and so can
+   * be in a backup.
+   */
+  readonly context?: unknown;
+  /**
+   * The time at which `authenticate` is asked again, in milliseconds since 1970. From then on the client can neither
+   * read nor write until the hook has admitted it again. By default, the access lasts as long as the connection.
+   */
+  readonly untilMs?: number | undefined;
 }
 
-/** The argument of the `load` hook, which is called when a client opens a document that the cluster has never had. */
+/** The argument of the `load` hook, which is called when a client opens a document that the cluster does not have, and at each refresh. */
 export interface LoadRequest {
   readonly document: string;
+  /** The context that `authenticate` returned for the client that opens the document. */
+  readonly context?: unknown;
 }
 
 /** The argument of the `change` hook, which is called after a document was edited, restored or deleted. */
@@ -36,6 +51,8 @@ export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
+  /** The context of the last of `users` who has one. It is absent if none has, as after a restore by an operator. */
+  readonly context?: unknown;
   /**
    * A safe integer that grows with each change. If a call has a lower version than an earlier call for the same
    * document, it is outdated.
@@ -53,6 +70,8 @@ export interface StatelessMessage {
   /** The sender's user. It is undefined if neither the `authenticate` hook nor a token has named one. */
   readonly user: string | undefined;
   readonly access: Grant["access"];
+  /** The context that `authenticate` returned for the sender. */
+  readonly context?: unknown;
 }
 
 /** The stateless messages to send in response to one that a client has sent. */
@@ -79,12 +98,17 @@ export interface Hooks {
     | ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>)
     | undefined;
   /**
-   * Returns a new document's initial content as a Yjs update, or nothing for an empty document. Clients wait for the
+   * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
+   * cluster does not have the document, and at each refresh (`--documents-refresh-ms`). Clients wait for the
    * result. Several nodes may call the hook for one document, but only one result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */
-  readonly load?: ((request: LoadRequest) => Awaitable<Uint8Array | null | undefined>) | undefined;
+  readonly load?:
+    | ((
+        request: LoadRequest,
+      ) => Awaitable<Uint8Array | Readonly<Record<string, Json>> | null | undefined>)
+    | undefined;
   /**
    * Called on the leader when a document has not changed for `--documents-change-ms`, or has kept changing for five times
    * as long. Each change is delivered at least once.

@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Awareness } from "@quorate/crdt/document";
+import { bytes, Reader } from "@quorate/kernel";
 import { systemClock } from "@quorate/service";
+import * as Y from "yjs";
 
+import { messagesIn } from "../simulation/link-channel.ts";
+import { MESSAGE } from "../wire/messages.ts";
 import { Room } from "./room.ts";
 
 const NOTHING = new Uint8Array(0);
 
-test("an edit is sent at once, and those that follow closely with one write for each client", (t) => {
+test("an edit is sent at once, and those that follow closely as one merged update for each client", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let now = 1000;
   let nodes = 1;
@@ -19,36 +24,102 @@ test("an edit is sent at once, and those that follow closely with one write for 
   });
   const written: number[] = [];
   for (let client = 0; client < 5; client++) {
-    const write = (frames: Uint8Array) => void written.push(frames.length);
+    const reader = new Y.Doc();
+    // Record how many letters each write adds. It must be a single message, whose update follows the two message types.
+    const write = (frames: Uint8Array): void => {
+      const [message, ...others] = messagesIn(frames);
+      assert.deepEqual(others, []);
+      const before = reader.getText("text").length;
+      Y.applyUpdate(reader, bytes.read(new Reader(message!.subarray(2))));
+      written.push(reader.getText("text").length - before);
+    };
     room.sessions.add({
       address: "",
       prefix: NOTHING,
       client,
       isLoading: false,
+      permission: { type: "granted", canWrite: true, untilMs: Infinity },
       write,
       send: () => {},
     });
   }
-  const message = new Uint8Array(8);
-  room.broadcast(message);
-  assert.deepEqual(written.splice(0), Array(5).fill(10));
-  for (let i = 0; i < 5; i++) room.broadcast(message);
+  const writer = new Y.Doc();
+  let typed: Uint8Array = NOTHING;
+  writer.on("update", (update: Uint8Array) => (typed = update));
+  const type = (): Uint8Array => {
+    writer.getText("text").insert(0, "a");
+    return typed;
+  };
+  room.sendUpdate(type());
+  assert.deepEqual(written.splice(0), Array(5).fill(1));
+  for (let i = 0; i < 5; i++) room.sendUpdate(type());
   now += 99;
   t.mock.timers.tick(99);
   assert.deepEqual(written, []);
   now += 1;
   t.mock.timers.tick(1);
-  assert.deepEqual(written.splice(0), Array(5).fill(50));
+  assert.deepEqual(written.splice(0), Array(5).fill(5));
   now += 100;
-  room.broadcast(message);
-  assert.deepEqual(written.splice(0), Array(5).fill(10));
+  room.sendUpdate(type());
+  assert.deepEqual(written.splice(0), Array(5).fill(1));
   // Add a second node. The room then assumes that the document has clients on that node too.
   nodes = 2;
-  room.broadcast(message);
+  room.sendUpdate(type());
   now += 199;
   t.mock.timers.tick(199);
   assert.deepEqual(written, []);
   now += 1;
   t.mock.timers.tick(1);
-  assert.deepEqual(written, Array(5).fill(10));
+  assert.deepEqual(written, Array(5).fill(1));
+});
+
+test("while 200 people type, a client gets five updates a second, and cursors with every second one", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  let now = 0;
+  const clock = { ...systemClock, now: () => now };
+  const room = new Room({ name: "a", atEnd: (write) => write(), clock, nodes: () => 1 });
+  const [doc, shown] = [new Y.Doc(), new Awareness({ client: 0 })];
+  let count = 0;
+  room.sessions.add({
+    address: "",
+    prefix: NOTHING,
+    client: 0,
+    isLoading: false,
+    permission: { type: "granted", canWrite: true, untilMs: Infinity },
+    send: () => {},
+    write: (frames) => {
+      for (const message of messagesIn(frames)) {
+        count++;
+        if (message[0] === MESSAGE.sync)
+          Y.applyUpdate(doc, bytes.read(new Reader(message.subarray(2))));
+        else shown.apply(bytes.read(new Reader(message.subarray(1))), now);
+      }
+    },
+  });
+  const pass = (ms: number): void => {
+    now += ms;
+    t.mock.timers.tick(ms);
+  };
+  const people = Array.from({ length: 200 }, (_, i) => new Awareness({ client: i + 1 }));
+  const move = (person: Awareness, at: number): void => {
+    person.show({ at }, now);
+    room.receive(person.encode(), "n2", false);
+  };
+  for (const person of people) move(person, 0);
+  pass(200);
+  count = 0;
+  for (const person of people) {
+    const typed = new Y.Doc();
+    typed.getText("text").insert(0, "x");
+    room.sendUpdate(Y.encodeStateAsUpdate(typed));
+    move(person, 1);
+    pass(5);
+  }
+  assert.equal(count, 5 + 2);
+  pass(200);
+  assert.equal(doc.getText("text").length, 200);
+  assert.deepEqual(
+    [...shown.states.values()],
+    people.map(() => ({ at: 1 })),
+  );
 });

@@ -6,10 +6,11 @@
 import { ValueLost } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
-import { SYNC, syncMessage } from "../wire/messages.ts";
+import type { Granted } from "../gateway/access.ts";
+import { CLOSE } from "../wire/channel.ts";
 import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
-import type { Session } from "./session.ts";
+import { Session } from "./session.ts";
 
 /** How long to wait before trying again to send a document that is damaged on disk. It is usually repaired by then. */
 const RESEND_MS = 500;
@@ -17,6 +18,8 @@ const RESEND_MS = 500;
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
   /** Sends a message to some nodes; by default to all others. */
   readonly tell: (message: PresenceMessage, to?: readonly NodeId[]) => void;
+  /** Called when another node reports the documents that its clients have open. */
+  readonly onOpenElsewhere?: (names: readonly string[]) => void;
 }
 
 export class Rooms {
@@ -38,6 +41,24 @@ export class Rooms {
 
   isOpen(name: string): boolean {
     return this.rooms.has(name);
+  }
+
+  /** Returns the permission of each session that has a document open on this node. */
+  permissionsIn(name: string): readonly Granted[] {
+    return Array.from(this.rooms.get(name)?.sessions ?? [], ({ permission }) => permission);
+  }
+
+  /** Returns the names of the documents that this node's clients have open. */
+  names(): readonly string[] {
+    return [...this.rooms.keys()];
+  }
+
+  /** Disconnects a document's clients because it was unloaded. They reconnect, which loads it again. */
+  sendAway(name: string): void {
+    for (const session of this.rooms.get(name)?.sessions ?? []) {
+      if (session instanceof Session)
+        session.socket.close(CLOSE.tryLater, "the document was unloaded");
+    }
   }
 
   /** Returns a document's room, and creates it if needed. The room stays open until its last session has left. */
@@ -75,7 +96,7 @@ export class Rooms {
   onUpdate(name: string, update: Uint8Array): void {
     const room = this.rooms.get(name);
     if (room === undefined || this.outdated.has(room)) return;
-    room.broadcast(syncMessage(SYNC.update, update));
+    room.sendUpdate(update);
   }
 
   /**
@@ -92,7 +113,7 @@ export class Rooms {
       // Handle one document per event-loop turn, because each has to be loaded and encoded in full.
       this.options.clock.soon(resendOne);
       try {
-        if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
+        if (room.sessions.size > 0) room.sendUpdate(read(room.name));
       } catch (error) {
         if (!(error instanceof ValueLost)) return onError(error);
         // The document is damaged or missing on this node's disk. Try again after its repair, because its readers must
@@ -116,6 +137,8 @@ export class Rooms {
       return;
     }
     const { from, message } = output;
+    if (message.type === "inquiry" || message.type === "answer") return;
+    if (message.type === "open") return this.options.onOpenElsewhere?.(message.documents);
     const room = this.rooms.get(message.document);
     if (room === undefined) return;
     if (message.type === "ask") {
@@ -125,7 +148,11 @@ export class Rooms {
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
     } else if (message.type === "stateless") room.announce(message.payload);
-    else room.receive(message.update, from, message.isFirst);
+    else {
+      const update = room.receive(message.update, from, message.isFirst);
+      if (update === undefined) return;
+      this.options.tell({ type: "states", document: room.name, update, isFirst: false }, [from]);
+    }
   }
 
   /** Removes clients that were silent for too long. */

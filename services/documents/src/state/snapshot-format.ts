@@ -11,6 +11,8 @@ import {
   bytes,
   list,
   MalformedInput,
+  oneOf,
+  option,
   type Reader,
   struct,
   text,
@@ -19,7 +21,7 @@ import {
 } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
-import { Changes, type PendingChange } from "./changes.ts";
+import { Changes, type PendingChange, type PendingUser } from "./changes.ts";
 import type { Content, Contents } from "./contents.ts";
 import { PartialCommands, type StoredPart } from "./partial-commands.ts";
 import { type Revocation, Revocations } from "./revocations.ts";
@@ -28,8 +30,8 @@ import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /**
- * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 3 is
- * retired, and kind 4 marks the end of every snapshot.
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kinds 3, 21
+ * and 23 are retired, and kind 4 marks the end of every snapshot.
  */
 const CHANGED_DOCUMENT = 2;
 /** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
@@ -46,18 +48,28 @@ const VERSION = 8;
 const BASE = 9;
 /** A row with the preceding document's authors. It is omitted if there are none. */
 const AUTHORS = 20;
-const PENDING_CHANGE = 21;
+const PENDING_CHANGE = 25;
 /** A row with the version number of the last change to any document. */
 const LAST_CHANGE = 22;
-const REVOCATION = 23;
+const REVOCATION = 24;
+/** A row that tells how often the preceding document was unloaded, and whether it still is. It is omitted if it never was. */
+const UNLOADS = 30;
 
 const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
 const changeCodec = struct<PendingChange>({
   name: text,
   version: uint,
-  users: list(struct<PendingChange["users"][number]>({ user: text, version: uint })),
+  users: list(struct<PendingUser>({ user: text, version: uint, context: option(text) })),
 });
-const revocationCodec = struct<Revocation>({ user: text, epoch: uint, timeMs: uint });
+const revocationCodec = struct<Revocation>({
+  scope: oneOf(["user", "document"]),
+  name: text,
+  epoch: uint,
+  timeMs: uint,
+});
+
+type Unloads = Pick<StoredDocument, "unloads" | "deletedUnits">;
+const unloadsCodec = struct<Unloads>({ unloads: uint, deletedUnits: option(uint) });
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
@@ -80,6 +92,7 @@ interface Row {
   readonly state: DocumentState;
   readonly versions: readonly Version[];
   readonly restores: number;
+  readonly unloads: Unloads | undefined;
   readonly authors: readonly Authorship[];
   readonly base: Content | undefined;
 }
@@ -100,6 +113,8 @@ export class DocumentRows implements RowSource {
   private versions: readonly Version[] = [];
   /** How often the document being written was restored. It is reset to 0 once that number is in the snapshot. */
   private restores = 0;
+  /** The unloads of the document being written, until they are in the snapshot. */
+  private unloads: Unloads | undefined;
   /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];
   /**
@@ -126,7 +141,7 @@ export class DocumentRows implements RowSource {
     this.parts = parts;
     this.changes = [...changes.pending.values()];
     this.lastChange = changes.version;
-    this.revocations = [...revocations.byUser.values()];
+    this.revocations = revocations.all();
     this.onClose = onClose;
   }
 
@@ -150,6 +165,11 @@ export class DocumentRows implements RowSource {
       this.restores = 0;
       return RESTORES;
     }
+    if (this.unloads !== undefined) {
+      unloadsCodec.write(writer, this.unloads);
+      this.unloads = undefined;
+      return UNLOADS;
+    }
     if (this.authors.length > 0) {
       authorsCodec.write(writer, this.authors);
       this.authors = [];
@@ -171,6 +191,7 @@ export class DocumentRows implements RowSource {
     if (row === undefined) return this.writeOther(writer);
     this.versions = row.versions;
     this.restores = row.restores;
+    this.unloads = row.unloads;
     this.authors = row.authors;
     this.base = row.base;
     documentCodec.write(writer, row.state);
@@ -219,8 +240,9 @@ export class DocumentRows implements RowSource {
 
 function rowOf(document: StoredDocument): Row {
   const state = document.state();
-  const { versions, restores, authors, base } = document;
-  return { state, versions, restores, authors, base };
+  const { versions, restores, authors, base, deletedUnits } = document;
+  const unloads = document.unloads > 0 ? { unloads: document.unloads, deletedUnits } : undefined;
+  return { state, versions, restores, unloads, authors, base };
 }
 
 export class DocumentReader implements RowSink {
@@ -254,6 +276,8 @@ export class DocumentReader implements RowSink {
       last.addVersion({ timeMs, label, content: contentCodec.read(reader) });
     } else if (kind === RESTORES && last !== undefined) {
       last.restores = uint.read(reader);
+    } else if (kind === UNLOADS && last !== undefined) {
+      Object.assign(last, unloadsCodec.read(reader));
     } else if (kind === AUTHORS && last !== undefined) {
       last.authors = authorsCodec.read(reader);
     } else if (kind === PENDING_CHANGE) {

@@ -1,6 +1,6 @@
 /**
  * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
- * application's hooks fail, and it bans users.
+ * application's hooks fail, and it bans users and locks documents. Delivered documents are dropped and loaded again.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -9,9 +9,16 @@ import type { Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
 import type { DocumentGateway } from "../../gateway/gateway.ts";
 import { DocumentStore } from "../../state/document-store.ts";
 import type { PlantedBug } from "../bugs.ts";
-import type { Down } from "../link-channel.ts";
+import type { Down, Up } from "../link-channel.ts";
 import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
-import { Application, type Host, type Request, type Run } from "./application.ts";
+import {
+  Application,
+  type Host,
+  type Request,
+  type Revoke,
+  type Run,
+  textOf,
+} from "./application.ts";
 import { BUGS } from "./bugs.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -50,10 +57,20 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       changeMs: CHANGE_MS,
     });
     this.bug?.inGateway?.(gateway);
-    const { onUpdate } = machine;
+    const { onUpdate, onUnload } = machine;
+    /** The letters of each document after its last update on this node, and the documents that were dropped since. */
+    const [letters, dropped] = [new Map<string, string>(), new Set<string>()];
+    machine.onUnload = (name) => {
+      dropped.add(name);
+      onUnload(name);
+    };
     machine.onUpdate = (name, update) => {
+      if (dropped.delete(name))
+        application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
+      letters.set(name, textOf(machine.read(name)));
       application.checkTemplate(name, machine.read(name));
       application.checkRevoked(name, machine.read(name));
+      application.checkComplete(name, machine.read(name), update);
       onUpdate(name, update);
     };
     return (link) => {
@@ -61,7 +78,8 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       return {
         onMessage: (up) => {
           if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
-          else if (up.type === "revoke") this.revoke(gateway, up.user);
+          else if (up.type === "revoke" || up.type === "revokeDocument") this.revoke(gateway, up);
+          else if (up.type === "drop") gateway.calls.execute(up, () => {});
         },
         onClose: () => handler.onClose(),
       };
@@ -79,6 +97,8 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     } else if (choice < 6) this.visit(node, random.below(USERS));
     else if (choice === 6) application.downUntilMs = run.now + random.below(OUTAGE_MS);
     else if (choice === 7) this.ban(node);
+    else if (choice < 11) this.recheck(node, choice === 8);
+    else if (choice < 14) this.dropAndVisit(node, `page ${this.newest - random.below(3)}`);
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
   }
 
@@ -112,8 +132,14 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     return `user ${this.application.banned.size + index}`;
   }
 
-  private visit(node: NodeId, index: number): void {
-    const name = `page ${this.newest}`;
+  /** Asks to drop a document even if it is open or has undelivered changes, while a visitor opens it again. */
+  private dropAndVisit(node: NodeId, name: string): void {
+    if (!this.application.hasRow(name)) return;
+    this.request(node, { type: "drop", name });
+    this.visit(node, 0, name);
+  }
+
+  private visit(node: NodeId, index: number, name = `page ${this.newest}`): void {
     const visit = { node, name, user: this.userAt(index), client: ++this.clients };
     const count = this.visitors.push(new Visitor(this.run, this.application, visit));
     if (count > VISITORS) this.visitors.shift()!.close();
@@ -122,17 +148,37 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
   private ban(node: NodeId): void {
     const user = this.userAt(0);
     this.application.banned.add(user);
+    this.request(node, { type: "revoke", user });
+  }
+
+  /** Revokes the newest document. Unless it is also locked, its visitors are admitted again and may type on. */
+  private recheck(node: NodeId, isLocking: boolean): void {
+    const document = `page ${this.newest}`;
+    if (isLocking) this.application.locked.add(document);
+    this.request(node, { type: "revokeDocument", document });
+  }
+
+  private request(node: NodeId, command: Exclude<Request, Up>): void {
     const link = this.run.connect(node, { onMessage() {}, onClose() {} });
-    link.send({ type: "revoke", user });
+    link.send(command);
     link.close();
   }
 
-  private revoke(gateway: DocumentGateway, user: string): void {
-    gateway["calls"].execute({ type: "revoke", user }, ({ type }) => {
+  private revoke(gateway: DocumentGateway, command: Revoke): void {
+    const { application, visitors } = this;
+    const isLocked = "document" in command && application.locked.has(command.document);
+    const affected = (): readonly Visitor[] =>
+      visitors.filter(({ visit }) =>
+        "user" in command ? visit.user === command.user : visit.name === command.document,
+      );
+    // Let the visitors type now as well, so that edits are on their way when the revocation is applied.
+    for (const visitor of affected()) visitor.type();
+    gateway.calls.execute(command, ({ type }) => {
       if (type !== "done") return;
       this.run.mark("revoked");
-      this.application.revoked.add(user);
-      for (const visitor of this.visitors) if (visitor.visit.user === user) visitor.type();
+      if ("user" in command) application.revoked.add(command.user);
+      else if (isLocked) application.revokedDocuments.add(command.document);
+      for (const visitor of affected()) visitor.type();
     });
   }
 }
