@@ -372,6 +372,7 @@ export class RunningNode {
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
+      logDir: settings.logDir,
       rejoin: settings.rejoin,
       disk: options.disk,
       scrubMs: settings.scrubMs,

@@ -33,6 +33,8 @@ export interface NodeOptions {
   /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
+  /** A directory outside `dataDir` for the write-ahead log. An existing log is moved there at the start. */
+  readonly logDir?: string | undefined;
   /**
    * Lets a node that has lost its data rejoin under its old name. An empty data directory then replaces the lost one. A
    * directory that the cluster has rejected is moved aside at startup. By default, the node stops with an error in both

@@ -6,7 +6,7 @@
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import { DataDirectory, StorageError, type Wal } from "@quorate/storage";
+import { DataDirectory, placeLog, StorageError, type Wal } from "@quorate/storage";
 
 import { Admission } from "./members/admission.ts";
 import { isReplaced } from "./members/disk-ids.ts";
@@ -370,6 +370,11 @@ export class Node {
       const reason = rejectionOf(path);
       if (reason !== undefined)
         throw new HostError({ code: "directoryRejected", dataDir: path, reason });
+      for (const other of options.logDir ? placeLog(directory, options.logDir) : []) {
+        this.logger.warn(
+          `${other} is the log of another data directory: delete it if that is gone`,
+        );
+      }
       this.wal = await directory.openWal(
         {
           ...(options.segmentBytes !== undefined && { segmentBytes: options.segmentBytes }),

@@ -5,7 +5,7 @@
  *     FORMAT          "quorate data 4": decides whether the rest can be read
  *     identity.json   formatVersion, directoryId, clusterId, nodeId, created, hasLog, starts
  *     lock.*          the process that uses it (see lock.ts)
- *     wal/            the write-ahead log and the checkpoints
+ *     wal/            the write-ahead log and the checkpoints, or a link to them (see log-directory.ts)
  *
  * Nothing else in it is touched. A directory with other files and no FORMAT is
  * refused, so that a mistyped path does no damage.
@@ -47,7 +47,7 @@ export interface Identity extends Owner {
 const FORMAT = 4;
 const FORMAT_NAME = "FORMAT";
 const IDENTITY_NAME = "identity.json";
-const WAL_NAME = "wal";
+export const WAL_NAME = "wal";
 const SMALL_BYTES = 64 * 1024;
 const OURS: ReadonlySet<string> = new Set([
   FORMAT_NAME,

@@ -6,6 +6,7 @@ export { diskError, type Owner, StorageError, type StorageFault } from "./errors
 export { MAX_RECORD_BYTES } from "./frame.ts";
 export { loadLmdb } from "./load-lmdb.ts";
 export { isLockName, type ProcessIdentity, type Processes } from "./lock.ts";
+export { placeLog } from "./log-directory.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
 export { replaceFile } from "./replace-file.ts";
 export { type DiskOperation, type DiskFault, SimulatedDisk } from "./simulated-disk.ts";

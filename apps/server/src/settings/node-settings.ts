@@ -59,6 +59,8 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly addressOf?: NodeOptions["addressOf"];
   /** If false, a voter may be removed even if too few others are running. See `ClusterMembersOptions`. */
   readonly checksRemovals?: boolean;
+  /** A directory outside the data directory for the write-ahead log. See `NodeOptions`. */
+  readonly logDir?: string | undefined;
   /**
    * The names of removed members, for the node's status report. A joining node needs them because its own log does not
    * list them yet.

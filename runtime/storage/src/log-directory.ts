@@ -1,0 +1,80 @@
+/**
+ * Keeps a node's write-ahead log outside its data directory, usually on a disk of its own.
+ *
+ * The data directory's `wal` becomes a symbolic link, so tools that are given only the data directory still find the
+ * log. The link leads to a folder that is named after the data directory's id. A node whose data directory was wiped or
+ * restored has a new id, and so never mistakes the old log for its own.
+ */
+
+import fs from "node:fs";
+import path from "node:path";
+
+import { type DataDirectory, WAL_NAME } from "./data-directory.ts";
+import { diskError } from "./errors.ts";
+import { syncDirectorySync } from "./sync-directory.ts";
+
+const DIRECTORY_ID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
+
+/**
+ * Makes sure that a data directory's log is below `logDir`, and moves it there if it is still in the data directory.
+ * Call this before the log is opened. An interrupted move is completed by the next call.
+ *
+ * @returns The logs of other data directories in `logDir`. They are never deleted here, because they may be needed.
+ * @throws StorageError `io` or `diskFull`, also if the log is in a third place. No part of the log is lost then.
+ */
+export function placeLog(
+  { path: dataDir, identity }: Pick<DataDirectory, "path" | "identity">,
+  logDir: string,
+): readonly string[] {
+  const target = path.resolve(logDir, identity.directoryId);
+  try {
+    fs.mkdirSync(logDir, { recursive: true, mode: 0o700 });
+    syncDirectorySync(path.dirname(path.resolve(logDir)));
+    link(path.join(dataDir, WAL_NAME), target, identity.hasLog);
+    return fs
+      .readdirSync(logDir)
+      .filter((name) => DIRECTORY_ID.test(name) && name !== identity.directoryId)
+      .map((name) => path.join(logDir, name));
+  } catch (error) {
+    throw error instanceof Error ? diskError("place the log in", logDir, error) : error;
+  }
+}
+
+function link(wal: string, target: string, hasLog: boolean): void {
+  const moved = `${wal}.moved`;
+  const found = fs.lstatSync(wal, { throwIfNoEntry: false });
+  if (found?.isSymbolicLink() === true && fs.existsSync(wal)) {
+    const actual = fs.realpathSync(wal);
+    if (!fs.existsSync(target) || actual !== fs.realpathSync(target)) {
+      throw new Error(`it is in ${actual}; move that folder to ${target} first`);
+    }
+  } else {
+    if (found?.isDirectory() === true) {
+      copyDurably(wal, target);
+      fs.renameSync(wal, moved);
+    } else if (!hasLog) fs.mkdirSync(target, { recursive: true, mode: 0o700 });
+    if (!fs.existsSync(target)) throw new Error(`${target} is missing; is its disk mounted?`);
+    syncDirectorySync(path.dirname(target));
+    // A link that is left here leads nowhere, because the operator has moved the log to `target`.
+    fs.rmSync(wal, { force: true });
+    fs.symlinkSync(target, wal);
+    syncDirectorySync(path.dirname(wal));
+  }
+  fs.rmSync(moved, { recursive: true, force: true });
+}
+
+/** Copies the files of a log, and replaces whatever an interrupted attempt has left in `to`. */
+function copyDurably(from: string, to: string): void {
+  fs.rmSync(to, { recursive: true, force: true });
+  fs.mkdirSync(to, { mode: 0o700 });
+  for (const name of fs.readdirSync(from)) {
+    fs.copyFileSync(path.join(from, name), path.join(to, name));
+    const descriptor = fs.openSync(path.join(to, name), "r+");
+    try {
+      fs.fsyncSync(descriptor);
+    } finally {
+      fs.closeSync(descriptor);
+    }
+  }
+  syncDirectorySync(to);
+}
