@@ -87,6 +87,7 @@ const SUITES = {
         "client/dist/restores.",
         "etcd/bump-revision.",
         "etcd/etcdctl-commands.",
+        "etcd/kubernetes/isolated-leader.",
         "etcd/lifecycle.",
         "etcd/migration.",
         "etcd/observed",

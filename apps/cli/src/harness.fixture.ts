@@ -54,6 +54,16 @@ export class Running extends Program {
     return this.until(`a line for ${wanted.toString()}`, found, COMMAND_MS);
   }
 
+  /** Waits until `quorate etcd` logs a message that contains `text`, and returns that message. */
+  logs(text: string): Promise<string> {
+    const found = (): string | undefined => {
+      const lines = this.stderr.split("\n").slice(0, -1);
+      const line = lines.find((each) => each.startsWith("{") && each.includes(text));
+      return line && (JSON.parse(line) as { msg: string }).msg;
+    };
+    return this.until(`it logs "${text}"`, found, COMMAND_MS);
+  }
+
   /** Waits for the first event with this name for which `wanted` holds. */
   async event(
     name: string,

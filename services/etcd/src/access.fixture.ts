@@ -26,7 +26,7 @@ import { JSON_METHODS } from "./gateway/json/json-methods.ts";
 
 const RULES: Rules = {
   anonymous: "Authenticate AuthStatus MemberList Status",
-  user: `Range Put DeleteRange Txn Watch LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases
+  user: `Range RangeStream Put DeleteRange Txn Watch LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases
     Lock Unlock Campaign Proclaim Leader Observe Resign`,
   admin: `Compact Alarm Defragment Hash HashKV Snapshot MoveLeader Downgrade AuthEnable AuthDisable
     UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
@@ -58,6 +58,7 @@ const LEADER: Message = [
 /** The request to send to each method. Methods that are not listed get an empty request. */
 const REQUESTS: Readonly<Record<string, Message>> = {
   Range: OF_KEY,
+  RangeStream: OF_KEY,
   Put: OF_KEY,
   DeleteRange: OF_KEY,
   Txn: [[2, "success", [[1, "request_range", OF_KEY]]]],

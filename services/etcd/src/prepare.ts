@@ -68,6 +68,7 @@ export function prepare(
     change: changeMembers,
     denials: denialsOf(host, etcdClientsAreOperators),
     electionMs: host.group.log?.electionMs,
+    heartbeatMs: host.group.log?.heartbeatMs,
     settings,
     retention: retentionOf(settings.autoCompactionRetention),
     tokens: tokensOf(settings),

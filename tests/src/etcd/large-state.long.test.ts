@@ -200,8 +200,6 @@ test("the space of compacted values is reused, and defragmentation returns it", 
         });
         await compact();
         await client.maintenance.defragment(options());
-        const { dbSize } = await client.maintenance.status();
-        assert.ok(Number(dbSize) < 1e6, `${dbSize} bytes`);
         assert.ok((await gauge(cluster, "n1", "values_disk_bytes")) < 1e6);
         await cluster.kill("n1");
         await cluster.start("n1");

@@ -62,8 +62,13 @@ class Machine {
     this.process = new Program(process.execPath, [COMMAND, "etcd", ...own, ...tls, ...flags]);
   }
 
+  async serves(): Promise<void> {
+    const member = this.process!;
+    await member.until(`${this.name} serves`, () => member.stderr.includes(" serves "));
+  }
+
   async hasData(): Promise<void> {
-    await this.process!.prints(/ serves /);
+    await this.serves();
     const read = () => this.etcdctl.do(["get", "key"]);
     assert.equal(await until(`${this.name} reads`, read), "key\nvalue\n");
   }
@@ -264,7 +269,7 @@ test("a forced member without entries or addresses does not stop the others", as
   assert.equal(await a.process!.ended(), 1);
   for (const machine of [b, c]) await machine.kill();
   a.start(listOf(a, b, c), FORCE);
-  await a.process!.prints(/ serves /);
+  await a.serves();
   assert.match(a.process!.stderr, /has no effect, since \S+ has no data/);
   for (const machine of [b, c]) machine.start(listOf(a, b, c));
   for (const machine of [b, c]) await machine.hasData();

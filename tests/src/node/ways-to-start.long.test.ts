@@ -36,10 +36,14 @@ const WAYS: Readonly<Record<string, (t: TestContext, dataDir: string) => Promise
       `--listen-peer-urls=${ANY}`,
       `--initial-cluster=n1=${ANY}`,
     ];
-    return command(t, ["etcd", "--name=n1", `--data-dir=${dataDir}`, ...urls], {
-      ...VARIABLES,
-      QUORATE_HTTP_PORT: "0",
-    });
+    return command(
+      t,
+      ["etcd", "--name=n1", `--data-dir=${dataDir}`, "--log-outputs=stdout", ...urls],
+      {
+        ...VARIABLES,
+        QUORATE_HTTP_PORT: "0",
+      },
+    );
   },
   "quorate/node": async (t, dataDir) => {
     const node = new Node({ name: "n1", dataDir, services, flags });

@@ -220,7 +220,7 @@ test("the port for metrics answers health checks, and gives no access to keys", 
   const urls = ["client", "peer", "metrics"].map((port) => `--listen-${port}-urls=${any}`);
   const place = [`--data-dir=${temporaryDirectory(t)}`, `--initial-cluster=default=${any}`];
   const member = new Running(t, ["etcd", ...place, ...urls]);
-  const line = await member.line((each) => each.startsWith("default serves"));
+  const line = await member.logs("default serves");
   const [, clients, metrics] = /etcd (\S+:\d+), etcd-metrics (\S+:\d+)/.exec(line) ?? [];
   for (const page of ["readyz", "livez", "health"]) {
     await until(async () => (await fetch(`http://${metrics}/${page}`)).ok);
@@ -251,7 +251,7 @@ test("each member lists the URLs for clients that the others advertise", async (
     start("a", 2379, "http://0.0.0.0:2379"),
     start("b", 2479, "http://b.example:80,http://10.0.0.2:2379"),
   ];
-  await Promise.all(members.map((member) => member.line((each) => each.includes(" serves "))));
+  await Promise.all(members.map((member) => member.logs(" serves ")));
   const expected = {
     a: [`http://${host}:2379`],
     b: ["http://b.example:80", "http://10.0.0.2:2379"],
@@ -278,7 +278,7 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   const cluster = ["--initial-cluster", `default=${any}`];
   const unit = { NOTIFY_SOCKET: path.join(dataDir, "missing") };
   const member = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...cluster], unit);
-  const line = await member.line((each) => each.startsWith("default serves"));
+  const line = await member.logs("default serves");
   const [, address] = /etcd (\S+:\d+)/.exec(line) ?? [];
   await until(async () => (await fetch(`http://${address}/health`)).ok);
   await until(async () => member.stderr.includes("ready to serve client requests"));
@@ -290,6 +290,6 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   const later = ["--initial-cluster", `default=${any},other=http://127.0.0.1:1`];
   const state = "--initial-cluster-state=existing";
   const again = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...later, state]);
-  await again.line((each) => each.startsWith("default serves"));
-  assert.match((await run(["etcd", "--version"])).stdout, /^etcd Version: 3\.5\./);
+  await again.logs("default serves");
+  assert.match((await run(["etcd", "--version"])).stdout, /^etcd Version: 3\.7\./);
 });

@@ -64,7 +64,7 @@ test("a member is not forced while another one runs with a closed port for statu
 
   isStopped = true;
   const forced = new Running(t, force);
-  await forced.line((line) => line.includes(" serves "));
+  await forced.logs(" serves ");
   await until(async () => forced.stderr.includes("has made a the only member"));
 });
 

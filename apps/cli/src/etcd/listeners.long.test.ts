@@ -119,7 +119,7 @@ test("each URL is a listener of its own, and no other port is open", async (t) =
     --tls-min-version=TLS1.3 --client-cert-allowed-hostname=ann --cors=https://a.example --host-whitelist=${host},localhost`,
   );
   await ready(member);
-  const metrics = addressIn(await member.line((line) => line.includes(" serves ")), "etcd-metrics");
+  const metrics = addressIn(await member.logs(" serves "), "etcd-metrics");
   if (process.platform === "linux") {
     assert.deepEqual(portsOf(member.pid), [
       2379,

@@ -22,7 +22,7 @@ const URLS = [
 async function stoppedMember(t: TestContext): Promise<{ dataDir: string; file: string }> {
   const [dataDir, file] = [temporaryDirectory(t), path.join(temporaryDirectory(t), "backup")];
   const member = new Running(t, ["etcd", "--data-dir", dataDir, ...URLS]);
-  await member.line((line) => line.includes(" serves "));
+  await member.logs(" serves ");
   await until(async () => (await ask("backup", file, "--data-dir", dataDir)).status === 0);
   member.child.kill("SIGTERM");
   await member.exited;

@@ -12,7 +12,7 @@ import type { MemberCertificates } from "./certificates.ts";
  * @throws ServerError if a setting is invalid.
  */
 export function memberSettings(
-  { flags, urls, member, checksRemovals }: Translation,
+  { flags, urls, member, checksRemovals, logDir }: Translation,
   certificates: MemberCertificates,
   membership: Translation["flags"],
 ): CompleteSettings {
@@ -33,6 +33,7 @@ export function memberSettings(
   return {
     ...settings,
     checksRemovals,
+    logDir,
     clientTls: clientTls && { ...clientTls, rules: certificates.clientRules },
     certificateFiles: [...certificateFiles, ...certificates.peerFiles],
     ofService: new Map(ofService).set("etcd", { ...ofService.get("etcd"), member }),

@@ -14,7 +14,7 @@ test("an http port that is opened for an etcd member gives a backup and changes 
   const urls = ["client", "peer"].map((port) => `--listen-${port}-urls=${any}`);
   const place = [`--data-dir=${directory}/data`, `--initial-cluster=default=${any}`];
   const member = new Running(t, ["etcd", ...place, ...urls], { QUORATE_HTTP_PORT: "0" });
-  const line = await member.line((each) => each.startsWith("default serves"));
+  const line = await member.logs("default serves");
   const [, http = ""] = /http\D+(127\S+:\d+)/.exec(line) ?? assert.fail(line);
   await until(async () => (await fetch(`http://${http}/health`)).ok);
 

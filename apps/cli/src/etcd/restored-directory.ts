@@ -13,12 +13,17 @@ import { syncDirectorySync } from "@quorate/storage";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
+const RESTORED_LOG = "0000000000000000-0000000000000000.wal";
+
 /**
  * Converts the data directory if `etcdutl` wrote it, and otherwise does nothing. An interrupted conversion is repeated
  * or completed.
  * @throws as {@link restore}.
  */
-export async function convertRestored({ root }: Translation, terminal: Terminal): Promise<void> {
+export async function convertRestored(
+  { root, logDir }: Translation,
+  terminal: Terminal,
+): Promise<void> {
   const member = path.join(root, "member");
   const [converted, original] = [`${member}.converted`, `${member}.original`];
   const remove = (directory: string): void =>
@@ -27,7 +32,7 @@ export async function convertRestored({ root }: Translation, terminal: Terminal)
     fs.renameSync(from, to);
     syncDirectorySync(root);
   };
-  const restored = restoredMember(member);
+  const restored = restoredMember(member, logDir);
   if (restored !== undefined) {
     for (const directory of [converted, original]) remove(directory);
     const progress = progressOn(terminal);
@@ -43,5 +48,7 @@ export async function convertRestored({ root }: Translation, terminal: Terminal)
   }
   if (!fs.existsSync(original)) return;
   if (fs.existsSync(converted)) move(converted, member);
+  // etcdutl writes its log into --wal-dir, and refuses to restore again while the file is there.
+  if (logDir !== undefined) remove(path.join(logDir, RESTORED_LOG));
   remove(original);
 }

@@ -4,6 +4,8 @@ import { execFile } from "node:child_process";
 import path from "node:path";
 
 import {
+  CLUSTER_VERSION,
+  ETCD_VERSION,
   type EtcdOptions,
   help,
   readEtcdOptions,
@@ -12,7 +14,7 @@ import {
   usage,
   withEtcdFlags,
 } from "@quorate/etcd/compat";
-import { createLogger, type Logger } from "@quorate/net/logging";
+import type { Logger } from "@quorate/net/logging";
 import { type CompleteSettings, hasNodeData, saveCluster } from "@quorate/server";
 import { reasonOf, ServerError, version } from "@quorate/server/settings";
 
@@ -21,6 +23,7 @@ import { serveWith } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { certificatesOf } from "./certificates.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
+import { logAsTerminal, openLog } from "./log.ts";
 import { memberSettings } from "./member-settings.ts";
 import { membershipOf } from "./membership.ts";
 import { convertRestored } from "./restored-directory.ts";
@@ -28,7 +31,7 @@ import { convertRestored } from "./restored-directory.ts";
 /** @throws ServerError for unknown flags, and as {@link serveWith}. */
 export async function etcd(args: readonly string[], terminal: Terminal): Promise<ExitStatus> {
   if (/^--?version$/.test(args[0] ?? "")) {
-    terminal.write(`etcd Version: 3.5.24\nQuorate Version: ${version()}\n`);
+    terminal.write(`etcd Version: ${ETCD_VERSION}\nQuorate Version: ${version()}\n`);
     return EXIT.fine;
   }
   if (args[0] === "gateway" || args[0] === "grpc-proxy") {
@@ -39,22 +42,38 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     terminal.write(help());
     return EXIT.fine;
   }
-  return runMember(options, terminal).catch((error: unknown) => {
-    if (!(error instanceof ServerError)) throw error;
-    if (error.data.code === "setting") throw usage(withEtcdFlags(error.message));
-    if (error.data.code !== "removed") throw error;
+  try {
+    return await runLogged(options);
+  } catch (error) {
+    const isSetting = error instanceof ServerError && error.data.code === "setting";
+    throw isSetting ? usage(withEtcdFlags(error.message)) : error;
+  }
+}
+
+async function runLogged(options: EtcdOptions): Promise<ExitStatus> {
+  const translation = translate(options, hasNodeData);
+  const logger = openLog(translation);
+  try {
+    return await runMember(options, translation, logger);
+  } catch (error) {
+    if (!(error instanceof ServerError) || error.data.code !== "removed") {
+      logger.fatal(withEtcdFlags(reasonOf(error)));
+      throw error;
+    }
     // As in etcd, being removed is not a failure. Exit with status 0, so that a unit with Restart=on-failure stays
     // stopped.
     const remedy = "to join again it needs etcdctl member add and an empty directory";
-    terminal.warn(
-      `quorate: ${options.get("name") ?? "default"} was removed from the cluster; ${remedy}`,
-    );
+    logger.warn(`${translation.member.alias} was removed from the cluster; ${remedy}`);
     return EXIT.fine;
-  });
+  }
 }
 
-async function runMember(options: EtcdOptions, terminal: Terminal): Promise<ExitStatus> {
-  const translation = translate(options, hasNodeData);
+async function runMember(
+  options: EtcdOptions,
+  translation: Translation,
+  logger: Logger,
+): Promise<ExitStatus> {
+  const terminal = logAsTerminal(logger);
   const { dataDir } = translation;
   const certificates = await certificatesOf(options, translation);
   await convertRestored(translation, terminal);
@@ -62,11 +81,11 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
   if (isForced) await forceNewCluster(translation, certificates.readPeers().dialling, terminal);
   const { flags, founded } = await membershipOf(translation, options);
   const read = (): CompleteSettings => memberSettings(translation, certificates, flags);
-  const logger = loggerOf(translation, read());
-  for (const note of options.notes) terminal.warn(`quorate: ${note}`);
+  logger.level = read().logLevel;
+  for (const note of options.notes) logger.warn(note);
   if (path.basename(dataDir) !== "member") {
-    terminal.warn(
-      `quorate: scripts that test or delete ${path.join(dataDir, "member")} will not find this member's data: stop the member, and move the contents of ${dataDir} there`,
+    logger.warn(
+      `scripts that test or delete ${path.join(dataDir, "member")} will not find this member's data: stop the member, and move the contents of ${dataDir} there`,
     );
   }
   return serveWith(read, terminal, {
@@ -77,20 +96,12 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
     },
     onReady: () => {
       // Tools that launch etcd wait for these exact log lines.
-      logger.info("enabled capabilities for version 3.5");
+      logger.info(`enabled capabilities for version ${CLUSTER_VERSION.replace(/\.0$/, "")}`);
       logger.info("published local member to cluster through raft");
       logger.info("ready to serve client requests");
       notifySystemd(logger);
     },
   });
-}
-
-function loggerOf({ logOutputs }: Translation, { name, logLevel }: CompleteSettings): Logger {
-  try {
-    return createLogger(name, logLevel, logOutputs);
-  } catch (error) {
-    throw usage(`--log-outputs: ${reasonOf(error)}`);
-  }
 }
 
 /** Tells systemd that the member is ready, which units with Type=notify wait for. */

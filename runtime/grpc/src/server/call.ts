@@ -81,6 +81,11 @@ export interface ServerCall {
   respond(bytes: Uint8Array, start?: number, end?: number): void;
   /** Ends the call with a status. Ignored after the call has ended. */
   finish(code: StatusCode, message?: string): void;
+  /**
+   * Ends the call with HTTP/2's REFUSED_STREAM, which promises that nothing of it was processed. gRPC clients then
+   * repeat the call once by themselves, even a write. Calls that did not arrive over gRPC lack this method.
+   */
+  refuse?(): void;
 }
 
 /** Receives the messages of a streaming call. */
@@ -240,6 +245,12 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     const plain = this.headersSent && code === Status.ok && message === "";
     const trailers = plain ? okTrailers : statusFrame(code, message, !this.headersSent);
     this.owner.outbound.end(this, trailers);
+  }
+
+  refuse(): void {
+    if (this.ended) return;
+    this.settle(Status.unavailable);
+    this.reset(Http2Code.refusedStream);
   }
 
   /** Starts the deadline timer if the call has a timeout. For a streaming call, it also invokes the handler. */

@@ -164,6 +164,14 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /**
+   * Sends a GOAWAY on all open connections, so that clients connect again for their next calls. Running calls continue,
+   * and new connections are accepted.
+   */
+  askToReconnect(): void {
+    for (const connection of this.connections) connection.shutdown();
+  }
+
+  /**
    * Stops listening and sends a GOAWAY to all clients. Running calls get `graceMs` to finish, and then the connections
    * are cut. Resolves when all connections are closed.
    */

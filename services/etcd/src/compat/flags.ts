@@ -30,7 +30,7 @@ const FOLLOWED = `advertise-client-urls auth-token auth-token-ttl auto-compactio
   max-request-bytes max-txn-ops name peer-auto-tls peer-cert-allowed-cn peer-cert-allowed-hostname peer-cert-file
   peer-client-cert-auth peer-client-cert-file peer-client-key-file peer-crl-file peer-key-file
   peer-skip-client-san-verification peer-trusted-ca-file quota-backend-bytes self-signed-cert-validity
-  strict-reconfig-check tls-max-version tls-min-version trusted-ca-file watch-progress-notify-interval`;
+  strict-reconfig-check tls-max-version tls-min-version trusted-ca-file wal-dir watch-progress-notify-interval`;
 
 /** The refused flags, keyed by the alternative that the error message suggests. */
 const REFUSED: Readonly<Record<string, string>> = {
@@ -40,8 +40,6 @@ const REFUSED: Readonly<Record<string, string>> = {
   "no spans are exported; /metrics has the durations of calls": "enable-distributed-tracing",
   "rotate the file of --log-outputs with logrotate and copytruncate": "enable-log-rotation",
   "stop the previous process before you start the next one": "socket-reuse-port",
-  "the write-ahead log cannot be kept apart from the other files, so put --data-dir on the disk that you meant for it":
-    "wal-dir",
 };
 
 /**
@@ -69,7 +67,8 @@ const INTERNAL: Readonly<Record<string, string>> = {
   "/metrics has the durations of calls, and the log has none":
     "warning-apply-duration warning-unary-request-duration",
   "there is no Go runtime to profile": "enable-pprof=false",
-  "the log has lines of JSON, with one level": "logger=zap log-format=json log-package-levels",
+  "the log always has zap's JSON format, and one level":
+    "logger=zap log-format=json log-package-levels",
   "there are no feature gates, v2 store or downgrades":
     "feature-gates v2-deprecation downgrade-check-time",
   "discovery is off": `discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback

@@ -6,3 +6,4 @@ export { tlsRules } from "./tls-rules.ts";
 export { presetsIn, translate, type Translation, withEtcdFlags } from "./translate.ts";
 export { listOf } from "./urls.ts";
 export { usage } from "./usage.ts";
+export { CLUSTER_VERSION, ETCD_VERSION } from "../version.ts";

@@ -20,6 +20,7 @@ import { usage } from "./usage.ts";
  */
 export function memberDirectory(
   dataDir: string,
+  logDir: string | undefined,
   restoreFlags: string,
   hasNodeData: (directory: string) => boolean,
 ): string {
@@ -32,7 +33,7 @@ export function memberDirectory(
   if (fs.existsSync(snap) && hasNodeData(member)) {
     throw usage(`${member} has data of Quorate, and ${snap} is from etcd: move one of them away`);
   }
-  if (fs.existsSync(snap) && restoredMember(member) === undefined) {
+  if (fs.existsSync(snap) && restoredMember(member, logDir) === undefined) {
     throw usage(
       `${member} has data of etcd: start etcd again, run etcdctl snapshot save FILE and stop it. Then, for each member, move the directory out of ${dataDir} and run: quorate restore FILE --data-dir ${member} ${restoreFlags}`,
     );
@@ -47,10 +48,11 @@ export function memberDirectory(
  */
 export function restoredMember(
   directory: string,
+  logDir: string | undefined,
 ):
   | { readonly file: string; readonly name: string; readonly founders: readonly Member[] }
   | undefined {
-  const restored = readRestoredDirectory(directory);
+  const restored = readRestoredDirectory(directory, logDir);
   if (restored === undefined) return undefined;
   const founders = restored.founders.map(({ name, peerUrl }) => {
     const { host, port } = urlIn("initial-cluster", peerUrl);

@@ -1,5 +1,7 @@
 /** Translates the settings of etcd into those of a node with the etcd service. */
 
+import path from "node:path";
+
 import { formatUrl, listenersAt, type ServerUrl } from "@quorate/net";
 
 import { type MemberFlags, MOST_REQUEST_BYTES } from "../settings.ts";
@@ -20,6 +22,8 @@ export interface Translation {
   readonly root: string;
   /** The directory that holds the member's files. */
   readonly dataDir: string;
+  /** The value of `--wal-dir`. Undefined if the write-ahead log stays with the other files. */
+  readonly logDir: string | undefined;
   readonly urls: MemberUrls;
   /** The settings for `quorate serve` by name, except those for the cluster and for certificates. */
   readonly flags: Flags;
@@ -65,8 +69,10 @@ export function translate(
   const name = nodeName(alias);
   const urls = urlsOf(options, alias);
   const root = options.get("data-dir") ?? `${alias}.etcd`;
+  const logDir = logDirOf(options, root);
   const dataDir = memberDirectory(
     root,
+    logDir,
     `--name ${name} --cluster ${listOf(urls.cluster)}`,
     hasNodeData,
   );
@@ -105,7 +111,7 @@ export function translate(
     outputs.length === 0 ? [2] : [...new Set(outputs.map((each) => DESCRIPTORS[each] ?? each))];
   const member = memberOf(options, alias, urls);
   const checksRemovals = options.get("strict-reconfig-check") !== "false";
-  return { name, root, dataDir, urls, flags, member, checksRemovals, logOutputs };
+  return { name, root, dataDir, logDir, urls, flags, member, checksRemovals, logOutputs };
 }
 
 /** Settings with which a node behaves like etcd. Variables and the configuration file of Quorate override them. */
@@ -126,6 +132,17 @@ export function withEtcdFlags(message: string): string {
     .replaceAll("--election-ms", "--election-timeout")
     .replaceAll("--heartbeat-ms", "--heartbeat-interval")
     .replaceAll("--quota-bytes", "--quota-backend-bytes");
+}
+
+function logDirOf(options: EtcdOptions, root: string): string | undefined {
+  const given = options.get("wal-dir");
+  const member = path.resolve(root, "member");
+  // Some installers spell out the default place of the log.
+  if (!given || path.resolve(given) === path.join(member, "wal")) return undefined;
+  if (`${path.resolve(given)}${path.sep}`.startsWith(member + path.sep)) {
+    throw usage(`--wal-dir must be outside ${member}`);
+  }
+  return given;
 }
 
 function urlList(urls: readonly ServerUrl[]): string {

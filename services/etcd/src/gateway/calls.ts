@@ -4,7 +4,7 @@
  */
 
 import { ValueLost } from "@quorate/consensus";
-import { type GroupCalls, type Outcome, type Refusal } from "@quorate/service";
+import { type Clock, type GroupCalls, type Outcome, type Refusal } from "@quorate/service";
 import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 
 import { type Caller } from "../state/auth/access.ts";
@@ -13,6 +13,7 @@ import { TAG } from "../state/commands.ts";
 import { type Failure, FAILURES } from "../state/errors.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type Callers, type Need } from "./auth/callers.ts";
+import type { Isolation } from "./isolation.ts";
 import { abort } from "./long-work.ts";
 
 type Answer = readonly [StatusCode, string];
@@ -48,16 +49,25 @@ const LOCK_MS = 5;
  * coordinator may hold its locks for long.
  */
 const LOCKED_CALL_MS = 7000;
+/** A linearizable read counts as slow after this time, as in etcd. */
+const SLOW_READ_MS = 500;
 
 export class Calls {
   /** Number of commands that got no result, because the group rejected them or their outcome is unknown. */
   failed = 0;
+  /** Numbers of linearizable reads that the cluster has confirmed late, or not at all. */
+  slowReads = 0;
+  failedReads = 0;
   /** Total length in bytes of the commands that still wait for their outcome. */
   pendingBytes = 0;
   private readonly group: GroupCalls<EtcdResult>;
   private readonly callers: Callers;
+  private readonly isolation: Isolation;
+  private readonly clock: Clock;
 
-  constructor(group: GroupCalls<EtcdResult>, callers: Callers) {
+  constructor(group: GroupCalls<EtcdResult>, callers: Callers, isolation: Isolation, clock: Clock) {
+    this.isolation = isolation;
+    this.clock = clock;
     this.group = group;
     this.callers = callers;
   }
@@ -75,6 +85,7 @@ export class Calls {
     waitedMs: number = 0,
     onLate?: (result: EtcdResult) => void,
   ): void {
+    if (this.isolation.refuses(call)) return;
     const isRenewal = command[0] === TAG.leaseKeepAlive;
     const caller = this.callers.of(call, isRenewal);
     if ("type" in caller) return fail(call, caller);
@@ -113,7 +124,11 @@ export class Calls {
     isLocked: () => boolean = () => false,
     waitedMs: number = 0,
   ): void {
+    if (this.isolation.refuses(call)) return void this.failedReads++;
+    const beganMs = this.clock.now();
     this.group.read("linearizable", (outcome) => {
+      if (this.clock.now() - beganMs > SLOW_READ_MS) this.slowReads++;
+      if (outcome.type !== "done") this.failedReads++;
       if (call.done) return;
       if (outcome.type !== "done") return finish(call, outcome);
       if (!isLocked()) return this.readNow(call, need, onReadable);

@@ -14,6 +14,7 @@ import { Calls } from "./calls.ts";
 import { Capacity } from "./capacity.ts";
 import { EarlyCalls } from "./early-calls.ts";
 import type { Headers } from "./headers.ts";
+import { Isolation, PATIENCE } from "./isolation.ts";
 import { KvService } from "./kv.ts";
 import { LeaderGate, type Router } from "./leader-gate.ts";
 import { LeaseService } from "./leases.ts";
@@ -33,6 +34,8 @@ export interface CoreParts {
   readonly clock: Clock;
   /** If set, this clock measures the timeouts of calls instead of `clock`. */
   readonly requestClock?: Clock | undefined;
+  /** Called when the member has been without a leader for `leaderlessMs`. */
+  readonly onCutOff?: () => void;
   /** Receives errors that have ended a call or a stream. */
   readonly onError: (error: unknown) => void;
 }
@@ -72,7 +75,7 @@ export class GatewayCore {
 
   constructor(parts: CoreParts, limits: CoreLimits) {
     const { router, group, store, headers, callers, clock, onError } = parts;
-    const hasLeader = (): boolean => group.log.leader !== undefined;
+    const isolation = new Isolation(() => group.log.leader !== undefined, parts.onCutOff);
     this.headers = headers;
     this.groupCalls = new GroupCalls(group, {
       timeoutMs: limits.requestTimeoutMs,
@@ -80,9 +83,15 @@ export class GatewayCore {
       commandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD,
       onError,
     });
-    this.early = new EarlyCalls(group, this.groupCalls);
-    this.gate = new LeaderGate(router, this.early, hasLeader, limits.leaderlessMs / 3, clock);
-    this.calls = new Calls(this.groupCalls, callers);
+    this.early = new EarlyCalls(group, this.groupCalls, isolation);
+    this.gate = new LeaderGate(
+      router,
+      this.early,
+      isolation,
+      limits.leaderlessMs / PATIENCE,
+      clock,
+    );
+    this.calls = new Calls(this.groupCalls, callers, isolation, clock);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
     this.responder = new Responder(clock, onError);

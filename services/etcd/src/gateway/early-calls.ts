@@ -8,17 +8,23 @@ import { type ServerCall, Status } from "@quorate/grpc";
 import { type Group, NOT_CAUGHT_UP } from "@quorate/host";
 import type { GroupCalls } from "@quorate/service";
 
+import type { Isolation } from "./isolation.ts";
+
 /** Maximum total size of the waiting requests in bytes. A replica queues the same amount before it rejects commands. */
 const HELD_BYTES = 64 << 20;
 
 export class EarlyCalls {
   private readonly group: Pick<Group<unknown>, "hasCaughtUp">;
   private readonly calls: Pick<GroupCalls<unknown>, "read">;
+  private readonly isolation: Isolation;
   private heldBytes = 0;
+  /** Whether a call has already waited in vain. Further calls then fail at once while the member has no leader. */
+  private hasTimedOut = false;
 
-  constructor(group: EarlyCalls["group"], calls: EarlyCalls["calls"]) {
+  constructor(group: EarlyCalls["group"], calls: EarlyCalls["calls"], isolation: Isolation) {
     this.group = group;
     this.calls = calls;
+    this.isolation = isolation;
   }
 
   /** Whether a call that arrives now has to wait. */
@@ -34,6 +40,7 @@ export class EarlyCalls {
    */
   hold(call: ServerCall, bytes: number, proceed: () => void): void {
     if (this.heldBytes + bytes > HELD_BYTES) return refuse(call);
+    if (this.hasTimedOut && this.isolation.sendsAway(call)) return refuse(call);
     this.heldBytes += bytes;
     let isHeld = true;
     this.calls.read("local", ({ type }) => {
@@ -41,6 +48,7 @@ export class EarlyCalls {
       if (!isHeld) return call.finish(Status.internal, "etcdserver: the call has failed");
       isHeld = false;
       this.heldBytes -= bytes;
+      if (type === "timeout") this.hasTimedOut = true;
       if (type !== "done") refuse(call);
       else if (!call.done) proceed();
     });

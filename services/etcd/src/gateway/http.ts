@@ -16,12 +16,12 @@ import { type Registry } from "prom-client";
 import { ALARM } from "../state/alarms.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
+import { CLUSTER_VERSION, ETCD_VERSION } from "../version.ts";
 import type { Capacity } from "./capacity.ts";
 import { type HealthChecks, runChecks } from "./health-checks.ts";
 import { type JsonGateway, takesStream } from "./json/json-gateway.ts";
 import { REQUEST_MS } from "./json/json-requests.ts";
 import { exchangeOver } from "./json/json-websocket.ts";
-import { CLUSTER_VERSION, ETCD_VERSION } from "./maintenance.ts";
 import { allowsHost, shareWithPage, type WebAccess } from "./web-access.ts";
 
 export interface HttpServiceOptions {
@@ -184,7 +184,11 @@ export class HttpService {
         };
       case "version":
         return async (answer) => {
-          const versions = { etcdserver: ETCD_VERSION, etcdcluster: CLUSTER_VERSION };
+          const versions = {
+            etcdserver: ETCD_VERSION,
+            etcdcluster: CLUSTER_VERSION,
+            storage: CLUSTER_VERSION,
+          };
           answer(200, "application/json", JSON.stringify(versions));
         };
       default:

@@ -12,7 +12,18 @@ import { ResponseWriter, writeResponse } from "../wire/kv-responses.ts";
 import { fail } from "./calls.ts";
 import type { Headers } from "./headers.ts";
 import { abort } from "./long-work.ts";
+import { streamRange } from "./range-stream.ts";
 import { beginMessage, type Responder, sendPages, type Steps } from "./responder.ts";
+
+/** A read of the store that a call waits for. */
+interface Read {
+  /** Starts the read on the store's current state. */
+  readonly open: () => Work<OpResult | Failure>;
+  /** Whether the read examines only a few keys, so that it need not queue behind long responses. */
+  readonly isShort: boolean;
+  /** Whether the result is a range that is sent in several messages. */
+  readonly isStreamed?: boolean;
+}
 
 export class KvResponder {
   private readonly store: EtcdStore;
@@ -31,41 +42,35 @@ export class KvResponder {
    * Responds with a result that was computed from the store's current state. For a large result, that state is kept
    * readable until the response has been sent.
    */
-  respond(call: ServerCall, result: OpResult | Failure): void {
-    const rest = this.begin(call, result);
+  respond(call: ServerCall, result: OpResult | Failure, isStreamed: boolean = false): void {
+    const rest = this.begin(call, result, isStreamed);
     if (rest !== undefined) this.responder.start(call, this.store.pin(), rest);
   }
 
   /**
    * Runs a read and responds with its result. If the read meets a damaged value on disk, it is started again after that
    * value has been repaired.
-   * @param open - Starts the read on the store's current state.
-   * @param isShort - Whether the read examines only a few keys, so that it need not queue behind long responses.
    */
-  read(call: ServerCall, open: () => Work<OpResult | Failure>, isShort: boolean): void {
-    const work = open();
+  read(call: ServerCall, read: Read): void {
+    const work = read.open();
     let first: IteratorResult<undefined, OpResult | Failure> | undefined;
     try {
-      first = isShort || !this.responder.isBusy ? work.next() : undefined;
+      first = read.isShort || !this.responder.isBusy ? work.next() : undefined;
     } catch (error) {
-      return this.readAgain(call, open, error);
+      return this.readAgain(call, read, error);
     }
-    if (first?.done === true) this.respond(call, first.value);
-    else this.responder.start(call, this.store.pin(), this.finishRead(call, work, open));
+    if (first?.done === true) this.respond(call, first.value, read.isStreamed);
+    else this.responder.start(call, this.store.pin(), this.finishRead(call, work, read));
   }
 
-  private *finishRead(
-    call: ServerCall,
-    work: Work<OpResult | Failure>,
-    open: () => Work<OpResult | Failure>,
-  ): Steps {
+  private *finishRead(call: ServerCall, work: Work<OpResult | Failure>, read: Read): Steps {
     let result: OpResult | Failure;
     try {
       result = yield* work;
     } catch (error) {
-      return this.readAgain(call, open, error);
+      return this.readAgain(call, read, error);
     }
-    const rest = this.begin(call, result);
+    const rest = this.begin(call, result, read.isStreamed);
     if (rest !== undefined) yield* rest;
   }
 
@@ -73,12 +78,12 @@ export class KvResponder {
    * Repeats a read once the damaged value on which it failed has been repaired.
    * @throws The given error, unless it is a `ValueLost`.
    */
-  private readAgain(call: ServerCall, open: () => Work<OpResult | Failure>, error: unknown): void {
+  private readAgain(call: ServerCall, read: Read, error: unknown): void {
     if (!(error instanceof ValueLost)) throw error;
     if (error.whenFetched === undefined) return abort(call, error);
     error.whenFetched(() => {
       try {
-        if (!call.done) this.read(call, open, false);
+        if (!call.done) this.read(call, { ...read, isShort: false });
       } catch (thrown) {
         abort(call, thrown);
       }
@@ -86,10 +91,16 @@ export class KvResponder {
   }
 
   /** Sends a small response, or returns the steps that send a large one. */
-  private begin(call: ServerCall, result: OpResult | Failure): Steps | undefined {
+  private begin(
+    call: ServerCall,
+    result: OpResult | Failure,
+    isStreamed: boolean = false,
+  ): Steps | undefined {
     const { writer } = this;
     if (result.type === "error") fail(call, result);
-    else {
+    else if (isStreamed && result.type === "range") {
+      return streamRange(call, this.headers.encodedAt(result.revision), result);
+    } else {
       writer.length = 0;
       writeResponse(writer, this.headers.encodedAt(result.revision), result);
       if (writer.gaps.length > 0) {

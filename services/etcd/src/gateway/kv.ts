@@ -22,6 +22,7 @@ import { type Headers } from "./headers.ts";
 import { KvResponder } from "./kv-responder.ts";
 import { type LeaderGate } from "./leader-gate.ts";
 import { respondAfter, swept } from "./long-work.ts";
+import { checkRangeStream } from "./range-stream.ts";
 import type { Responder } from "./responder.ts";
 
 export interface KvServiceOptions {
@@ -54,20 +55,22 @@ export class KvService {
 
   register(gate: LeaderGate): void {
     const path = (method: string): string => `/etcdserverpb.KV/${method}`;
-    gate.unary(path("Range"), (call, message) => this.range(call, message));
-    gate.unary(path("Put"), (call, message) => this.put(call, message));
-    gate.unary(path("DeleteRange"), (call, message) => this.deleteRange(call, message));
-    gate.unary(path("Txn"), (call, message) => this.txn(call, message));
+    gate.unary(path("Range"), (call, message) => this.range(call, message, false));
+    gate.unary(path("RangeStream"), (call, message) => this.range(call, message, true));
+    gate.write(path("Put"), (call, message) => this.put(call, message));
+    gate.write(path("DeleteRange"), (call, message) => this.deleteRange(call, message));
+    gate.write(path("Txn"), (call, message) => this.txn(call, message));
     gate.unary(path("Compact"), (call, message) => this.compact(call, message));
   }
 
-  private range(call: ServerCall, message: Buffer): void {
+  private range(call: ServerCall, message: Buffer, isStreamed: boolean): void {
     const request = readRange(message, 0, message.length);
-    const refused = checkRange(request);
+    const refused = checkRange(request) ?? (isStreamed ? checkRangeStream(request) : undefined);
     if (refused !== undefined) return fail(call, refused);
     const need: Need = (access) => access.read(request.key, request.rangeEnd);
-    const answer = (): void =>
-      this.results.read(call, () => this.store.rangeInSteps(request), request.rangeEnd === "");
+    const open = () => this.store.rangeInSteps(request);
+    const isShort = request.rangeEnd === "";
+    const answer = (): void => this.results.read(call, { open, isShort, isStreamed });
     if (request.serializable) return this.calls.readNow(call, need, answer);
     this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
   }
@@ -95,7 +98,8 @@ export class KvService {
     if (refused !== undefined) return fail(call, refused);
     // A read-only transaction does not go through the log.
     if (isReadOnly(request)) {
-      const answer = (): void => this.results.read(call, () => this.store.readTxn(request), false);
+      const open = () => this.store.readTxn(request);
+      const answer = (): void => this.results.read(call, { open, isShort: false });
       const need: Need = (access) => access.txn(request);
       return this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
     }

@@ -3,6 +3,7 @@
  *
  * - A client can require a leader with the metadata `hasleader: true`. Its calls then fail while this member has no
  *   leader, and its streams end after some time without one, so that it tries another member.
+ * - A member that has been without a leader for some time hands writes back to gRPC clients: see `Isolation`.
  * - While this member has a fault, all calls fail.
  * - After a start, calls wait until the member has caught up.
  * - Requests that cannot be decoded are rejected.
@@ -19,6 +20,7 @@ import {
 import { MalformedInput } from "@quorate/kernel";
 
 import type { EarlyCalls } from "./early-calls.ts";
+import { type Isolation, NO_LEADER } from "./isolation.ts";
 
 /** Passes calls to the handlers of their methods. */
 export type Router = Pick<GrpcServer, "unary" | "stream">;
@@ -29,24 +31,19 @@ export interface StreamHandler extends CallHandler {
   end(message: string): void;
 }
 
-/** etcd's message while there is no leader. */
-const NO_LEADER = "etcdserver: no leader";
 const STOPPED = "etcdserver: server stopped";
-/** Streams that require a leader are ended after this many consecutive checks have found none, as in etcd. */
-const PATIENCE = 3;
 
 const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () => {} };
 
 export class LeaderGate {
   private readonly server: Router;
-  private readonly hasLeader: () => boolean;
+  private readonly isolation: Isolation;
   private readonly early: EarlyCalls;
   /** The error message with which all calls are rejected while the member has a fault, or "" if it has none. */
   private fault = "";
   /** The open streams and waiting calls. Those that have ended are removed at the next tick. */
   private readonly streams = new Map<ServerCall, Pick<StreamHandler, "end">>();
   private readonly stopWatching: () => void;
-  private leaderless = 0;
   private isDraining = false;
 
   /**
@@ -56,13 +53,13 @@ export class LeaderGate {
   constructor(
     server: Router,
     early: EarlyCalls,
-    hasLeader: () => boolean,
+    isolation: Isolation,
     tickMs: number,
     clock: Clock,
   ) {
     this.early = early;
     this.server = server;
-    this.hasLeader = hasLeader;
+    this.isolation = isolation;
     this.stopWatching = clock.every(tickMs, () => this.tick());
   }
 
@@ -77,6 +74,13 @@ export class LeaderGate {
       }
     };
     this.server.unary(path, serve);
+  }
+
+  /** Registers a unary method that changes keys. A member that is cut off makes the client send it to another. */
+  write(path: string, handler: UnaryHandler): void {
+    this.unary(path, (call, message) => {
+      if (!this.isolation.refusesWrite(call, message)) handler(call, message);
+    });
   }
 
   /**
@@ -169,15 +173,16 @@ export class LeaderGate {
   }
 
   private refuses(call: ServerCall): boolean {
-    if (this.fault === "" && (this.hasLeader() || !wantsLeader(call))) return false;
+    if (this.fault === "" && (this.isolation.hasLeader() || !wantsLeader(call))) return false;
     call.finish(Status.unavailable, this.fault || NO_LEADER);
     return true;
   }
 
   private tick(): void {
-    this.leaderless = this.hasLeader() ? 0 : this.leaderless + 1;
+    this.isolation.check();
+    const { isCutOff } = this.isolation;
     for (const [call, handler] of this.streams) {
-      if (!call.done && (this.leaderless < PATIENCE || !wantsLeader(call))) continue;
+      if (!call.done && (!isCutOff || !wantsLeader(call))) continue;
       this.streams.delete(call);
       if (!call.done) handler.end(NO_LEADER);
     }

@@ -13,6 +13,7 @@ import { ALARM } from "../state/alarms.ts";
 import { alarmCommand } from "../state/commands.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
+import { CLUSTER_VERSION, ETCD_VERSION } from "../version.ts";
 import {
   type AlarmMember,
   alarmRequest,
@@ -36,12 +37,6 @@ import { type MemberList } from "./members.ts";
 import { SnapshotStream } from "./snapshot.ts";
 import type { Operations } from "./operations.ts";
 import { inSteps } from "./steps.ts";
-
-/** The version of etcd's API that is implemented. */
-export const ETCD_VERSION = "3.5.24";
-
-/** The cluster version that etcd reports: {@link ETCD_VERSION} with the patch number 0. */
-export const CLUSTER_VERSION = "3.5.0";
 
 const ALARM_GET = 0;
 /** How long a snapshot waits for a linearizable read before it uses the local state anyway. */
@@ -103,11 +98,15 @@ export class MaintenanceService {
 
   private status(call: ServerCall): void {
     const { role, term, leader, commitIndex, appliedIndex } = this.group.status();
+    const { total } = this.store.sizes();
     const response = statusResponse.create({
       header: this.header(),
       version: ETCD_VERSION,
-      dbSize: this.store.allocatedBytes,
-      dbSizeInUse: this.store.sizes().total,
+      storageVersion: CLUSTER_VERSION,
+      downgradeInfo: { enabled: false, targetVersion: "" },
+      // Tools compare `dbSize` with the quota. Free space in our files does not count against it, so it is left out.
+      dbSize: total,
+      dbSizeInUse: total,
       dbSizeQuota: this.capacity.bytes,
       leader: this.memberList.members.find(({ node }) => node === leader)?.id ?? "",
       raftIndex: commitIndex,
@@ -168,7 +167,7 @@ export class MaintenanceService {
       // Check the permission again, because the linearizable read may have brought changes to users or roles.
       if (call.done || this.calls.refuses(call, needsRoot)) return;
       const database = this.store.database();
-      new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();
+      new SnapshotStream(call, this.group, database, this.header(), CLUSTER_VERSION).continue();
     });
   }
 

@@ -5,6 +5,7 @@ export type MethodType = "unary" | "server_stream" | "bidi_stream";
 
 /** Methods that are not unary, by path. */
 export const STREAMS: ReadonlyMap<string, MethodType> = new Map([
+  ["/etcdserverpb.KV/RangeStream", "server_stream"],
   ["/etcdserverpb.Watch/Watch", "bidi_stream"],
   ["/etcdserverpb.Lease/LeaseKeepAlive", "bidi_stream"],
   ["/etcdserverpb.Maintenance/Snapshot", "server_stream"],

@@ -181,7 +181,11 @@ test("health and version are served over HTTP/1.1", async () => {
   }
   const version = await get("/version");
   assert.equal(version.headers.get("content-type"), "application/json");
-  assert.deepEqual(await version.json(), { etcdserver: "3.5.24", etcdcluster: "3.5.0" });
+  assert.deepEqual(await version.json(), {
+    etcdserver: "3.7.1",
+    etcdcluster: "3.7.0",
+    storage: "3.7.0",
+  });
   for (const probe of ["/livez", "/readyz", "/readyz/linearizable_read"]) {
     const found = await get(`${probe}?exclude=non_learner`);
     assert.deepEqual([found.status, await found.text()], [200, "ok\n"]);
@@ -255,8 +259,8 @@ test("metrics have etcd's names", async () => {
   assert.equal(value("etcd_server_has_leader"), 1);
   assert.equal(value("etcd_server_is_leader"), 1);
   assert.equal(value("etcd_server_is_learner"), 0);
-  assert.equal(value('etcd_server_version{server_version="3.5.24"}'), 1);
-  assert.equal(value('etcd_cluster_version{cluster_version="3.5"}'), 1);
+  assert.equal(value('etcd_server_version{server_version="3.7.1"}'), 1);
+  assert.equal(value('etcd_cluster_version{cluster_version="3.7"}'), 1);
   const { header } = await client.range("counted");
   assert.equal(value(`etcd_server_id{server_id="${header!.memberId}"}`), 1);
   assert.ok(value("etcd_server_leader_changes_seen_total") >= 1);

@@ -61,6 +61,8 @@ export interface EtcdServerOptions {
    * and the defaults of `requestTimeoutMs` and `leaderlessMs`.
    */
   readonly electionMs?: number | undefined;
+  /** The interval between a leader's heartbeats, for the metric that counts late ones. Default: 100 ms, as in etcd. */
+  readonly heartbeatMs?: number | undefined;
   /** Timeout for calls that wait for the replicated group. Default: 5 s plus two election timeouts, as in etcd. */
   readonly requestTimeoutMs?: number;
   /** The clock for all timers except the request timeout. Default: the system clock. */
@@ -68,8 +70,8 @@ export interface EtcdServerOptions {
   /** The clock that measures `requestTimeoutMs`. Tests supply their own. */
   readonly requestClock?: Clock;
   /**
-   * How long the member may be without a leader before it ends the streams that require a leader. The check is
-   * periodic, so the streams may end up to a third later. Default: three election timeouts, as in etcd.
+   * How long the member may be without a leader before it ends the streams that require a leader, and sends gRPC
+   * clients to other members. The check is periodic, so this may happen up to a third earlier. Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
   /** How much history automatic compaction keeps. By default, only clients compact. */
@@ -148,7 +150,18 @@ export class EtcdServer {
     this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
     const callers = new Callers(store, this.tokens, member?.certificatesNameUsers);
     const clocks = { clock, requestClock: options.requestClock };
-    const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };
+    // A client behind a load balancer can only reach another member through a new connection.
+    const onCutOff = (): void => this.server.askToReconnect();
+    const parts = {
+      router: this.server,
+      group,
+      store,
+      headers,
+      callers,
+      onError,
+      onCutOff,
+      ...clocks,
+    };
     this.core = new GatewayCore(parts, limits);
     const { capacity } = this.core;
     this.http = new HttpService({ node, group, store, registry, capacity, gateway, access });
@@ -240,7 +253,7 @@ export class EtcdServer {
 
   private observe(
     registry: Registry,
-    { node, group, store }: EtcdServerOptions,
+    { node, group, store, clock = systemClock, heartbeatMs = 100 }: EtcdServerOptions,
     counts: CallCounts,
     memberList: MemberList,
   ): GatewayMetrics {
@@ -249,7 +262,11 @@ export class EtcdServer {
       group,
       store,
       counts,
+      calls,
+      clock,
+      heartbeatMs,
       self: () => memberList.self,
+      members: () => memberList.members,
       healthChecks: this.http.healthChecks,
       quotaBytes: () => this.core.capacity.bytes,
       node: node.metrics,

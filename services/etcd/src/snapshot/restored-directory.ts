@@ -37,9 +37,16 @@ const [METADATA, ENTRY] = [1, 2];
 /** Number of bytes to read from the log file. In a freshly restored log, the rest is zeros. */
 const LOG_BYTES = 1 << 16;
 
-/** Reads a freshly restored directory. Returns undefined if `member` is missing or has other content. */
-export function readRestoredDirectory(member: string): RestoredDirectory | undefined {
-  const [database, wal] = [path.join(member, "snap", "db"), path.join(member, "wal")];
+/**
+ * Reads a freshly restored directory. Returns undefined if `member` is missing or has other content.
+ * @param logDir - The member's `--wal-dir`. The log is there only if etcdutl was given that flag, too.
+ */
+export function readRestoredDirectory(
+  member: string,
+  logDir?: string,
+): RestoredDirectory | undefined {
+  const [database, usual] = [path.join(member, "snap", "db"), path.join(member, "wal")];
+  const wal = fs.existsSync(usual) ? usual : (logDir ?? usual);
   if (!fs.existsSync(database) || !fs.existsSync(wal)) return undefined;
   const [log, ...further] = fs.readdirSync(wal).filter((name) => name.endsWith(".wal"));
   if (log === undefined || further.length > 0) return undefined;

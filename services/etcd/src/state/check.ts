@@ -10,6 +10,8 @@ import {
   type PutRequest,
   type RangeRequest,
   type RequestOp,
+  SORT_ORDER,
+  SORT_TARGET,
   type TxnRequest,
 } from "../wire/kv.ts";
 import { type KeyRange, KeyRanges } from "./auth/key-ranges.ts";
@@ -18,8 +20,10 @@ import { type Failure, FAILURES } from "./errors.ts";
 /** Maximum TTL of a lease in seconds. */
 export const MAX_LEASE_TTL = 9_000_000_000;
 
-export function checkRange(request: RangeRequest): Failure | undefined {
-  return request.key === "" ? FAILURES.emptyKey : undefined;
+export function checkRange({ key, sortOrder, sortTarget }: RangeRequest): Failure | undefined {
+  if (key === "") return FAILURES.emptyKey;
+  if (sortOrder < 0 || sortOrder > SORT_ORDER.descend) return FAILURES.invalidSort;
+  return sortTarget < 0 || sortTarget > SORT_TARGET.value ? FAILURES.invalidSort : undefined;
 }
 
 export function checkPut(request: PutRequest): Failure | undefined {

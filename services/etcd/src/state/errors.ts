@@ -35,6 +35,7 @@ const UNAUTHENTICATED = 16;
 export type FailureName =
   | "emptyKey"
   | "keyNotFound"
+  | "invalidSort"
   | "valueProvided"
   | "leaseProvided"
   | "tooManyOperations"
@@ -71,6 +72,7 @@ export type FailureName =
 export const FAILURES: Readonly<Record<FailureName, Failure>> = {
   emptyKey: failure(INVALID, "key is not provided"),
   keyNotFound: failure(INVALID, "key not found"),
+  invalidSort: failure(INVALID, "invalid sort option"),
   valueProvided: failure(INVALID, "value is provided"),
   leaseProvided: failure(INVALID, "lease is provided"),
   tooManyOperations: failure(INVALID, "too many operations in txn request"),

@@ -31,7 +31,7 @@ export function* hashInSteps(
   upTo: number,
 ): Generator<Pause, HashResult | Failure> {
   const { revision, compactRevision } = keyspace;
-  if (upTo > 0 && upTo <= compactRevision) return FAILURES.compacted;
+  if (upTo > 0 && upTo < compactRevision) return FAILURES.compacted;
   if (upTo > revision) return FAILURES.futureRevision;
   const hashRevision = upTo > 0 ? upTo : revision;
   const writer = new Writer();

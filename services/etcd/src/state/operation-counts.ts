@@ -14,6 +14,10 @@ export class OperationCounts {
    * Number of requests that ran more than one operation. A transaction's comparisons count as a request of their own.
    */
   txn = 0;
+  /** Total size of the keys and values that were put, in bytes. */
+  putBytes = 0;
+  /** Numbers of changes to leases. As in etcd, an expired lease also counts as revoked. */
+  readonly leases = { granted: 0, renewed: 0, revoked: 0, expired: 0 };
 
   /** Counts the operations that one request has run. */
   add(puts: number, deletes: number, ranges: number): void {
@@ -25,22 +29,25 @@ export class OperationCounts {
 
   addPut(request: PutRequest): void {
     this.add(1, 0, readsOf(request));
+    this.putBytes += request.key.length + request.value.length;
   }
 
   /** Runs a transaction and then counts its operations. Its comparisons are counted as a separate request. */
   *ofTxn(request: TxnRequest, work: Work<TxnResult | Failure>): Work<TxnResult | Failure> {
     const result = yield* work;
     if (result.type === "error") return result;
-    const sums = { puts: 0, deletes: 0, ranges: 0, compares: 0 };
+    const sums = { puts: 0, putBytes: 0, deletes: 0, ranges: 0, compares: 0 };
     count(request, result, sums);
     this.add(0, 0, sums.compares);
     this.add(sums.puts, sums.deletes, sums.ranges);
+    this.putBytes += sums.putBytes;
     return result;
   }
 }
 
 interface Sums {
   puts: number;
+  putBytes: number;
   deletes: number;
   ranges: number;
   compares: number;
@@ -56,6 +63,7 @@ function countOp(op: RequestOp, result: OpResult | undefined, sums: Sums): void 
   if (op.type === "range") sums.ranges++;
   else if (op.type === "put") {
     sums.puts++;
+    sums.putBytes += op.put.key.length + op.put.value.length;
     sums.ranges += readsOf(op.put);
   } else if (op.type === "deleteRange") {
     sums.deletes++;

@@ -72,7 +72,8 @@ function* paced(keyspace: Keyspace, places: readonly LogPosition[]): Stepwise<Lo
   }
 }
 
-function filters(request: RangeRequest): boolean {
+/** Whether a request selects keys by their revisions. */
+export function filters(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||

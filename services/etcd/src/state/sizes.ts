@@ -25,10 +25,3 @@ export function sizesOf(keyspace: Keyspace): StoreSizes {
   const memory = values.file === undefined ? total : total - log.storedBytes;
   return { keys: tree.live, leases: leases.size, live: liveBytes, heap, memory, total };
 }
-
-/** {@link StoreSizes.total}, and the free space in the file of values. */
-export function allocatedBytes(keyspace: Keyspace): number {
-  const { memory, total } = sizesOf(keyspace);
-  // Take the maximum, because the latest values may not have been written to the file yet.
-  return Math.max(total, memory + keyspace.values.sizes().diskBytes);
-}

@@ -72,7 +72,7 @@ import { endPrepared, prepare } from "./preparing.ts";
 import { checkRevision, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
 import { listOf, Room } from "./selection.ts";
-import { allocatedBytes, sizesOf, type StoreSizes } from "./sizes.ts";
+import { sizesOf, type StoreSizes } from "./sizes.ts";
 import { transact } from "./txn.ts";
 import { copyValue, nameValues, readNeededValues } from "./value-names.ts";
 import { countNow, type KeyRange, View } from "./view.ts";
@@ -99,6 +99,8 @@ const PUT_COST = 800;
 export class EtcdStore implements StateMachine<EtcdResult> {
   readonly results: Codec<EtcdResult> = resultCodec;
   readonly operations: OperationCounts = new OperationCounts();
+  /** Told when the first step of each command begins and ends. The gateway's metrics set it, since the store has no clock. */
+  applyTimer: { begin(): void; end(): void } | undefined;
   private keyspace: Keyspace = new Keyspace();
   private sweeper: Sweeper = new Sweeper();
 
@@ -125,12 +127,15 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   applyInSlices(command: Uint8Array): Begun {
+    this.applyTimer?.begin();
     try {
       return this.admit(command);
     } catch (error) {
       // A malformed command is detected before it changes anything, so it can simply be rejected.
       if (!(error instanceof MalformedInput)) throw error;
       return FAILURES.malformed;
+    } finally {
+      this.applyTimer?.end();
     }
   }
 
@@ -265,10 +270,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   get sizeBytes(): number {
     return this.sizes().total - this.keyspace.log.storedBytes;
-  }
-
-  get allocatedBytes(): number {
-    return allocatedBytes(this.keyspace);
   }
 
   sizes(): StoreSizes {
@@ -462,7 +463,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       }
       case TAG.leaseKeepAlive: {
         const lease = leases.get(decode(text, command.subarray(1)));
-        if (lease !== undefined) leases.renew(lease);
+        if (lease !== undefined) {
+          leases.renew(lease);
+          this.operations.leases.renewed++;
+        }
         return { type: "leaseKeepAlive", revision: keyspace.revision, ttl: lease?.ttl ?? 0 };
       }
       default:
@@ -478,11 +482,13 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     if (leases.get(id) !== undefined) return FAILURES.leaseExists;
     const granted = Math.max(1, ttl);
     leases.grant(id, granted);
+    this.operations.leases.granted++;
     return { type: "leaseGrant", revision, id, ttl: granted };
   }
 
   private *revoke(lease: Lease): Work<EtcdResult> {
     yield* revoke(this.keyspace, lease);
+    this.operations.leases.revoked++;
     return { type: "leaseRevoke", revision: this.keyspace.revision };
   }
 
@@ -496,6 +502,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       if (this.holdsLocked(lease)) continue;
       yield* revoke(keyspace, lease);
       expired.push(id);
+      this.operations.leases.revoked++;
+      this.operations.leases.expired++;
     }
     return { type: "leaseExpire", revision: keyspace.revision, expired };
   }

@@ -10,6 +10,7 @@ export {
   rangeRequestMessage,
   type RangeResponseMessage,
   rangeResponseMessage,
+  rangeStreamResponse,
   type PutRequestMessage,
   putRequestMessage,
   type PutResponseMessage,

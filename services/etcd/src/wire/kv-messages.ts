@@ -88,6 +88,15 @@ export const rangeResponseMessage: MessageCodec<RangeResponseMessage> = message(
   },
 );
 
+export interface RangeStreamResponse {
+  readonly rangeResponse: RangeResponseMessage | undefined;
+}
+
+export const rangeStreamResponse: MessageCodec<RangeStreamResponse> = message(
+  "etcdserverpb.RangeStreamResponse",
+  { rangeResponse: nested(1, rangeResponseMessage) },
+);
+
 export interface PutRequestMessage {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

@@ -35,14 +35,30 @@ export class ControlPlane {
     fs.writeFileSync(path.join(directory, "tokens"), "secret,admin,1,system:masters\n");
   }
 
-  /** Starts the API server, and resolves when it is ready. */
+  /** Starts the API server and the controller manager on kubeadm's members, and resolves when the API server is ready. */
   async start(members: readonly StackedMember[], withinMs: number = LONG_MS): Promise<void> {
     const certificate = (name: string): string => members[0]!.certificate(name);
-    const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
+    const etcdFlags = [
       `--etcd-servers=${members.map(({ clientUrl }) => clientUrl).join()}`,
       `--etcd-cafile=${certificate("etcd/ca.crt")}`,
       `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
       `--etcd-keyfile=${certificate("apiserver-etcd-client.key")}`,
+    ];
+    await this.startApiServer(etcdFlags, certificate("sa.key"), withinMs);
+    this.startController("kube-controller-manager", "--leader-elect=false");
+  }
+
+  /**
+   * Starts the API server, and resolves when it is ready.
+   * @param signingKey - The file with the private key for the tokens of service accounts.
+   */
+  async startApiServer(
+    etcdFlags: readonly string[],
+    signingKey: string,
+    withinMs: number = LONG_MS,
+  ): Promise<void> {
+    const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
+      ...etcdFlags,
       // Keep the compaction interval longer than the time between a watch's last progress notification and its
       // reconnect. Otherwise the revision at which it resumes might already be compacted.
       "--etcd-compaction-interval=20s",
@@ -51,8 +67,8 @@ export class ControlPlane {
       "--endpoint-reconciler-type=none",
       `--cert-dir=${path.join(this.directory, "api-server")}`,
       `--token-auth-file=${path.join(this.directory, "tokens")}`,
-      `--service-account-key-file=${certificate("sa.pub")}`,
-      `--service-account-signing-key-file=${certificate("sa.key")}`,
+      `--service-account-key-file=${signingKey}`,
+      `--service-account-signing-key-file=${signingKey}`,
       "--service-account-issuer=https://kubernetes.test",
       "--service-cluster-ip-range=10.96.0.0/24",
     ]);
@@ -62,10 +78,14 @@ export class ControlPlane {
       return this.kubectl(["get", "--raw", "/readyz"]);
     };
     await until("the API server is ready", isReady, withinMs);
-    const flags = [`--kubeconfig=${this.kubeconfig}`, "--secure-port=0", "--leader-elect=false"];
-    this.processes.push(
-      new Program(peerFile("kubernetes", "env/bin/kube-controller-manager"), flags),
-    );
+  }
+
+  /** Starts the controller manager or the scheduler. */
+  startController(name: string, ...flags: readonly string[]): Program {
+    const common = [`--kubeconfig=${this.kubeconfig}`, "--secure-port=0"];
+    const program = new Program(peerFile("kubernetes", `env/bin/${name}`), [...common, ...flags]);
+    this.processes.push(program);
+    return program;
   }
 
   /** Runs a command that must succeed, and returns its output. */

@@ -53,7 +53,7 @@ export interface JwtOptions {
 interface Claims {
   readonly username: string;
   readonly revision: number;
-  /** The token's expiry time in seconds since 1970. */
+  /** The token's expiry time in seconds since 1970. A token of another issuer may have none, and then never expires. */
   readonly exp: number;
 }
 
@@ -105,7 +105,7 @@ export class JsonWebTokens implements Tokens {
     if (parse(header)?.["alg"] !== method) return undefined;
     const given = Buffer.from(signature, "base64url");
     if (!isSigned(`${header}.${payload}`, given, this.options)) return undefined;
-    const { username, revision, exp } = parse(payload) ?? {};
+    const { username, revision, exp = Infinity } = parse(payload) ?? {};
     if (typeof username !== "string") return undefined;
     if (typeof revision !== "number" || typeof exp !== "number") return undefined;
     const claims = { username, revision, exp };

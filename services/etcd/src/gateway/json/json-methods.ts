@@ -62,6 +62,7 @@ import {
   putResponseMessage,
   rangeRequestMessage,
   rangeResponseMessage,
+  rangeStreamResponse,
   resignRequest,
   resignResponse,
   snapshotResponse,
@@ -146,6 +147,7 @@ const LOCKS = [
 /** The methods by their paths below `/v3/`. */
 export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ["kv/range", method("KV/Range", rangeRequestMessage, rangeResponseMessage)],
+  ["kv/rangestream", method("KV/RangeStream", rangeRequestMessage, rangeStreamResponse)],
   ["kv/put", method("KV/Put", putRequestMessage, putResponseMessage)],
   [
     "kv/deleterange",

@@ -1,6 +1,6 @@
 /** Counts calls by method, status and duration. */
 
-import { type CallObserver, type StatusCode } from "@quorate/grpc";
+import { type CallObserver, Status, type StatusCode } from "@quorate/grpc";
 import { Buckets } from "@quorate/net/metrics";
 
 import { type MethodType, STREAMS } from "../method-types.ts";
@@ -15,10 +15,18 @@ export interface MethodCounts {
   readonly handled: number[];
   /** Histogram of the durations of the calls that have ended, in seconds. */
   readonly durations: Buckets;
+  /** The same durations in finer buckets, separately for the calls that have succeeded and failed. */
+  readonly succeeded: Buckets;
+  readonly failed: Buckets;
 }
 
 /** Upper bounds of the duration histogram's buckets in seconds, as in etcd. */
 const DURATION_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+/** The buckets of `etcd_server_request_duration_seconds`: from 1 ms, doubled 13 times. */
+export const REQUEST_BOUNDS: readonly number[] = Array.from(
+  { length: 14 },
+  (_, i) => 2 ** i / 1000,
+);
 
 /** Names of status codes by number, as in gRPC for Go and in etcd's metrics. */
 export const CODE_NAMES: readonly string[] = [
@@ -55,6 +63,11 @@ export class CallCounts implements CallObserver {
     return this.byPath.values();
   }
 
+  /** The counters of the method with this name, such as `Defragment`. Undefined if it was never called. */
+  of(method: string): MethodCounts | undefined {
+    return [...this.methods].find((each) => each.method === method);
+  }
+
   onStarted(path: string): void {
     (this.byPath.get(path) ?? this.meet(path)).started++;
     this.next?.onStarted(path);
@@ -64,6 +77,7 @@ export class CallCounts implements CallObserver {
     const counts = this.byPath.get(path) ?? this.meet(path);
     counts.handled[code]!++;
     counts.durations.observe(durationMs / 1000);
+    (code === Status.ok ? counts.succeeded : counts.failed).observe(durationMs / 1000);
     this.next?.onHandled(path, code, durationMs);
   }
 
@@ -72,7 +86,8 @@ export class CallCounts implements CallObserver {
     const type = STREAMS.get(path) ?? "unary";
     const handled = CODE_NAMES.map(() => 0);
     const durations = new Buckets(DURATION_BOUNDS);
-    const counts = { service, method, type, started: 0, handled, durations };
+    const [succeeded, failed] = [new Buckets(REQUEST_BOUNDS), new Buckets(REQUEST_BOUNDS)];
+    const counts = { service, method, type, started: 0, handled, durations, succeeded, failed };
     this.byPath.set(path, counts);
     return counts;
   }

@@ -10,11 +10,12 @@ import { type Registry } from "prom-client";
 import { type EtcdResult } from "../../state/results.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { type CallCounts, CODE_NAMES, type MethodCounts } from "./call-counts.ts";
+import { type LatencySources, observeLatencies } from "./latency-metrics.ts";
 import { type MemberSources, observeMember } from "./member-metrics.ts";
 import { observeNode } from "./node-metrics.ts";
 
-export interface MetricSources extends MemberSources {
-  readonly node: Pick<Node["metrics"], "syncListeners" | "traffic" | "roundTripListeners">;
+export interface MetricSources extends MemberSources, LatencySources {
+  readonly node: Pick<Node["metrics"], "syncListeners" | "traffic" | "roundTripListeners" | "log">;
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly counts: CallCounts;
@@ -43,6 +44,7 @@ export class GatewayMetrics {
   private readonly metrics: SampledMetrics;
   private readonly stopListening: () => void;
   private readonly forgetNode: () => void;
+  private readonly stopTiming: () => void;
   private leaderChanges = 0;
   private leader: string | undefined;
 
@@ -55,7 +57,9 @@ export class GatewayMetrics {
     });
     this.forgetNode = observeNode(this.metrics, sources.node);
     observeMember(this.metrics, sources);
+    this.stopTiming = observeLatencies(this.metrics, sources);
     this.observeGroup(sources);
+    this.observeOperations(sources);
     this.observeStore(sources);
     this.observeClients(sources);
     this.observeCalls(sources.counts);
@@ -65,6 +69,7 @@ export class GatewayMetrics {
   close(): void {
     this.stopListening();
     this.forgetNode();
+    this.stopTiming();
     this.metrics.close();
   }
 
@@ -95,6 +100,11 @@ export class GatewayMetrics {
       "Index of the last applied entry.",
       () => group.appliedIndex,
     );
+    this.metrics.gauge(
+      "etcd_server_snapshot_apply_in_progress_total",
+      "Whether this member is receiving a snapshot from another.",
+      () => Number(group.status().receivedBytes !== undefined),
+    );
     this.metrics.gauge("etcd_server_proposals_pending", "Calls that wait for the group.", pending);
   }
 
@@ -104,10 +114,12 @@ export class GatewayMetrics {
       "Size of the store at which writes are rejected.",
       quotaBytes,
     );
+    // etcd's alerts compare this size with the quota, and with the size in use to ask for a defragmentation. Free space
+    // in our files neither counts against the quota nor needs one, so it is left out.
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
-      "Size of all versions of all keys in memory and on disk, with the free space on disk.",
-      () => store.allocatedBytes,
+      "Size of the store that counts against the quota. quorate_values_disk_bytes includes the free space on disk.",
+      () => store.sizes().total,
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_use_in_bytes",
@@ -129,11 +141,28 @@ export class GatewayMetrics {
       "The last compacted revision.",
       () => store.compactRevision,
     );
+    this.metrics.gauge("quorate_etcd_leases", "Number of leases.", () => store.sizes().leases);
+    this.metrics.gauge(
+      "etcd_debugging_auth_revision",
+      "The revision of users and roles.",
+      () => store.accounts.revision,
+    );
+  }
+
+  private observeOperations({ store }: MetricSources): void {
     for (const kind of ["put", "delete", "txn", "range"] as const) {
       const help = `Number of ${kind} operations executed by this member.`;
       this.metrics.counter(`etcd_mvcc_${kind}_total`, help, () => store.operations[kind]);
     }
-    this.metrics.gauge("quorate_etcd_leases", "Number of leases.", () => store.sizes().leases);
+    this.metrics.gauge(
+      "etcd_debugging_mvcc_total_put_size_in_bytes",
+      "Total size of the keys and values that this member has put.",
+      () => store.operations.putBytes,
+    );
+    for (const kind of ["granted", "renewed", "revoked", "expired"] as const) {
+      const name = `etcd_debugging_${kind === "expired" ? "server_" : ""}lease_${kind}_total`;
+      this.metrics.counter(name, `Number of ${kind} leases.`, () => store.operations.leases[kind]);
+    }
   }
 
   private observeClients({ watching, traffic }: MetricSources): void {

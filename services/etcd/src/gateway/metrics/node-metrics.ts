@@ -24,7 +24,7 @@ const ROUND_TRIP_BUCKETS = Array.from({ length: 16 }, (_, exponent) => 2 ** expo
 /** Registers the node's metrics. Returns a function that stops the measurements. */
 export function observeNode(
   sampled: SampledMetrics,
-  node: Pick<Measured, "syncListeners" | "traffic" | "roundTripListeners">,
+  node: Pick<Measured, "syncListeners" | "traffic" | "roundTripListeners" | "log">,
 ): () => void {
   const syncs = new Buckets(BUCKETS);
   for (const [name, help] of DURATIONS) {
@@ -32,6 +32,11 @@ export function observeNode(
   }
   const observe = (seconds: number): void => syncs.observe(seconds);
   node.syncListeners.add(observe);
+  sampled.gauge(
+    "etcd_disk_wal_write_bytes_total",
+    "Bytes written to the write-ahead log.",
+    () => node.log?.bytes ?? 0,
+  );
   observePeers(sampled, node);
   const roundTrips = new Map<string, Buckets>();
   sampled.histogram(ROUND_TRIP, "Round-trip time of a probe to a peer.", () => {
