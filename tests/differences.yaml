@@ -2,11 +2,11 @@
 # The differential tests accept a mismatch only if an entry `matches` it.
 etcd:
   - case: version
-    original: its own; since 3.6 a storage version
-    quorate: "3.5.24; no storage version, no `downgrade`"
+    original: its own; `downgrade` prepares the data for the release before
+    quorate: "3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](#move-back-to-etcd) instead"
   - case: version in metrics, body of `/health`
     original: its version; 3.4 has no `reason`
-    quorate: as 3.5
+    quorate: as 3.7
     e2e:
       tests:
         [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
@@ -36,14 +36,26 @@ etcd:
       tests: [TestEtcdPeerCNAuth]
       output: peer-cert-allowed-cn does not allow
   - case: RangeStream, `get --stream`
-    original: since 3.7
-    quorate: "`UNIMPLEMENTED`"
+    original: since 3.7; messages grow with the number of keys
+    quorate: messages of about 256 KiB; also as JSON, at `/v3/kv/rangestream`
   - case: "`keys_only`"
     original: "3.7 omits the lease, unless sorted by value"
     quorate: includes it
-  - case: HashKV at a compacted revision
-    original: since 3.5 keeps the latest hashes
-    quorate: rejected
+  - case: HashKV at the revision of a compaction
+    original: remembers the hashes of its latest compactions, which cover the removed history
+    quorate: hashes the keys at that revision; earlier revisions are rejected
+  - case: a gRPC call at a member that has had no leader for three seconds
+    original: waits for its timeout
+    quorate: "[fails at once](#when-a-member-is-cut-off), unless it needs no quorum"
+  - case: "`dbSize`"
+    original: includes free space, which counts against the quota
+    quorate: equals `dbSizeInUse`, because free space does not count
+  - case: log messages
+    original: have a `caller`; `--log-format=console` writes plain text
+    quorate: always JSON with `level`, `ts` and `msg`; most messages have other words
+  - case: "`--wal-dir`"
+    original: holds the log's files
+    quorate: holds [a folder](#put-the-write-ahead-log-on-its-own-disk) with the log and the checkpoints
   - case: size of a request
     original: counts some 18 bytes more
     quorate: counts the client's bytes

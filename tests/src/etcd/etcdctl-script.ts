@@ -176,7 +176,7 @@ export const SCRIPT: readonly Step[] = [
   step("get a --rev 12"),
   step("compaction 20 --physical"),
   // Avoid revision 12, at which the history was compacted. etcd 3.5 caches the hashes of its latest compactions, and
-  // would answer from that cache.
+  // would answer from that cache, with a hash that also covers the removed history.
   step("endpoint hashkv --rev 11"),
   step("endpoint hashkv --rev 99"),
   step("endpoint health"),

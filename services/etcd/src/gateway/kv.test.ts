@@ -167,7 +167,7 @@ test("unknown methods and services are unimplemented, with gRPC's messages", asy
   });
 });
 
-test("RangeStream is unimplemented, the code after which Kubernetes falls back to Range", async () => {
+test("an unknown method is unimplemented, the code after which clients fall back to an older call", async () => {
   const request = { key: bytesOf("a") };
   const asked = leader.call("KV/Missing", rangeRequestMessage, rangeResponseMessage, request);
   await assert.rejects(asked, { code: 12 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { generateKeyPairSync, type KeyObject } from "node:crypto";
+import { createHmac, createSecretKey, generateKeyPairSync, type KeyObject } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { authCommand } from "../../state/commands.ts";
 import { run } from "../../state/requests.fixture.ts";
 import { EtcdStore } from "../../state/store.ts";
+import { JsonWebTokens } from "./json-web-tokens.ts";
 import { readTokenOptions, tokensFor } from "./token-options.ts";
 
 function storeWithRoot(): EtcdStore {
@@ -116,6 +117,20 @@ test("JSON web tokens are valid until they expire, for the key and the method th
     assert.deepEqual(checking.callerOf(token, true), expected, "enough to renew a lease");
     assert.equal(checking.callerOf(forged, true), undefined);
   }
+});
+
+test("a JSON Web Token of another issuer needs no expiry time, but an invalid one is rejected", () => {
+  const { accounts } = storeWithRoot();
+  const key = createSecretKey(Buffer.from("shared"));
+  const tokens = new JsonWebTokens(() => accounts, Date.now, { method: "HS256", key, ttlMs: 1000 });
+  const userOf = (claims: object): string | undefined => {
+    const text = [{ alg: "HS256" }, { username: "root", revision: accounts.revision, ...claims }]
+      .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+      .join(".");
+    const signature = createHmac("sha256", key).update(text).digest("base64url");
+    return tokens.callerOf(`${text}.${signature}`)?.user;
+  };
+  assert.deepEqual([{}, { exp: 1 }, { exp: "never" }].map(userOf), ["root", undefined, undefined]);
 });
 
 test("options of tokens that cannot work are rejected with a reason", () => {
