@@ -25,6 +25,7 @@ declare -A recipes=(
   [hashicorp-raft]="hashicorp_raft_from_source bookworm $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
+  [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
   [libraries]="from_npm @collabs/collabs@0.13.4 @thi.ng/vclock@0.1.10 delta-crdts@0.10.3 vectorclock@0.0.0" # For bench/.
   [lychee]="from_conda lychee=0.23" # Checks the links of the site.
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
@@ -41,7 +42,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft spark)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests spark)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf
@@ -155,6 +156,21 @@ etcd_tests_from_source() {
   mkdir bin
   mv usr/bin/etcd usr/bin/etcdctl bin
   rm -r apt etc lib usr etcd_*
+}
+
+# Compiles Kubernetes' storage tests into a program that starts the command in ETCD_COMMAND instead of an embedded etcd.
+# The second argument is unused: it makes the recipe change, and so forces a rebuild, when our part of the source changes.
+kubernetes_tests_from_source() {
+  use_debian_suite "$1" deb
+  unpack_go_packages golang-k8s-apiserver-dev
+  local package=k8s.io/apiserver/pkg/storage/etcd3
+  local server=usr/share/gocode/src/$package/testserver
+  cp "$root/tests/kubernetes/start_program.go" "$server"
+  sed -i -e '/e, err := embed.StartEtcd(cfg)/,/^\t}()/c\\tendpoints := startProgram(t, cfg)' \
+    -e 's/e.Server.Cluster().ClientURLs()/endpoints/' "$server/test_server.go"
+  grep -q startProgram "$server/test_server.go" || fail "Kubernetes' RunEtcd has changed: adapt the patch in tools/peers.sh"
+  run_go test -c -vet=off -o storage-tests "$package"
+  rm -r apt usr
 }
 
 # Downloads a conda-forge package and keeps only one of its folders, renamed to `jars`.
