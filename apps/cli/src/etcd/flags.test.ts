@@ -95,6 +95,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "tls-max-version": ["TLS1.2", CLIENT_TLS],
   "tls-min-version": ["TLS1.3", CLIENT_TLS],
   "trusted-ca-file": ["ca.pem", CLIENT_TLS],
+  "wal-dir": ["elsewhere.wal"],
   "watch-progress-notify-interval": ["5s"],
 };
 /** Flags that change none of a starting node's settings. They have their own tests. */
