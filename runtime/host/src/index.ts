@@ -44,3 +44,4 @@ export { type ServiceNode, ThreadNode } from "./thread/thread-node.ts";
 export { type ThreadProcesses } from "./thread/thread-processes.ts";
 export { givenName, unusedName } from "./members/reused-name.ts";
 export { isUnstartedMember, unstartedMember } from "./members/unstarted-member.ts";
+export type { PeerLogin } from "./transport/login.ts";

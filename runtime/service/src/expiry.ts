@@ -17,7 +17,7 @@ import type { Clock } from "./clock.ts";
  * The state machine's expiring items. A renewal must replace an item with a new object, because renewals are detected
  * by object identity.
  */
-export interface ExpiringSet<T extends { readonly id: string | number }> {
+export interface ExpiringSet<T extends { readonly id: string | number | bigint }> {
   /** All items. They are read over several turns of the event loop, in which the set may change. */
   all(): Iterable<T>;
   has(id: T["id"]): boolean;
@@ -55,7 +55,7 @@ const BATCH = 500;
 /** A new leader expires nothing for this time, so that clients can reconnect to it. */
 const GRACE_MS = 2000;
 
-export class Expiry<T extends { readonly id: string | number }> {
+export class Expiry<T extends { readonly id: string | number | bigint }> {
   private readonly items: ExpiringSet<T>;
   private readonly group: ExpiringGroup;
   private readonly clock: Clock;

@@ -14,6 +14,7 @@ import { isIssuedTo, type RenewableOptions, type RevocationLists, tlsFault } fro
 
 import { givenName } from "../members/reused-name.ts";
 import type { Refused } from "./handshake.ts";
+import type { PeerLogin } from "./login.ts";
 
 /**
  * Certificates for connections between nodes. Each side presents a certificate that is signed by `ca`, and that has the
@@ -37,6 +38,8 @@ export interface HostTls extends SecureContextOptions, CommonConnectionOptions {
   readonly pskCallback?: ConnectionOptions["pskCallback"];
   /** Returns the pre-shared key for an identity, or undefined if that identity may not connect to this node. */
   readonly keyOf?: (identity: string) => Uint8Array | undefined;
+  /** If set, each end of a connection must also log in, after it has shown its certificate. */
+  readonly login?: PeerLogin | undefined;
 }
 
 /**

@@ -45,12 +45,14 @@ import {
   type Refused,
 } from "./handshake.ts";
 import { diskIdOf } from "../members/disk-ids.ts";
+import { isLogin, loginFrame, type PeerLogin, WRONG_LOGIN } from "./login.ts";
 import type { SharedSetting } from "./shared-settings.ts";
 
 export interface LinkOptions {
   readonly peer: NodeId;
   readonly own: Identity;
   readonly settings: () => readonly SharedSetting[];
+  readonly login: () => PeerLogin | undefined;
   readonly known: KnownDisks;
   readonly turn: Turn;
   readonly warnings: PeerWarnings;
@@ -300,6 +302,7 @@ export class Link {
   /** Handles the frames that arrive on a socket. Calls `onAccepted` when the handshake has succeeded. */
   private read(socket: Socket, onAccepted: () => void): FramedConnection<Uint8Array> {
     const incoming = { socket, from: this.options.peer, handshakeDone: () => {} };
+    let awaitedLogin = this.options.login();
     return new FramedConnection(incoming, {
       decode: lengthPrefixed,
       frameBytes: HANDSHAKE_BYTES,
@@ -309,7 +312,13 @@ export class Link {
       onFrame: (body, done) => {
         // More frames may arrive after this node has rejected the peer's answer and destroyed the socket.
         if (socket.destroyed) return;
-        if (!this.ready) {
+        if (awaitedLogin !== undefined) {
+          if (!isLogin(awaitedLogin, socket, "acceptor", body)) {
+            this.explain(WRONG_LOGIN, true);
+            socket.destroy();
+          }
+          awaitedLogin = undefined;
+        } else if (!this.ready) {
           this.onAnswer(socket, decode(answerCodec, body));
           if (this.isUp) onAccepted();
         } else if (body[0] === URGENT) this.options.onMessage(body.subarray(1));
@@ -321,6 +330,8 @@ export class Link {
 
   private greet(socket: Socket): void {
     const { own, peer } = this.options;
+    const login = this.options.login();
+    if (login !== undefined) socket.write(loginFrame(login, socket, "dialler"));
     const writer = new Writer();
     const start = beginFrame(writer);
     const hello = encode(helloCodec, {

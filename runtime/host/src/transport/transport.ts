@@ -55,6 +55,7 @@ import {
   type Refused,
 } from "./handshake.ts";
 import { Link, POSITION, positionCodec, URGENT } from "./link.ts";
+import { isLogin, loginFrame, type PeerLogin, WRONG_LOGIN } from "./login.ts";
 import { dispatch, type PeerPort } from "./peer-port.ts";
 import { differencesOf, type SharedSetting } from "./shared-settings.ts";
 
@@ -311,6 +312,10 @@ export class Transport {
     return answer?.reason === "settings" || answer?.reason === "version" ? [answer.text] : [];
   }
 
+  private get login(): PeerLogin | undefined {
+    return isHostTls(this.certificates) ? this.certificates.login : undefined;
+  }
+
   private link(peer: NodeId): Link {
     const { identity: own, settings, known, turn } = this.options;
     const { addressOf, onPeer, onRefused, warnings } = this.options;
@@ -318,6 +323,7 @@ export class Transport {
       peer,
       own,
       settings,
+      login: () => this.login,
       known,
       turn,
       warnings,
@@ -352,6 +358,7 @@ export class Transport {
 
   private accept(incoming: Incoming): void {
     let from: NodeId | undefined;
+    let awaitedLogin = this.login;
     const connection = new FramedConnection(incoming, {
       decode: (reader, frameBytes) => {
         return lengthPrefixed(reader, from === undefined ? HANDSHAKE_BYTES : frameBytes);
@@ -360,7 +367,13 @@ export class Transport {
       frameMs: FRAME_MS,
       incomplete: this.incomplete,
       onFrame: (body, done) => {
-        if (from === undefined) from = this.greet(incoming, connection, body);
+        if (awaitedLogin !== undefined) {
+          if (!isLogin(awaitedLogin, incoming.socket, "dialler", body)) {
+            throw new MalformedInput(WRONG_LOGIN);
+          }
+          connection.send(loginFrame(awaitedLogin, incoming.socket, "acceptor"));
+          awaitedLogin = undefined;
+        } else if (from === undefined) from = this.greet(incoming, connection, body);
         else this.receive(from, body);
         done();
       },
