@@ -19,6 +19,8 @@ export interface EnsembleOptions {
   readonly size?: number;
   /** Whether each server has an AdminServer. Default false. */
   readonly hasAdmin?: boolean;
+  /** The script of the `quorate` command, to run another build than this one. */
+  readonly command?: string;
 }
 
 const APACHE_MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
@@ -46,13 +48,15 @@ export class Ensemble extends Servers<number> {
   /** The version of Apache ZooKeeper that servers run when they are next started, or undefined for Quorate. */
   apache: EnsembleOptions["apache"];
   private readonly hasAdmin: boolean;
+  private readonly command: string;
   private network: Network<number> | undefined;
 
   /** Sets up the ensemble without starting any server. */
-  constructor({ apache, size = 3, hasAdmin = false }: EnsembleOptions = {}) {
+  constructor({ apache, size = 3, hasAdmin = false, command = COMMAND }: EnsembleOptions = {}) {
     super();
     this.apache = apache;
     this.hasAdmin = hasAdmin;
+    this.command = command;
     this.ids = Array.from({ length: size }, (_, index) => index + 1);
   }
 
@@ -139,7 +143,7 @@ export class Ensemble extends Servers<number> {
    * @param jvmFlags - The flags that `zkServer.sh` would take from `SERVER_JVMFLAGS`.
    */
   launch(id: number, jvmFlags: readonly string[] = []): void {
-    const command = [...commandOf(this.apache, jvmFlags), this.file(id)];
+    const command = [...commandOf(this.apache, this.command, jvmFlags), this.file(id)];
     this.add(id, this.spawn(id, command, { SERVER_JVMFLAGS: jvmFlags.join(" ") }));
   }
 
@@ -219,9 +223,10 @@ export class Ensemble extends Servers<number> {
 /** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
 function commandOf(
   apache: EnsembleOptions["apache"],
+  quorate: string,
   jvmFlags: readonly string[],
 ): readonly string[] {
-  if (apache === undefined) return [process.execPath, COMMAND, "zookeeper"];
+  if (apache === undefined) return [process.execPath, quorate, "zookeeper"];
   const jars =
     apache === "3.8" ? [`${DEBIAN_JARS}/*`] : [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS];
   return ["java", ...jvmFlags, "-cp", jars.join(":"), APACHE_MAIN];
