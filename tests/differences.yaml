@@ -165,9 +165,9 @@ zookeeper:
     source: "3.8.0, measured with Curator 5.4.0; CURATOR-696"
     quorate: the session ends before its server accepts clients
   - case: a container is empty
-    original: deleted after about a minute; a reused kazoo lock fails with NoNode, Curator's namespaces and fencing numbers fail
+    original: deleted at the next check, which runs once a minute, even if it has only just become empty
     source: "3.8.0, measured with kazoo 2.8.0 and Curator 5.4.0"
-    quorate: deleted after a day
+    quorate: deleted once it has stayed empty for a minute
   - case: the tree takes half of the process's heap
     original: the server runs out of memory, and again after each restart
     source: "3.8.0, `DataTree.java` has no limit"
@@ -203,7 +203,7 @@ zookeeper:
   - case: a session's password
     original: computed from its id
     source: "3.9.5, `ZooKeeperServer.java`"
-    quorate: random
+    quorate: random, except for a session that was converted from ZooKeeper
   - case: four-letter words without a whitelist
     original: "`srvr` only, so that kazoo's `server_version()` fails"
     source: "3.8.0, measured with kazoo 2.8.0; ZOOKEEPER-2693"
@@ -215,7 +215,7 @@ zookeeper:
   - case: "`extendedTypesEnabled` is not set"
     original: nodes with a time to live are refused (-6)
     source: "3.8.0, measured"
-    quorate: they can be created; `false` is rejected at the start
+    quorate: they can be created, unless it is set to `false`
   - case: a user of the AdminServer downloads or replaces the tree
     original: allowed with all permissions for `/`, which by default everyone has; a snapshot replaces the tree of one server
     source: "3.9.5, `Commands.java`"

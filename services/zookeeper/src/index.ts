@@ -12,6 +12,7 @@ export {
   INITIALIZE,
   otherEnsemble,
   type ServerPlacement,
+  queryLastZxid,
   queryPlace,
   type Retained,
   savedPlace,

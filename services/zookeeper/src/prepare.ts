@@ -58,7 +58,12 @@ export function prepare(
     },
   });
   const routines = fromFile?.lines.size
-    ? new Routines(host, group, store, { ...fromFile, groupLines, allowsReconfig })
+    ? new Routines(host, group, store, {
+        ...fromFile,
+        groupLines,
+        allowsReconfig,
+        login: zooConfig?.quorumTls?.login,
+      })
     : undefined;
   const own = settingsOn(host, settings, ensemble);
   const server = new ZooKeeperServer(group, store, zooConfig ? withZooConfig(own, zooConfig) : own);
@@ -109,6 +114,8 @@ function settingsOn(
     clock,
     warnings: node.warnings,
     logger,
+    // The audit log has its own level, so that a quieter server log does not turn it off.
+    auditLog: settings.zookeeperAudit ? logger.child({}, { level: "info" }) : undefined,
     dataDir,
     dataLogDir: dataDir,
     described: {

@@ -20,6 +20,7 @@ export interface ZooKeeperSettings {
   readonly zookeeperMaxPacketBytes: number;
   readonly zookeeperBytes: number;
   readonly zookeeperEnforceQuotas: boolean;
+  readonly zookeeperAudit: boolean;
   readonly zookeeperWords: readonly string[];
   readonly zookeeperReconfig: boolean;
   readonly zookeeperSuperFile: string;
@@ -74,7 +75,7 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     fallback: "on",
     ...oneOf(["off", "on"]),
   },
-  zookeeperContainerMs: time("time until an empty container node is deleted", 86_400_000),
+  zookeeperContainerMs: time("time until an empty container node is deleted", 60_000),
   zookeeperMaxConnections: limit("connections from all ZooKeeper clients", 0),
   zookeeperMaxConnectionsPerAddress: limit("ZooKeeper connections from one address", 0),
   zookeeperMaxOutstanding: limit("outstanding requests of all ZooKeeper clients", 1000),
@@ -96,6 +97,7 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"),
     isCompared: true,
   },
+  zookeeperAudit: toggle("log who makes each change to ZooKeeper's tree (audit log)"),
   zookeeperWords: {
     ...list("allowed four-letter words", "words such as ruok,cons, or *", /^([a-z]{4}|\*)$/),
     fallback: ["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"],

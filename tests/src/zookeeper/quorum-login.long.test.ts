@@ -25,7 +25,12 @@ function prepare(t: TestContext): Ensemble {
   return ensemble;
 }
 
-function launch(ensemble: Ensemble, id: number, password: string = "secret"): void {
+function launch(
+  ensemble: Ensemble,
+  id: number,
+  password: string = "secret",
+  more: readonly string[] = [],
+): void {
   const jaas = path.join(ensemble.directory, `${id}.jaas`);
   writeFileSync(
     jaas,
@@ -35,6 +40,7 @@ function launch(ensemble: Ensemble, id: number, password: string = "secret"): vo
   ensemble.configure(id, SERVERS, [
     "quorum.auth.enableSasl=true",
     `java.security.auth.login.config=${jaas}`,
+    ...more,
   ]);
   ensemble.launch(id);
 }
@@ -115,4 +121,40 @@ test("a server completes no handshake with a port that shows a certificate inste
   // The handshake fails for lack of a shared cipher, so it does not matter which authorities the server trusts.
   assert.deepEqual(new Set(failed.values()), new Set(["ERR_SSL_NO_SHARED_CIPHER"]));
   assert.equal(handshakes, 0);
+});
+
+test("with sslQuorum as well, a server needs both a trusted certificate and the password", async (t) => {
+  const ensemble = prepare(t);
+  const { host, directory } = ensemble;
+  const certified = (name: string, issuer: Authority): readonly string[] => {
+    const { key, cert } = issuer.issue({ names: [host] });
+    writeFileSync(path.join(directory, `${name}.pem`), key + cert);
+    writeFileSync(path.join(directory, "ca.pem"), authority.pem);
+    return [
+      "sslQuorum=true",
+      `ssl.quorum.keyStore.location=${directory}/${name}.pem`,
+      `ssl.quorum.trustStore.location=${directory}/ca.pem`,
+    ];
+  };
+  const [trusted, untrusted] = [
+    certified("own", authority),
+    certified("other", new Authority("other")),
+  ];
+  for (const id of SERVERS) launch(ensemble, id, id === 3 ? "wrong" : "secret", trusted);
+  await writes(t, ensemble, 1);
+  for (const id of [1, 3]) await logs(ensemble, id, /it has no valid login/);
+  assert.match(await ensemble.word(3, "srvr"), /not currently serving/);
+  const socket = tls.connect({ ...readZooConfig(ensemble.file(3)).quorumTls, host, port: 3881 });
+  const query = "name=4&line=server.4%3Dhost:1:2";
+  socket.write(
+    `POST /zookeeper/announce?${query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`,
+  );
+  assert.match(await text(socket), /403.*must be signed/s);
+
+  await ensemble.kill(3);
+  launch(ensemble, 3, "secret", untrusted);
+  await logs(ensemble, 1, /not signed by a CA that is trusted/);
+  await ensemble.kill(3);
+  launch(ensemble, 3, "secret", trusted);
+  await writes(t, ensemble, 3);
 });

@@ -64,6 +64,26 @@ test("two empty disks make no quorum, until the last server is recovered", async
   await ensemble.keepsAll(THREE);
 });
 
+test("a survivor without the other servers' lines names the command that recovers it", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  await ensemble.keepsAll([1]);
+  await Promise.all([2, 3].map((id) => ensemble.kill(id)));
+  await ensemble.kill(1);
+  ensemble.configure(1, [1], ["standaloneEnabled=false"]);
+  ensemble.launch(1);
+  await ensemble.logs(1, /there is no leader.*quorate recover --as 1/);
+  await ensemble.kill(1);
+  ensemble.configure(1, [], []);
+  ensemble.launch(1);
+  assert.equal(await ensemble.process(1).ended(), 1);
+  const [, command = ""] =
+    /standalone server.*run "quorate (recover [^"]+)"/.exec(ensemble.log(1)) ?? [];
+  const { status, stderr } = await quorate(...command.split(" "));
+  assert.equal(status, 0, stderr);
+  ensemble.launch(1);
+  await ensemble.keepsAll([1]);
+});
+
 test("a server moves before the others are restarted, and all move at once", async (t) => {
   const ensemble = await Operated.start(t, 3);
   const moved = (id: number): string => ensemble.member(id === 3 ? 6 : id);

@@ -21,6 +21,7 @@ import {
   markConverted,
   otherEnsemble,
   type ServerPlacement,
+  queryLastZxid,
   queryPlace,
   type Retained,
   savedPlace,
@@ -43,6 +44,8 @@ const BIND_MS = 1000;
  * current name.
  */
 const WATCH_MS = 5000;
+/** The same interval during a conversion from ZooKeeper. It is shorter, because the clients' sessions are running out. */
+const CONVERSION_WATCH_MS = 500;
 const REMEDY = "delete it and start again while the other servers run";
 
 /**
@@ -50,6 +53,16 @@ const REMEDY = "delete it and start again while the other servers run";
  * leader in a different ensemble.
  */
 class Outvoted extends Error {}
+
+/** Signals that this server has converted transactions that ZooKeeper never committed, and must convert its files again. */
+class Ahead extends Error {
+  readonly lastZxid: number;
+
+  constructor(lastZxid: number) {
+    super(`ZooKeeper committed nothing after zxid 0x${lastZxid.toString(16)}`);
+    this.lastZxid = lastZxid;
+  }
+}
 
 /**
  * Returns the server's placement (its ensemble and member name), which it saved when it first had a leader. Returns
@@ -69,6 +82,8 @@ export class ZooKeeperProcess {
   /** The servers that `/zookeeper/config` currently lists. */
   private servers: Retained["servers"] = [];
   private failedBinds = 0;
+  /** The last of ZooKeeper's transactions to convert. It is set if the server has later ones that a majority lacks. */
+  private lastZxid: number | undefined;
 
   /**
    * @param read - Reads the `zoo.cfg`. It is called again when a key store has changed.
@@ -131,9 +146,9 @@ export class ZooKeeperProcess {
 
   private async withData(place: ServerPlacement): Promise<ServerPlacement> {
     if (place.source !== undefined || unconvertedFiles(this.config).length === 0) return place;
-    const converted = await convert(this.config, place);
+    const converted = await convert(this.config, place, this.lastZxid);
     this.terminal.warn(
-      `quorate: the data of ZooKeeper is now ${converted.clusterToken}; if no majority reports the same, stop all servers and give each a copy of version-2 of the last leader`,
+      `quorate: the data of ZooKeeper is now ${converted.clusterToken}; if the servers elect no leader although all of them run, stop all servers and give each a copy of version-2 of the last leader`,
     );
     return converted;
   }
@@ -192,7 +207,11 @@ export class ZooKeeperProcess {
       founders.map(({ name }) => name).toSorted(),
     ];
     const hasEnded = (): boolean => signal.aborted;
-    for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
+    const converts = place.source === undefined && unconvertedFiles(this.config).length > 0;
+    const wait = () => pause(converts ? CONVERSION_WATCH_MS : WATCH_MS, { signal });
+    for (await wait(); !hasEnded(); await wait()) {
+      const lastZxid = converts ? await queryLastZxid(this.config, place) : undefined;
+      if (lastZxid !== undefined && !hasEnded()) return onFatal(new Ahead(lastZxid));
       const found = await queryPlace(this.config).catch(() => undefined);
       if (found === undefined || "waitingFor" in found || hasEnded()) continue;
       const { hasLeader = false, removed = [] } = found.source ?? {};
@@ -222,6 +241,11 @@ export class ZooKeeperProcess {
     if (error instanceof ServerError && error.data.code === "removed") forgetCluster(dataDir);
     else if (error instanceof ServerError && error.data.code === "passing") {
       outcome = "the server starts again";
+    } else if (error instanceof Ahead) {
+      // No majority has this server's cluster token, so the directory holds nothing but a copy of ZooKeeper's files.
+      rmSync(setAside(dataDir), { recursive: true });
+      this.lastZxid = error.lastZxid;
+      outcome = "the server converts its files again, up to there";
     } else if (isDataLost(cause) || (isOfOtherEnsemble(error) && this.isOutdated(place))) {
       outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
     } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);

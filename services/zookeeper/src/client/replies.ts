@@ -1,5 +1,6 @@
 /** Decodes the bodies of replies on the client side. */
 
+import { readSessionId } from "../state/session-id.ts";
 import type { JuteReader } from "../wire/reader.ts";
 import type { Stat } from "../state/node-table.ts";
 
@@ -18,7 +19,7 @@ export function readStat(body: JuteReader): Stat {
     version: body.int(),
     cversion: body.int(),
     aversion: body.int(),
-    ephemeralOwner: body.long(),
+    ephemeralOwner: readSessionId(body),
     dataLength: body.int(),
     numChildren: body.int(),
     pzxid: body.long(),

@@ -42,16 +42,16 @@ export function usersOf(options: JaasSection["options"]): ReadonlyMap<string, st
 }
 
 /**
- * Returns the clients' passwords by user, from the section `Server`.
+ * Returns the clients' passwords by user, from the section called `name`.
  * @throws ZooConfigError
  */
-export function parseJaasUsers(text: string): ReadonlyMap<string, string> {
-  const section = parseJaasSection(text, "Server");
+export function parseJaasUsers(text: string, name: string = "Server"): ReadonlyMap<string, string> {
+  const section = parseJaasSection(text, name);
   if (section?.words.some((word) => word.endsWith("Krb5LoginModule")) === true) {
     throw new ZooConfigError("Kerberos is not supported: use DigestLoginModule in the JAAS file");
   }
   const users = usersOf(section?.options ?? new Map());
-  for (const [user, password] of users) checkPassword("the JAAS section Server", user, password);
+  for (const [user, password] of users) checkPassword(`the JAAS section ${name}`, user, password);
   return users;
 }
 

@@ -32,6 +32,10 @@ const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureCli
   -Djava.security.auth.login.config=DIR/jaas -Dz.root.logger=WARN -Dz.admin.snapshot.enabled=false -Dz.admin.restore.enabled=false
   -Dz.admin.needClientAuth=true&admin.forceHttps=true -Dz.admin.forceHttps=true -Dz.admin.portUnification=true
   -Dz.admin.enableServer=false -Dz.admin.serverAddress=h -Dz.admin.serverPort=1 -Dz.admin.commandURL=/a
+  -Dz.audit.enable=true -Dz.allowSaslFailedClients=true -Dz.extendedTypesEnabled=false -Dznode.container.maxNeverUsedIntervalMs=1
+  -Dz.connection_throttle_tokens=1 -Dz.connection_throttle_fill_time=2&connection_throttle_tokens=1
+  -Dz.connection_throttle_fill_count=2&connection_throttle_tokens=1 -Dz.sasl.serverconfig=Other&java.security.auth.login.config=DIR/jaas
+  -Dz.SASLAuthenticationProvider.superPassword=a&java.security.auth.login.config=DIR/jaas
   ${both(`keyStore.location=DIR/other keyStore.password=a keyStore.passwordPath=DIR/jaas trustStore.location=DIR/other
     protocol=TLSv1.2 enabledProtocols=TLSv1.3 ciphersuites=TLS_AES_128_GCM_SHA256`)}`;
 
@@ -39,15 +43,14 @@ const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureCli
  * The configuration keys that are rejected. The error message must contain the key, or the text after `|` if there is
  * one.
  */
-const REJECTED = `electionAlg=1 oraclePath=/a metricsProvider.className=a.B -Dz.emulate353TTLNodes=true -Dz.audit.enable=true
-  -Dz.connection_throttle_tokens=1 -Dz.leaderServes=no -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B -Dz.allowSaslFailedClients=true
-  -Dz.ssl.clientHostnameVerification=true -Dz.ssl.quorum.clientAuth=none -Dznode.container.maxNeverUsedIntervalMs=1
-  -Dz.extendedTypesEnabled=false
+const REJECTED = `oraclePath=/a -Dz.emulate353TTLNodes=true -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B
+  -Dz.ssl.clientHostnameVerification=true
   -Djute.maxbuffer=60000000 -Dz.DigestAuthenticationProvider.digestAlg=RipeMD160 -Dz.datadir.autocreate=false&dataLogDir=DIR/none
   ${both(`context.supplier.class=a.B crl=true ocsp=true enabledProtocols=TLSv1.1 keyStore.type=BCFKS|neither trustStore.type=BCFKS|neither
     trustStore.passwordPath=DIR/none|none trustStore.password=wrong&PREFIX.trustStore.location=DIR/jks`)}`;
 
-const REPORTED = `observerMasterPort autopurge.snapRetainCount autopurge.purgeInterval syncEnabled clientPortListenBacklog initLimit
+const REPORTED = `electionAlg metricsProvider.className -Dz.leaderServes
+  observerMasterPort autopurge.snapRetainCount autopurge.purgeInterval syncEnabled clientPortListenBacklog initLimit
   syncLimit connectToLearnerMasterLimit peerType portUnification metricsProvider.exportJvmInfo metricsProvider.numWorkerThreads
   metricsProvider.maxQueueSize metricsProvider.workerShutdownTimeoutMs -Dznode.container.maxPerMinute -Dlearner.closeSocketAsync
   -Dleader.closeSocketAsync -Dlearner.asyncSending
@@ -142,12 +145,22 @@ test("each unsupported key is rejected with a reason", (t) => {
   }
 });
 
+test("a key of TLS is not rejected while that use of TLS is off", (t) => {
+  const { notes } = prepare(t)("ssl.quorum.crl=true&sslQuorum=false");
+  assert.match(notes.join("\n"), /ssl\.quorum\.crl.*: no effect: .* disabled/);
+});
+
+test("servers start with ssl.quorum.clientAuth=none, and warn that they are stricter", (t) => {
+  const { notes } = prepare(t)("ssl.quorum.clientAuth=none");
+  assert.match(notes.join("\n"), /clientAuth=none: servers still check/);
+});
+
 test("each key for a part that this server lacks is reported with a reason", (t) => {
   const read = prepare(t);
   for (const entry of casesOf(REPORTED)) {
     const note = read(`${entry}=1`).notes.at(-1)!;
     assert.ok(note.startsWith(`${keyOf(entry)}: no effect: `), note);
-    assert.doesNotMatch(note, /no such key|is (off|disabled)$(?<!^audit.*)/);
+    assert.doesNotMatch(note, /no such key|is (off|disabled)$/);
   }
 });
 

@@ -1,7 +1,7 @@
 /**
- * The configuration keys of ZooKeeper 3.9 that have no counterpart here. A key that would change what clients can do is
- * rejected. A key that only tunes a part this server lacks is reported as having no effect. In the lists, `*` stands
- * for any text.
+ * The configuration keys of ZooKeeper 3.9 that have no counterpart here. A key is rejected only if ignoring it would give
+ * a client a different answer or less protection. Every other key is reported as having no effect, and the server starts.
+ * In the lists, `*` stands for any text.
  */
 
 import { ZooConfigError } from "./config-error.ts";
@@ -10,49 +10,36 @@ import type { Settings } from "./settings.ts";
 const OFF = /^(false|0|)$/i;
 const NEVER = /(?!)/;
 
-/**
- * The configuration keys for unsupported features. Each row has the keys, a pattern of harmless values, and the reason
- * why other values are rejected.
- */
-const REJECTED: readonly (readonly [keys: string, accepted: RegExp, reason: string])[] = [
-  ["audit.enable", OFF, "there is no audit log"],
-  [
-    "connection_throttle_tokens",
-    OFF,
-    "the rate of connections has no limit; maxCnxns limits their number",
+/** The keys, a pattern of their harmless values, and the reason why other values are rejected. */
+type Rejection = readonly [keys: string, accepted: RegExp, reason: string];
+
+const NO_JAVA = "Java classes cannot be loaded";
+const NO_REVOCATION = "servers do not check whether a certificate is revoked";
+
+/** The keys for unsupported features. Those of TLS are harmless, and so are accepted, while that use of TLS is off. */
+const REJECTED: Readonly<Record<"always" | "clientTls" | "quorumTls", readonly Rejection[]>> = {
+  always: [
+    // The conversion would take these nodes for the ephemeral nodes of ended sessions, and drop them.
+    ["emulate353TTLNodes", OFF, "the TTL nodes of ZooKeeper 3.5.3 cannot be read"],
+    // Without its oracle, an ensemble of two would no longer survive the loss of a server.
+    ["oraclePath", /^$/, "quorums have no oracle: add a third server"],
+    [
+      "authProvider*",
+      /^org\.apache\.zookeeper\.server\.auth\.(SASL|X509|Digest|IP|Ensemble)AuthenticationProvider$/,
+      NO_JAVA,
+    ],
   ],
-  ["extendedTypesEnabled", /^true$/i, "nodes with a time to live can always be created"],
-  ["emulate353TTLNodes", OFF, "the TTL nodes of ZooKeeper 3.5.3 cannot be read"],
-  [
-    "znode.container.maxNeverUsedIntervalMs",
-    OFF,
-    "a container that has never had a child is not deleted",
+  clientTls: [
+    ["ssl.authProvider", /^x509$/, NO_JAVA],
+    ["ssl.context.supplier.class", NEVER, NO_JAVA],
+    ["ssl.crl ssl.ocsp", OFF, NO_REVOCATION],
+    ["ssl.clientHostnameVerification", OFF, "the hosts in clients' certificates are not checked"],
   ],
-  ["leaderServes", /^(?!no$)/, "the leader always serves clients"],
-  ["oraclePath", NEVER, "quorums have no oracle: add a third server"],
-  ["electionAlg", /^3$/, "ZooKeeper 3.9 has only algorithm 3"],
-  ["allowSaslFailedClients", OFF, "a failed login ends the connection"],
-  ["sasl.serverconfig", /^Server$/, "users are read from the JAAS section Server"],
-  [
-    "SASLAuthenticationProvider.superPassword",
-    NEVER,
-    "add user_super to the JAAS file, and set superUser=super",
+  quorumTls: [
+    ["ssl.quorum.context.supplier.class", NEVER, NO_JAVA],
+    ["ssl.quorum.crl ssl.quorum.ocsp", OFF, NO_REVOCATION],
   ],
-  [
-    "authProvider*",
-    /^org\.apache\.zookeeper\.server\.auth\.(SASL|X509|Digest|IP|Ensemble)AuthenticationProvider$/,
-    "Java classes cannot be loaded",
-  ],
-  ["ssl.authProvider", /^x509$/, "Java classes cannot be loaded"],
-  ["ssl*.context.supplier.class", NEVER, "Java classes cannot be loaded"],
-  ["ssl*.crl ssl*.ocsp", OFF, "servers do not check whether a certificate is revoked"],
-  [
-    "ssl.clientHostnameVerification",
-    OFF,
-    "the hosts in the certificates of clients are not checked",
-  ],
-  ["ssl.quorum.clientAuth", /^(need|)$/i, "servers always need each other's certificates"],
-];
+};
 
 /** The keys that have no effect, grouped by the reason. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
@@ -61,9 +48,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
     serializeLastProcessedZxid.enabled jute.maxbuffer.extrasize fsync.warningthresholdms`,
   "every write is synced, in batches that follow the load":
     "forceSync syncEnabled observer.syncEnabled flushDelay maxWriteQueuePollTime maxBatchSize",
-  "servers time their elections and transfers themselves (QUORATE_ELECTION_MS)": `initLimit syncLimit cnxTimeout quorumCnxnTimeoutMs
+  "servers time their elections and transfers themselves (QUORATE_ELECTION_MS)": `electionAlg initLimit syncLimit cnxTimeout quorumCnxnTimeoutMs
     connectToLearnerMasterLimit fastleader.* leader.* learner.* follower.* observer.* quorum.cnxn.threads.size
     forward_learner_requests_to_commit_processor_disabled`,
+  "the leader always serves clients": "leaderServes",
   "observers connect to the leader": "observerMasterPort",
   "the role is taken from the server.N line": "peerType",
   "a server can have only one address": "multiAddress.*",
@@ -71,8 +59,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
     "portUnification",
   "always on": "digest.enabled tcpKeepAlive clientTcpKeepAlive",
   "requests pass no such queue, cache or thread; globalOutstandingLimit applies": `request_* largeRequest* throttled_op_wait_time
-    connection_throttle_* maxResponseCacheSize maxGetChildrenResponseCacheSize enableEagerACLCheck commitProcessor.*
+    maxResponseCacheSize maxGetChildrenResponseCacheSize enableEagerACLCheck commitProcessor.*
     watchManagerName watcherClean* maxInProcessingDeadWatchers bitHashCacheSize znode.container.maxPerMinute`,
+  "every new connection takes one of the connection_throttle_tokens, and is closed only if there is none":
+    "connection_throttle_*",
   "ports use neither NIO, Netty nor Jetty": `serverCnxnFactory clientCnxnSocket nio.* netty.* clientPortListenBacklog admin.idleTimeout
     admin.httpVersion ssl*.sslProvider ssl*.handshakeDetectionTimeoutMillis`,
   "only the administrator downloads and restores snapshots, at any rate":
@@ -80,10 +70,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   "hosts are checked only between servers, in both directions, against the server.N lines": `ssl.hostnameVerification
     ssl*.allowReverseDnsLookup ssl.quorum.clientHostnameVerification`,
   "it belongs to a feature that is disabled": `ssl.* sslQuorumReloadCertFiles client.certReload fips-mode quorum.auth.*Context
-    enforce.auth.schemes audit.impl.class admin.needClientAuth`,
+    enforce.auth.schemes admin.needClientAuth`,
   "there is no Kerberos": "kerberos.* quorum.auth.kerberos.* java.security.krb5.*",
   "the log goes to standard error":
-    "log.dir log.file log.threshold console.threshold messageTracker.* -Dlog*",
+    "log.dir log.file log.threshold console.threshold messageTracker.* -Dlog* audit.impl.class",
   "metrics are computed when they are requested": `metricsProvider.numWorkerThreads metricsProvider.maxQueueSize
     metricsProvider.workerShutdownTimeoutMs`,
   "there is no JVM (NODE_OPTIONS=--max-old-space-size=MB sets the heap, metricsProvider.className exports metrics)": `metricsProvider.exportJvmInfo
@@ -93,10 +83,11 @@ const UNKNOWN = "ZooKeeper 3.9 has no such key or option";
 
 /**
  * Rejects settings that ask for a feature this server lacks.
+ * @param when - Selects the keys to check: those that always matter, or those of a use of TLS that is on.
  * @throws ZooConfigError
  */
-export function rejectUnsupported(settings: Settings): void {
-  for (const [keys, accepted, reason] of REJECTED) {
+export function rejectUnsupported(settings: Settings, when: keyof typeof REJECTED): void {
+  for (const [keys, accepted, reason] of REJECTED[when]) {
     for (const [key, value] of settings.matching(patternOf(keys))) {
       if (!accepted.test(value)) {
         throw new ZooConfigError(

@@ -21,7 +21,12 @@ import type { Member } from "@quorate/service";
 import { type ConfiguredServer, hasWildcards } from "../ensemble/configured-servers.ts";
 import { requestAt } from "../ensemble/election-port.ts";
 import { memberName, nextName, serverId } from "../ensemble/member-names.ts";
-import { CONVERTED, unconvertedFiles } from "../migration/conversion.ts";
+import {
+  committedLimit,
+  CONVERTED,
+  convertedZxid,
+  unconvertedFiles,
+} from "../migration/conversion.ts";
 import { ZooConfigError } from "./config-error.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
@@ -170,6 +175,27 @@ export async function queryPlace(
     };
   }
   return placeIn(config, undefined, []);
+}
+
+/**
+ * Asks the other participants how far their ZooKeeper data goes. If this server has converted transactions that a
+ * majority lacks, returns the last zxid that it should keep.
+ */
+export async function queryLastZxid(
+  config: ZooConfig,
+  place: ServerPlacement,
+): Promise<number | undefined> {
+  const own = convertedZxid(place.clusterToken);
+  // With groups and weights, ZooKeeper may have committed a transaction without a majority.
+  if (own === undefined || config.groups !== undefined) return undefined;
+  const zxidAt = async (server: ConfiguredServer): Promise<number | undefined> => {
+    if (server.id === config.id) return own;
+    const found = await ask(config, server);
+    return typeof found === "object" ? convertedZxid(found.clusterToken) : undefined;
+  };
+  const participants = config.servers.filter(({ isObserver }) => !isObserver);
+  const limit = committedLimit(await Promise.all(participants.map(zxidAt)));
+  return limit < own ? limit : undefined;
 }
 
 function placeIn(

@@ -127,8 +127,10 @@ function readMetrics(settings: Settings): Address | undefined {
   };
   const provider = settings.text("metricsProvider.className");
   if (provider.endsWith("PrometheusMetricsProvider")) return address;
-  if (/^$|\.(Default|Null)MetricsProvider$/.test(provider)) return undefined;
-  throw new ZooConfigError(
-    `metricsProvider.className=${provider} is not supported: Java classes cannot be loaded`,
-  );
+  if (!/^$|\.(Default|Null)MetricsProvider$/.test(provider)) {
+    settings.note(
+      `metricsProvider.className: no effect: Java classes cannot be loaded; collect the metrics from mntr, the AdminServer or the PrometheusMetricsProvider`,
+    );
+  }
+  return undefined;
 }

@@ -45,7 +45,6 @@ test("a login that cannot be enforced is rejected", (t) => {
   rejects(/Kerberos is not supported/, both.replace("Digest", "com.sun.Krb5"));
   for (const empty of ['""', ""]) rejects(/with a password/, both.replace('"secret"', empty));
   rejects(/refers to a property/, both.replace("secret", `\${password}`));
-  rejects(/either passwords or certificates/, both, { sslQuorum: "true" });
   rejects(/serverRequireSasl=true needs/, both, {
     "quorum.auth.enableSasl": "false",
     "quorum.auth.serverRequireSasl": "true",

@@ -2,12 +2,15 @@
  * `quorum.auth.enableSasl`: servers authenticate each other by the users and passwords of a JAAS file. Instead of
  * DIGEST-MD5 they use TLS with a pre-shared key (RFC 5489): the identity is the user, and the key is derived from the
  * password. A handshake succeeds only if both ends have that key. Every user can act as any server.
+ *
+ * Together with `sslQuorum`, the connection uses the certificates, and the servers then prove inside it that they have
+ * such a key.
  */
 
-import { scryptSync } from "node:crypto";
+import { createHmac, scryptSync, timingSafeEqual } from "node:crypto";
 import { createSecureContext } from "node:tls";
 
-import { type HostTls, PRE_SHARED_KEYS } from "@quorate/host";
+import { type HostTls, type PeerLogin, PRE_SHARED_KEYS } from "@quorate/host";
 
 import { readFile, ZooConfigError } from "./config-error.ts";
 import { checkPassword, parseJaasSection, usersOf } from "./jaas.ts";
@@ -23,24 +26,21 @@ const REQUIRE = ["quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSas
 const COST = { N: 1 << 15, r: 8, p: 3, maxmem: 64 << 20 };
 const SALT = "quorate quorum.auth 1:";
 const KEY_BYTES = 32;
+const HMAC_BYTES = 32;
 /** Maximum length of a user name, which is the limit for a pre-shared key's identity in RFC 4279 §5.3. */
 const USER_BYTES = 128;
 
 /**
- * Builds the TLS options with which servers log in to each other. Returns undefined unless
- * `quorum.auth.enableSasl=true`.
+ * Builds the TLS options with which servers log in to each other. Without `quorum.auth.enableSasl=true`, it
+ * returns `certificates` as they are.
+ * @param certificates - The options of `sslQuorum`, if that is on.
  * @throws ZooConfigError
  */
-export function readQuorumLogin(settings: Settings): HostTls | undefined {
+export function readQuorumLogin(settings: Settings, certificates?: HostTls): HostTls | undefined {
   if (!settings.isTrue(ENABLE)) {
     const required = REQUIRE.find((key) => settings.isTrue(key));
     if (required !== undefined) throw new ZooConfigError(`${required}=true needs ${ENABLE}=true`);
-    return undefined;
-  }
-  if (settings.isTrue("sslQuorum")) {
-    throw new ZooConfigError(
-      `${ENABLE}=true with sslQuorum=true: servers check either passwords or certificates, and encrypt their connections in both cases; remove the keys quorum.auth.* or sslQuorum`,
-    );
+    return certificates;
   }
   const optional = REQUIRE.filter((key) => !settings.isTrue(key)).map((key) => `${key}=true`);
   if (optional.length > 0) {
@@ -52,12 +52,28 @@ export function readQuorumLogin(settings: Settings): HostTls | undefined {
   const users = readUsers(settings);
   const keys = new Map([...users].map(([name, each]) => [name, deriveKey(name, each)]));
   const psk = users.get(user) === password ? keys.get(user)! : deriveKey(user, password);
+  if (certificates !== undefined) return { ...certificates, login: loginOf(user, psk, keys) };
   return {
     ...PRE_SHARED_KEYS,
     secureContext: createSecureContext(PRE_SHARED_KEYS),
     pskCallback: () => ({ identity: user, psk }),
     keyOf: (identity) => keys.get(identity),
     checkServerIdentity: () => undefined,
+  };
+}
+
+/** A signature is an HMAC of the message under the user's key, followed by the user's name. */
+function loginOf(user: string, own: Uint8Array, keys: ReadonlyMap<string, Uint8Array>): PeerLogin {
+  const hmac = (key: Uint8Array, message: Uint8Array): Buffer =>
+    createHmac("sha256", key).update(message).digest();
+  return {
+    sign: (message) => Buffer.concat([hmac(own, message), Buffer.from(user)]),
+    verify(message, signature) {
+      const key = keys.get(Buffer.from(signature.subarray(HMAC_BYTES)).toString());
+      return (
+        key !== undefined && timingSafeEqual(hmac(key, message), signature.subarray(0, HMAC_BYTES))
+      );
+    },
   };
 }
 

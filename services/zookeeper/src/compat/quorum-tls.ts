@@ -29,6 +29,12 @@ export function readQuorumTls(settings: Settings): HostTls | undefined {
       `as in ZooKeeper 3.9, every trusted certificate can act as any server: set ${VERIFICATION}=true to check hosts`,
     );
   }
+  const clientAuth = settings.text("ssl.quorum.clientAuth") || "need";
+  if (clientAuth.toLowerCase() !== "need") {
+    settings.note(
+      `ssl.quorum.clientAuth=${clientAuth}: servers still check each other's certificates in both directions, so a certificate with an extended key usage must also allow clientAuth`,
+    );
+  }
   return {
     ...options,
     checkServerIdentity: checksHosts ? checkHost : () => undefined,

@@ -9,6 +9,7 @@ import { openSslCipher } from "@quorate/net";
 
 import { ZooConfigError } from "./config-error.ts";
 import { readKeyStore, readTrustStore, type TlsPrefix } from "./key-stores.ts";
+import { rejectUnsupported } from "./other-keys.ts";
 import type { Settings } from "./settings.ts";
 
 /** The TLS versions that Java has not disabled. */
@@ -26,6 +27,7 @@ export function readTlsOptions(
   user: string,
   checksPeers: boolean,
 ): SecureContextOptions {
+  rejectUnsupported(settings, prefix === "ssl" ? "clientTls" : "quorumTls");
   const identity = readKeyStore(settings, prefix);
   if (identity === undefined) throw new ZooConfigError(`${user} needs ${prefix}.keyStore.location`);
   const ca = readTrustStore(settings, prefix);

@@ -71,6 +71,9 @@ export function withZooConfig(settings: ServerSettings, config: ZooConfig): Serv
   const own = config.servers.find(({ id }) => id === config.id);
   return {
     ...settings,
+    ...config.clientRules,
+    // If `zoo.cfg` names no JAAS file, the users may come from the flag's environment variable.
+    ...(config.flags.zookeeperJaasFile === undefined && { users: settings.users }),
     dataDir,
     dataLogDir,
     superDigest: config.superDigest || settings.superDigest,

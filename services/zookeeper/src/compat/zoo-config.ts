@@ -15,6 +15,7 @@ import {
   hasValidAddresses,
   parseServer,
 } from "../ensemble/configured-servers.ts";
+import type { ServerSettings } from "../gateway/server-settings.ts";
 import { DIGESTS, MAX_PACKET_BYTES, type ZooKeeperSettings } from "../settings.ts";
 import { readFile, ZooConfigError } from "./config-error.ts";
 import { parseJaasUsers } from "./jaas.ts";
@@ -45,6 +46,11 @@ export interface ZooConfig extends PortSettings {
   /** The values of the keys that correspond to a flag of `quorate serve`. */
   readonly flags: Flags;
   readonly superDigest: string;
+  /** The values of the keys that concern clients, and have no flag. */
+  readonly clientRules: Pick<
+    ServerSettings,
+    "users" | "keepsFailedLogins" | "allowsTtlNodes" | "unusedContainerMs" | "connectionRate"
+  >;
   /** Whether a single server reports the mode `standalone`, and not `leader`. */
   readonly allowsStandalone: boolean;
   /**
@@ -73,7 +79,7 @@ export interface ZooConfig extends PortSettings {
  */
 export function readZooConfig(file: string, options: readonly string[] = []): ZooConfig {
   const settings = readSettings(file, options);
-  rejectUnsupported(settings);
+  rejectUnsupported(settings, "always");
   const directories = readDirectories(file, settings);
   const listed = settings.matching(/^server\./).map(parseServer);
   checkServers(file, listed);
@@ -96,11 +102,12 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
       ...readFeatures(settings),
     },
     superDigest: settings.text("DigestAuthenticationProvider.superDigest"),
+    clientRules: readClientRules(settings),
     allowsStandalone,
     createsTree: settings.isTrue("db.autocreate", true),
     listensEverywhere: settings.isTrue("quorumListenOnAllIPs"),
     bindAttempts: settings.number("electionPortBindRetry", 1) || Infinity,
-    quorumTls: readQuorumLogin(settings) ?? readQuorumTls(settings),
+    quorumTls: readQuorumLogin(settings, readQuorumTls(settings)),
     logLevel: readLogLevel(settings.text("root.logger")),
     ...readPorts(settings, listed.find((server) => server.id === id)?.client),
   };
@@ -156,7 +163,6 @@ function readLimits(settings: Settings, servers: number): Flags {
 /** How clients authenticate themselves, and whether they have to. */
 function readIdentities(settings: Settings): Flags {
   const jaas = settings.text("java.security.auth.login.config") || undefined;
-  if (jaas !== undefined) parseJaasUsers(readFile(jaas).toString());
   const subject = settings.text("X509AuthenticationProvider.superUser");
   const superUsers = settings.matching(/^superUser(\..+)?$/).map(([, user]) => `sasl:${user}`);
   const enforced = settings.isTrue("enforce.auth.enabled")
@@ -173,6 +179,26 @@ function readIdentities(settings: Settings): Flags {
     zookeeperSkipAcl: settings.text("skipACL") === "yes",
     zookeeperDigest: readDigest(settings),
     zookeeperEnsembleNames: settings.list("ensembleAuthName"),
+  };
+}
+
+function readClientRules(settings: Settings): ZooConfig["clientRules"] {
+  const jaas = settings.text("java.security.auth.login.config");
+  const section = settings.text("sasl.serverconfig", "Server");
+  const users = new Map(jaas === "" ? [] : parseJaasUsers(readFile(jaas).toString(), section));
+  const superPassword = settings.text("SASLAuthenticationProvider.superPassword");
+  if (superPassword !== "") users.set("super", superPassword);
+  const tokens = settings.number("connection_throttle_tokens", 0);
+  const perMs = (): number =>
+    settings.number("connection_throttle_fill_count", 1) /
+    Math.max(1, settings.number("connection_throttle_fill_time", 1));
+  const unusedMs = settings.number("znode.container.maxNeverUsedIntervalMs", 0);
+  return {
+    users,
+    keepsFailedLogins: settings.isTrue("allowSaslFailedClients"),
+    allowsTtlNodes: settings.isTrue("extendedTypesEnabled", true),
+    unusedContainerMs: unusedMs > 0 ? unusedMs : Infinity,
+    connectionRate: tokens > 0 ? { tokens, perMs: perMs() } : undefined,
   };
 }
 
@@ -201,6 +227,7 @@ function readFeatures(settings: Settings): Flags {
       : "off",
     zookeeperReadOnly: allowsReadOnly ? "on" : "off",
     zookeeperEnforceQuotas: settings.isTrue("enforceQuota"),
+    zookeeperAudit: settings.isTrue("audit.enable"),
     zookeeperReconfig: settings.isTrue("reconfigEnabled"),
     zookeeperWords: settings.has(key)
       ? [...words, "srvr", ...(allowsReadOnly ? ["isro"] : [])]

@@ -21,6 +21,7 @@ import { isNumberedLike, serverId } from "./member-names.ts";
 import { serversWith } from "./operator-changes.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type LocalServer, reconfigure, writeServers } from "./reconfigure.ts";
+import { recoveryAdvice } from "./recovery-advice.ts";
 
 interface EnsembleOptions {
   readonly allowsReconfig: boolean;
@@ -83,7 +84,7 @@ export class Ensemble {
     const { servers, allowsReconfig } = this.options;
     const { voters } = this.group.log.configuration;
     if (servers?.length === 0 && voters.length > 1) {
-      const reason = `zoo.cfg describes a standalone server, but the data belongs to an ensemble of ${voters.join(", ")}: restore the server.N lines`;
+      const reason = `zoo.cfg describes a standalone server, but the data belongs to an ensemble of ${voters.join(", ")}: restore the server.N lines. ${recoveryAdvice(this.host)}`;
       throw new ServerError({ code: "settings", reason });
     }
     if (!this.isMember && servers !== undefined && allowsReconfig) {

@@ -11,7 +11,7 @@
 import type { IncomingMessage } from "node:http";
 
 import { members } from "@quorate/consensus";
-import { type Group, HostError } from "@quorate/host";
+import { type Group, HostError, type PeerLogin } from "@quorate/host";
 import { type HttpResponse, json, type Route } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
 import type { ServiceHost } from "@quorate/service";
@@ -31,6 +31,7 @@ import {
 import { isRunning, requestAt } from "./election-port.ts";
 import { byNumber, LISTING, listingOf, nextServers } from "./listed-servers.ts";
 import { memberName, serverId } from "./member-names.ts";
+import { recoveryAdvice } from "./recovery-advice.ts";
 
 export interface RoutinesOptions {
   /**
@@ -45,6 +46,11 @@ export interface RoutinesOptions {
   readonly groupLines: readonly string[];
   /** Whether `reconfig` is enabled. If it is, edits to `zoo.cfg` do not change the members. */
   readonly allowsReconfig: boolean;
+  /**
+   * Set if servers need a password besides their certificate. The election port checks only the certificate, so
+   * announcements are then signed.
+   */
+  readonly login: PeerLogin | undefined;
   /** Called with an error after which the server must stop. */
   readonly onFatal: (error: Error) => void;
 }
@@ -92,6 +98,7 @@ export class Routines {
       leaderless = this.group.status().leader === undefined ? leaderless + 1 : 0;
       if (leaderless === 0) this.exclusively(() => this.followFiles());
       else if (leaderless % ANNOUNCE_STEPS === 0) this.announce();
+      if (leaderless === ANNOUNCE_STEPS) this.checkMajority();
     });
   }
 
@@ -115,7 +122,10 @@ export class Routines {
   private announce(): void {
     const { name } = this.host.node;
     const own = this.options.lines.get(serverId(name)!)!;
-    const path = `${ANNOUNCE}?${new URLSearchParams({ name, line: lineOf(own) }).toString()}`;
+    const line = lineOf(own);
+    const signed = this.options.login?.sign(announcementOf(name, line)) ?? [];
+    const signature = Buffer.from(signed).toString("hex");
+    const path = `${ANNOUNCE}?${new URLSearchParams({ name, line, signature }).toString()}`;
     for (const server of this.options.lines.values()) {
       if (server === own) continue;
       requestAt(server, "POST", path, this.host.requestTls()).then(
@@ -125,10 +135,27 @@ export class Routines {
     }
   }
 
+  /** Explains why there is no leader if the operator has deleted half of the voters or more from `zoo.cfg`. */
+  private checkMajority(): void {
+    const { voters } = this.group.log.configuration;
+    const listed = voters.filter(
+      (voter) => this.options.lines.get(serverId(voter)!)?.isObserver === false,
+    );
+    if (listed.length === 0 || listed.length > voters.length / 2) return;
+    this.host.logger.error(
+      `there is no leader: the participants are ${voters.join(", ")}, and an edit of zoo.cfg takes effect only while a majority of them runs. ${recoveryAdvice(this.host)}`,
+    );
+  }
+
   private onAnnouncement({ url = "", socket }: IncomingMessage): HttpResponse {
     const parameters = new URLSearchParams(url.split("?")[1]);
     const name = parameters.get("name") ?? "";
-    const [line] = parseLines([parameters.get("line") ?? ""]) ?? [];
+    const text = parameters.get("line") ?? "";
+    const signature = Buffer.from(parameters.get("signature") ?? "", "hex");
+    if (this.options.login?.verify(announcementOf(name, text), signature) === false) {
+      return json(403, { error: "an announcement must be signed with a server's password" });
+    }
+    const [line] = parseLines([text]) ?? [];
     if (line === undefined || !hasValidAddresses(line) || serverId(name) !== line.id) {
       return json(400, { error: "an announcement needs the name and the line of a server" });
     }
@@ -237,4 +264,9 @@ export class Routines {
     if (warning !== this.warning) this.host.logger.warn(warning);
     this.warning = warning;
   }
+}
+
+/** The bytes that a server signs to announce itself. */
+function announcementOf(name: NodeId, line: string): Uint8Array {
+  return Buffer.from(JSON.stringify([ANNOUNCE, name, line]));
 }

@@ -8,6 +8,7 @@ import { type Address, formatAddress } from "@quorate/net";
 import { type ConfiguredServer, serversIn } from "../ensemble/configured-servers.ts";
 import { serverId } from "../ensemble/member-names.ts";
 import type { Range } from "../distribution.ts";
+import type { SessionId } from "../state/session-id.ts";
 import { EPOCH } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
 import { resetStats, stats } from "./stats.ts";
@@ -114,7 +115,13 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [["voting_view"], (view) => ({ current_config: votingView(view) })],
   [
     ["watches", "wchc"],
-    ({ watches }) => ({ session_id_to_watched_paths: Object.fromEntries(bySession(watches)) }),
+    ({ watches }) => {
+      const entries = Array.from(
+        bySession(watches),
+        ([id, paths]) => [sessionKey(id), paths] as const,
+      );
+      return { session_id_to_watched_paths: Object.fromEntries(entries) };
+    },
   ],
   [
     ["watches_by_path", "wchp"],
@@ -123,10 +130,8 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [
     ["watch_summary", "wchs"],
     ({ watches }) => {
-      const sessions = bySession(watches);
-      const total = [...sessions.values()].reduce((sum, paths) => sum + paths.length, 0);
-      const paths = byPath(watches).size;
-      return { num_connections: sessions.size, num_paths: paths, num_total_watches: total };
+      const { connections: watching, paths, total } = watches.summary();
+      return { num_connections: watching, num_paths: paths, num_total_watches: total };
     },
   ],
   [["zabstate"], zabState],
@@ -152,6 +157,20 @@ export const adminCommands: readonly AdminCommand[] = COMMANDS.map(([names, run]
   },
 }));
 
+/** Formats a reply as JSON. An imported session's id is a bigint, which is written as a number with all its digits. */
+export function formatReply(reply: AdminReply): string {
+  // `JSON.stringify` cannot write a bigint. So it writes a marked string, whose quotes are then removed.
+  const marked = JSON.stringify(reply, (_, value: unknown) => {
+    return typeof value === "bigint" ? `\0${sessionKey(value)}` : value;
+  });
+  return `${marked.replaceAll(/(?<=[:[,])"\\u0000(-?\d+)"(?!:)/g, "$1")}\n`;
+}
+
+/** Formats a session id as Java formats a `long`: in decimal, and negative if its highest bit is set. */
+function sessionKey(id: SessionId): string {
+  return `${BigInt.asIntN(64, BigInt(id))}`;
+}
+
 function settings({ configuration }: ServerView): Readonly<Record<string, unknown>> {
   return Object.fromEntries(SETTINGS.map((key) => [key, configuration[inCamelCase(key)]]));
 }
@@ -162,12 +181,12 @@ function inCamelCase(name: string): string {
 
 function dump(view: ServerView): Readonly<Record<string, unknown>> {
   const { sessions, tree } = view.store;
-  const expiries: Record<number, number[]> = {};
-  const owners: Record<number, readonly string[]> = {};
+  const expiries: Record<number, SessionId[]> = {};
+  const owners: Record<string, readonly string[]> = {};
   for (const { id, renewedMs, timeoutMs } of sessions.all()) {
     if (isLeader(view)) (expiries[renewedMs + timeoutMs] ??= []).push(id);
     const paths = tree.ephemeralsOf(id);
-    if (paths.length > 0) owners[id] = paths;
+    if (paths.length > 0) owners[sessionKey(id)] = paths;
   }
   return { expiry_time_to_session_ids: expiries, session_id_to_ephemeral_paths: owners };
 }

@@ -12,7 +12,7 @@ import type { OperatorDenial } from "@quorate/net";
 import { readSnapshotFile } from "../migration/snapshot-file.ts";
 import { Spool } from "../migration/spool.ts";
 import { SUPER } from "../state/acl.ts";
-import { adminCommands } from "./admin-commands.ts";
+import { adminCommands, formatReply } from "./admin-commands.ts";
 import { authenticate } from "./credentials.ts";
 import type { ZooKeeperServer } from "./server.ts";
 
@@ -47,7 +47,8 @@ export function adminRoutes(
           ? denialOf(socket, (name) => headers[name])
           : undefined;
         if (error !== undefined) return json(403, { error, code: "forbidden" });
-        return json(200, answer(server.view, parametersOf(request)));
+        const body = formatReply(answer(server.view, parametersOf(request)));
+        return { status: 200, type: "application/json; charset=utf-8", body };
       },
     };
     return names.map((name): [string, Route] => [`${root}/${name}`, route]);

@@ -19,8 +19,9 @@ import {
 } from "../state/commands.ts";
 import type { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import { contentOf, Op } from "../state/requests.ts";
+import { contentOf, createsTtlNode, Op } from "../state/requests.ts";
 import type { StoreResult } from "../state/results.ts";
+import { type SessionId, writeSessionId } from "../state/session-id.ts";
 import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
 import { withCorrectIds } from "./acl-ids.ts";
 import {
@@ -66,6 +67,8 @@ export interface ConnectionSettings extends SessionSettings {
   /** Changes the members, or reports why that is impossible. */
   readonly reconfigure: (change: Reconfiguration, by: readonly Identity[]) => Promise<Code>;
   readonly enforcesQuotas: boolean;
+  /** Whether clients may create nodes with a time to live. */
+  readonly allowsTtlNodes: boolean;
 }
 
 const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op !== Op.check));
@@ -73,7 +76,7 @@ const out = new JuteWriter();
 
 export class Connection {
   /** The session id, or 0 until the handshake is complete. */
-  session = 0;
+  session: SessionId = 0;
   readonly traffic: ConnectionTraffic;
   /** When the client connected, in milliseconds since 1970. */
   readonly connectedAtMs: number = Date.now();
@@ -173,7 +176,7 @@ export class Connection {
     const start = out.beginPacket();
     out.int(0);
     out.int(session?.timeoutMs ?? 0);
-    out.long(session?.id ?? 0);
+    writeSessionId(out, session?.id ?? 0);
     out.binary(session?.password ?? NO_PASSWORD);
     if (isModern) out.boolean(this.isReadOnly);
     out.endPacket(start);
@@ -250,6 +253,8 @@ export class Connection {
       const code = this.check(type, record);
       if (code === Code.ok) return this.write(request, type, withCorrectIds(type, body));
       request.result = { zxid: this.tree.store.zxid, code };
+      if (code !== Code.marshalling)
+        this.tree.audit?.write(this, requestCommand(this.origin, type, body), request.result);
     }
     if (type === Read.sync) return this.synchronize(request);
     if (type === RECONFIG) return this.reconfigure(request);
@@ -272,6 +277,10 @@ export class Connection {
     const isRead = result === undefined || type === Read.sync;
     this.measure(type, xid, since, isRead ? "reads" : "updates");
     if (type === CLOSE) this.outlet.close();
+  }
+
+  onExecuted(command: Uint8Array, result: StoreResult | undefined): void {
+    this.tree.audit?.write(this, command, result);
   }
 
   /**
@@ -328,8 +337,12 @@ export class Connection {
    * across servers.
    */
   private check(type: number, record: JuteReader): Code {
+    const start = record.offset;
     const content = contentOf(type, record);
     if (content === "malformed") return Code.marshalling;
+    if (!this.settings.allowsTtlNodes && createsTtlNode(type, record.slice(start, record.end))) {
+      return Code.unimplemented;
+    }
     if (content !== "removal" && this.tree.quota.exceeded) return Code.quotaExceeded;
     const isRefused = this.isLocal && content === "ephemeral" && !this.upgrade();
     return isRefused ? Code.ephemeralOnLocalSession : Code.ok;
@@ -379,13 +392,17 @@ export class Connection {
     const change = { joining, leaving, members, version: record.long() };
     const { identities } = this;
     const finish = (code: Code): void => {
+      this.tree.audit?.reconfig(this, code);
       request.type = Read.getData;
       request.record = configRequest();
       if (code !== Code.ok) request.result = { zxid: this.tree.store.zxid, code };
       this.order.finish(request);
     };
     request.start = () => {
-      this.settings.reconfigure(change, identities).then(finish, () => this.abort());
+      this.settings.reconfigure(change, identities).then(finish, () => {
+        this.tree.audit?.reconfig(this, undefined);
+        this.abort();
+      });
     };
     this.order.barrier(request);
   }
@@ -460,7 +477,7 @@ export class Connection {
   private logIn(xid: number, record: JuteReader): void {
     const token = this.identification.logIn(record.binary() ?? "");
     const { zxid } = this.tree.store;
-    if (token === undefined) {
+    if (token === undefined && !this.identification.survivesFailedLogin) {
       this.reply(xid, zxid, Code.authFailed);
       return this.refuse();
     }

@@ -33,12 +33,13 @@ import { adminRoutes } from "./admin-routes.ts";
 import { stats } from "./stats.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { Reaper } from "./reaper.ts";
+import { serverSettings } from "./server-settings.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";
 
 const EPHEMERAL = 1;
 const CONTAINER = 4;
 const TTL = 5;
-const DAY_MS = 24 * 60 * 60 * 1000;
+const MINUTE_MS = 60_000;
 const PAGE = new URL("../../../../docs/guides/zookeeper.md", import.meta.url);
 
 /** Titles of the tests below. */
@@ -110,10 +111,10 @@ decision("a container is empty", async (t) => {
   for (const path of ["/lock", "/unused"]) client.do(create(path, { flags: CONTAINER }));
   client.do(create("/lock/x"));
   client.do(remove("/lock/x"));
-  const reaper = new Reaper(DAY_MS);
+  const reaper = new Reaper(serverSettings("n1").containerMs);
   assert.deepEqual(reaper.due(server.view.store.tree, 0, 0), []);
-  assert.deepEqual(reaper.due(store.tree, DAY_MS - 1, 0), []);
-  assert.deepEqual(reaper.due(store.tree, DAY_MS, 0), ["/lock"]);
+  assert.deepEqual(reaper.due(store.tree, MINUTE_MS - 1, 0), []);
+  assert.deepEqual(reaper.due(store.tree, MINUTE_MS, 0), ["/lock"]);
 });
 
 decision("the tree takes half of the process's heap", async (t) => {

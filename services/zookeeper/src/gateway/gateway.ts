@@ -7,6 +7,7 @@ import { type ExpiringSet, Expiry } from "@quorate/service";
 
 import type { Identity } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
+import type { SessionId } from "../state/session-id.ts";
 import type { Session } from "../state/sessions.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { Connection, type ConnectionSettings, type Outlet } from "./connection.ts";
@@ -16,11 +17,10 @@ import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replicated-tr
 import { ServerTraffic } from "./traffic.ts";
 
 export interface GatewaySettings extends ConnectionSettings, IdentitySettings, CallLimits {
-  /**
-   * Time until an empty container node is deleted. It is much longer than in ZooKeeper, where the container of an idle
-   * lock soon disappears. That makes the lock's next client fail, and restarts the lock's sequence numbers.
-   */
+  /** How long a container node stays after its last child was deleted. */
   readonly containerMs: number;
+  /** How long a container node stays if it never gets a child. */
+  readonly unusedContainerMs: number;
 }
 
 /** How many times per session timeout an active client's session is renewed in the log. */
@@ -43,7 +43,7 @@ export class Gateway {
     this.group = group;
     this.settings = settings;
     this.tree = new ReplicatedTree(group, store, settings);
-    this.reaper = new Reaper(settings.containerMs);
+    this.reaper = new Reaper(settings.containerMs, settings.unusedContainerMs);
     this.expiry = new Expiry(sessionsOf(store), group, settings.clock);
     group.listen(({ type }) => {
       const isElected = type === "role" && group.isLeader;
@@ -59,6 +59,7 @@ export class Gateway {
     // Announce this server's start in the log. The command must come before all requests from this server's clients, so
     // it has no timeout and waits as long as necessary.
     this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
+    this.tree.audit?.server("serverStart");
     this.timers = [
       clock.every(RENEW_MS, () => this.renew()),
       clock.every(REAP_MS, () => this.reap()),
@@ -88,6 +89,8 @@ export class Gateway {
     for (const stop of this.timers) stop();
     this.expiry.close();
     this.tree.close();
+    if (this.timers.length > 0) this.tree.audit?.server("serverStop");
+    this.timers = [];
   }
 
   /**
@@ -108,7 +111,7 @@ export class Gateway {
   private renew(): void {
     const now = this.settings.clock.now();
     this.tree.checkLeader();
-    const sessions: number[] = [];
+    const sessions: SessionId[] = [];
     for (const client of this.connections) {
       const isDue = now - client.renewedAt >= client.timeoutMs / RENEWALS_PER_TIMEOUT;
       if (client.session === 0 || !isDue || client.activeAt <= client.renewedAt) continue;

@@ -3,6 +3,7 @@
 import { JuteReader } from "../wire/reader.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
+import { readSessionId, type SessionId } from "../state/session-id.ts";
 import type { Session } from "../state/sessions.ts";
 import type { StoreResult } from "../state/results.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
@@ -27,7 +28,7 @@ export interface Handshake {
   readonly lastZxid: number;
   readonly timeoutMs: number;
   /** The id of the session to resume, or 0 for a new session. */
-  readonly session: number;
+  readonly session: SessionId;
   readonly password: string;
   /**
    * Whether the handshake had the read-only flag. Clients before 3.4 neither send that flag nor expect it in the reply.
@@ -54,7 +55,7 @@ export function readHandshake(packet: Uint8Array): Handshake {
   record.int();
   const lastZxid = record.long();
   const timeoutMs = record.int();
-  const session = record.long();
+  const session = readSessionId(record);
   const password = record.binary() ?? NO_PASSWORD;
   const isModern = record.left > 0;
   const acceptsReadOnly = isModern && record.boolean();
@@ -121,8 +122,8 @@ export function openSession(
     }
     const local = tree.local.resume(session, password, now);
     if (local !== undefined) return onOpened({ session: local, isReadOnly: false });
-    // Reject an impossible session id or password here, so that a long password is not written to the log.
-    if (!Number.isSafeInteger(session) || session < 0 || password.length !== PASSWORD_BYTES) {
+    // Reject an impossible password here, so that a long password is not written to the log.
+    if (password.length !== PASSWORD_BYTES) {
       return finish({ zxid: 0, code: Code.sessionExpired });
     }
     const command = { type: "resume", session, timeoutMs, password, server } as const;

@@ -13,6 +13,8 @@ export interface IdentitySettings extends LoginRules {
   readonly requiredSchemes: ReadonlySet<string>;
   /** Whether access control lists are ignored, so that each client has all permissions. */
   readonly skipsAcl: boolean;
+  /** Whether a client stays connected, without that identity, after its SASL login has failed. */
+  readonly keepsFailedLogins: boolean;
 }
 
 const ADMINISTRATOR: Identity = { scheme: SUPER, id: "" };
@@ -32,6 +34,11 @@ export class Identification {
   constructor(settings: IdentitySettings, initial: readonly Identity[]) {
     this.settings = settings;
     this.add(settings.skipsAcl ? [...initial, UNCHECKED] : initial);
+  }
+
+  /** Whether the connection stays open after a failed SASL login. It never does if SASL is required. */
+  get survivesFailedLogin(): boolean {
+    return this.settings.keepsFailedLogins && !this.settings.requiredSchemes.has("sasl");
   }
 
   /** Handles an `addauth` request. Returns false if it is refused. */

@@ -3,13 +3,14 @@
  * short-lived clients. They own no ephemeral nodes, and cannot move to another server.
  */
 
+import type { SessionId } from "../state/session-id.ts";
 import type { Session } from "../state/sessions.ts";
 
 /** The lowest id of a local session. A global session's id is a zxid, and all zxids are lower than this. */
 const FIRST_ID = 2 ** 52;
 
 export class LocalSessions {
-  private readonly sessions = new Map<number, { readonly session: Session; activeAt: number }>();
+  private readonly sessions = new Map<SessionId, { readonly session: Session; activeAt: number }>();
 
   get size(): number {
     return this.sessions.size;
@@ -33,33 +34,33 @@ export class LocalSessions {
   }
 
   /** Returns a session if the password is correct. */
-  resume(id: number, password: string, now: number): Session | undefined {
+  resume(id: SessionId, password: string, now: number): Session | undefined {
     const local = this.sessions.get(id);
     if (local?.session.password !== password) return undefined;
     local.activeAt = now;
     return local.session;
   }
 
-  has(id: number): boolean {
+  has(id: SessionId): boolean {
     return this.sessions.has(id);
   }
 
   /** Renews a session, since its client has sent a packet. */
-  renew(id: number, now: number): void {
+  renew(id: SessionId, now: number): void {
     const local = this.sessions.get(id);
     if (local !== undefined) local.activeAt = now;
   }
 
   /** Removes a session and returns it. */
-  delete(id: number): Session | undefined {
+  delete(id: SessionId): Session | undefined {
     const local = this.sessions.get(id);
     this.sessions.delete(id);
     return local?.session;
   }
 
   /** Removes the sessions that have expired and returns their ids. */
-  expire(now: number): readonly number[] {
-    const expired: number[] = [];
+  expire(now: number): readonly SessionId[] {
+    const expired: SessionId[] = [];
     for (const [id, { session, activeAt }] of this.sessions) {
       if (now - activeAt > session.timeoutMs) expired.push(id);
     }

@@ -24,6 +24,7 @@ interface EmptyContainer {
 
 export class Reaper {
   private readonly containerMs: number;
+  private readonly unusedContainerMs: number;
   /** The empty containers by path, as found by the last complete scan of the tree. */
   private empty = new Map<string, EmptyContainer>();
   /** The empty containers that the current scan of the tree has found so far. */
@@ -33,8 +34,12 @@ export class Reaper {
   /** The tree that is being scanned. If a snapshot or an import replaces it, the scan starts again. */
   private tree: DataTree | undefined;
 
-  /** @param containerMs - Time until an empty container is deleted. */
-  constructor(containerMs: number) {
+  /**
+   * @param containerMs - How long a container stays after its last child was deleted.
+   * @param unusedContainerMs - How long a container stays if it never gets a child.
+   */
+  constructor(containerMs: number, unusedContainerMs: number = Infinity) {
+    this.unusedContainerMs = unusedContainerMs;
     this.containerMs = containerMs;
   }
 
@@ -66,9 +71,11 @@ export class Reaper {
     if (nodes.int(row, Int.children) > 0) return false;
     const lifetime = tree.lifetimeAt(row);
     if (lifetime?.type === "ttl") return nodes.long(row, Long.mtime) + lifetime.ttlMs <= timeMs;
-    // As in ZooKeeper, keep a container that has never had a child, because Curator creates containers for its
+    // As in ZooKeeper, a container that has never had a child is kept by default, because Curator creates containers for its
     // namespaces in advance.
-    if (nodes.int(row, Int.created) === 0) return false;
+    if (nodes.int(row, Int.created) === 0) {
+      return nodes.long(row, Long.mtime) + this.unusedContainerMs <= timeMs;
+    }
     const since = this.emptySince(nodes.pathAt(row)!, nodes.long(row, Long.pzxid), now);
     return now - since >= this.containerMs;
   }

@@ -9,14 +9,16 @@ import type { PeerWarnings } from "@quorate/net";
 
 import { isFenced } from "../state/commands.ts";
 import type { StoreResult } from "../state/results.ts";
+import type { SessionId } from "../state/session-id.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
+import { Audit, type AuditLog } from "./audit.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import { Trace, type TraceLog } from "./trace.ts";
 import { Watches } from "./watches.ts";
 
 /** A client's connection, as the owner of a session. */
 export interface SessionHolder {
-  readonly session: number;
+  readonly session: SessionId;
   /** The zxid at which this connection opened or resumed the session. */
   readonly connection: number;
   /** Closes the connection after the pending replies. */
@@ -63,6 +65,8 @@ export interface CallLimits {
   readonly warnings: Pick<PeerWarnings, "warn"> | undefined;
   /** Receives the lines of {@link Trace}. */
   readonly logger: TraceLog | undefined;
+  /** Receives the entries of the audit log, if that is on. */
+  readonly auditLog: AuditLog | undefined;
 }
 
 /** Allowance for the header that precedes a client's request in the log, including the client's identities. */
@@ -80,6 +84,7 @@ export class ReplicatedTree {
   readonly clock: Clock;
   readonly quota: Quota;
   readonly trace: Trace;
+  readonly audit: Audit | undefined;
   /** Whether this server has had no leader for some time. Writes are then impossible, and reads may be stale. */
   isCutOff = false;
   private leaderAt: number;
@@ -87,7 +92,7 @@ export class ReplicatedTree {
   private readonly group: TreeGroup;
   private readonly calls: GroupCalls<StoreResult>;
   /** Connections to this server by session. */
-  private readonly holders = new Map<number, SessionHolder>();
+  private readonly holders = new Map<SessionId, SessionHolder>();
 
   private replacements = 0;
 
@@ -104,6 +109,11 @@ export class ReplicatedTree {
     });
     this.store = store;
     this.trace = new Trace(limits.logger);
+    this.audit = limits.auditLog && new Audit(limits.auditLog);
+    store.onEphemeralDeleted = (session, path) => {
+      // After a restart the server applies old commands again, and their deletions must not be logged twice.
+      if (this.audit !== undefined && this.hasCaughtUp) this.audit.ephemeralDeleted(session, path);
+    };
     this.watches = new Watches(limits.watchBytes, (watcher) => {
       const text = `the watches of session 0x${watcher.session.toString(16)} take too much memory: its connection is closed`;
       limits.warnings?.warn("zookeeper", text);

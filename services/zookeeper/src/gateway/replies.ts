@@ -5,6 +5,7 @@ import { Code } from "../state/errors.ts";
 import type { Stat } from "../state/node-table.ts";
 import type { Outcome } from "../state/operations.ts";
 import { Op } from "../state/requests.ts";
+import { writeSessionId } from "../state/session-id.ts";
 
 const ERROR = -1;
 
@@ -16,7 +17,7 @@ export function writeStat(out: JuteWriter, stat: Stat): void {
   out.int(stat.version);
   out.int(stat.cversion);
   out.int(stat.aversion);
-  out.long(stat.ephemeralOwner);
+  writeSessionId(out, stat.ephemeralOwner);
   out.int(stat.dataLength);
   out.int(stat.numChildren);
   out.long(stat.pzxid);

@@ -40,6 +40,8 @@ interface Replier {
   answer(request: PendingRequest): void;
   /** Closes the connection, because a write's outcome is unknown or its session has moved. */
   abort(): void;
+  /** Receives each write's result, even if the connection has closed. The result is undefined if it is unknown. */
+  onExecuted(command: Uint8Array, result: StoreResult | undefined): void;
 }
 
 export class RequestOrder {
@@ -110,6 +112,7 @@ export class RequestOrder {
 
   private execute(request: PendingRequest, command: Uint8Array): void {
     this.tree.execute(command, (result) => {
+      this.replier.onExecuted(command, result);
       // As in ZooKeeper, a connection that has lost its session gets no reply: clients retry after a disconnection.
       if (result === undefined || result.code === Code.sessionMoved) return this.replier.abort();
       request.result = result;

@@ -13,6 +13,7 @@ import { defaultsOf, reasonOf, ServerError } from "@quorate/service/settings";
 import { parseJaasUsers } from "../compat/jaas.ts";
 import { settings as table, type ZooKeeperSettings } from "../settings.ts";
 import { Code } from "../state/errors.ts";
+import type { ConnectionRate } from "./connection-throttle.ts";
 import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
@@ -24,6 +25,8 @@ export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;
   /** Limits of each client port. */
   readonly limits: Partial<PortLimits>;
+  /** Limit on the rate of new connections, or undefined for none. */
+  readonly connectionRate: ConnectionRate | undefined;
   /** Maximum number of requests of one connection that wait for the log. */
   readonly maxPending: number;
   /**
@@ -64,6 +67,11 @@ export function serverSettings(
     localSessions: given.zookeeperLocalSessions,
     allowsReadOnly: given.zookeeperReadOnly === "on",
     containerMs: given.zookeeperContainerMs,
+    unusedContainerMs: Infinity,
+    allowsTtlNodes: true,
+    keepsFailedLogins: false,
+    connectionRate: undefined,
+    auditLog: undefined,
     limits: {
       connections: given.zookeeperMaxConnections || Infinity,
       connectionsPerAddress: given.zookeeperMaxConnectionsPerAddress || Infinity,

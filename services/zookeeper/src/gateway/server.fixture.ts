@@ -8,6 +8,7 @@ import { TestGroup } from "@quorate/host/testing";
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { StoreResult } from "../state/results.ts";
+import { readSessionId, type SessionId, writeSessionId } from "../state/session-id.ts";
 import { ZooKeeperStore } from "../state/store.ts";
 import { type ServerSettings, serverSettings } from "./server-settings.ts";
 import { ZooKeeperServer } from "./server.ts";
@@ -46,7 +47,7 @@ export interface Reply {
 
 export interface Handshake {
   readonly host?: string;
-  readonly session?: number;
+  readonly session?: SessionId;
   readonly password?: string;
   readonly timeoutMs?: number;
   readonly lastZxid?: number;
@@ -60,7 +61,7 @@ export class ConnectionClosed extends Error {}
 
 /** A connection that stores all received packets, in order. */
 export class RawClient {
-  session = 0;
+  session: SessionId = 0;
   password = "";
   timeoutMs = 0;
   isReadOnly = false;
@@ -103,7 +104,7 @@ export class RawClient {
     const reply = new JuteReader(await client.next());
     reply.int();
     client.timeoutMs = reply.int();
-    client.session = reply.long();
+    client.session = readSessionId(reply);
     client.password = reply.binary() ?? "";
     client.isReadOnly = reply.boolean();
     return client;
@@ -190,7 +191,7 @@ export function writeHandshake(out: JuteWriter, options: Handshake = {}): void {
   out.int(0);
   out.long(lastZxid);
   out.int(timeoutMs);
-  out.long(session);
+  writeSessionId(out, session);
   out.binary(password);
   out.boolean(options.readOnly ?? false);
 }

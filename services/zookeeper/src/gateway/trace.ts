@@ -4,6 +4,7 @@
  */
 
 import { JuteReader } from "../wire/reader.ts";
+import type { SessionId } from "../state/session-id.ts";
 import { Read } from "./opcodes.ts";
 
 /** The bits of the mask, with ZooKeeper's numbers. */
@@ -32,7 +33,7 @@ export class Trace {
    * Logs a request.
    * @param packet - Any packet after the handshake.
    */
-  request(session: number, packet: Uint8Array): void {
+  request(session: SessionId, packet: Uint8Array): void {
     if (packet.length < 8) return;
     const header = new JuteReader(packet);
     const [xid, type] = [header.int(), header.int()];
@@ -41,11 +42,11 @@ export class Trace {
     this.write(isPing ? Kind.ping : Kind.request, fields, isPing ? "ping" : "request");
   }
 
-  session(session: number, text: "connected" | "disconnected"): void {
+  session(session: SessionId, text: "connected" | "disconnected"): void {
     this.write(Kind.session, { session }, text);
   }
 
-  event(session: number, type: number, path: string): void {
+  event(session: SessionId, type: number, path: string): void {
     this.write(Kind.event, { session, type, path }, "event");
   }
 

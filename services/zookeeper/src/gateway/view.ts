@@ -2,6 +2,7 @@
 
 import type { Address } from "@quorate/net";
 
+import type { SessionId } from "../state/session-id.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
 import type { Elections } from "./elections.ts";
@@ -84,7 +85,7 @@ export function nodeCount({ store }: ServerView): number {
 }
 
 /** The id of a session, as ZooKeeper prints it. */
-export function hex(session: number): string {
+export function hex(session: SessionId): string {
   return `0x${session.toString(16)}`;
 }
 

@@ -10,12 +10,13 @@ import { Range } from "../distribution.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { EventType, type TreeEvent } from "../state/data-tree.ts";
 import { parentOf } from "../state/paths.ts";
+import type { SessionId } from "../state/session-id.ts";
 
 export type WatchKind = "data" | "children" | "persistent" | "recursive";
 
 /** A connection that receives events of its watches. */
 export interface Watcher {
-  readonly session: number;
+  readonly session: SessionId;
   readonly identities: readonly Identity[];
   notify(type: EventType, path: string, zxid: number): void;
 }
@@ -28,6 +29,28 @@ const WATCH_BYTES = 300;
  */
 const SHARE = 8;
 
+/**
+ * Running totals for `wchs`, which monitoring tools call often. A path counts once, and so does a connection's watch on a
+ * path, even if several of the lists have it.
+ */
+class WatchTotals {
+  readonly lists: WatchList[] = [];
+  paths = 0;
+  watches = 0;
+
+  /** Counts a watch that is about to be added (1) or has just been removed (-1), so that its own list lacks it. */
+  count(path: string, watcher: Watcher, change: 1 | -1): void {
+    let isWatched = false;
+    for (const { byPath } of this.lists) {
+      const watchers = byPath.get(path);
+      if (watchers?.has(watcher) === true) return;
+      isWatched ||= watchers !== undefined;
+    }
+    this.watches += change;
+    if (!isWatched) this.paths += change;
+  }
+}
+
 /** Watches of one kind. */
 class WatchList {
   readonly byPath: Map<string, Set<Watcher>> = new Map();
@@ -35,9 +58,12 @@ class WatchList {
   private readonly budget: SharedBudget;
   /** Bytes that each connection's watches take. */
   private readonly held = new Map<Watcher, number>();
+  private readonly totals: WatchTotals | undefined;
 
-  constructor(budget: SharedBudget) {
+  constructor(budget: SharedBudget, totals?: WatchTotals) {
     this.budget = budget;
+    this.totals = totals;
+    totals?.lists.push(this);
   }
 
   /** Adds a watch. Returns false and changes nothing if the connection has used up its share of the memory. */
@@ -46,6 +72,7 @@ class WatchList {
     const held = this.held.get(watcher) ?? 0;
     if (!this.budget.take(bytesOf(path), held)) return false;
     this.held.set(watcher, held + bytesOf(path));
+    this.totals?.count(path, watcher, 1);
     put(this.byPath, path, watcher);
     put(this.byWatcher, watcher, path);
     return true;
@@ -58,6 +85,7 @@ class WatchList {
   remove(path: string, watcher: Watcher): boolean {
     if (!take(this.byPath, path, watcher)) return false;
     take(this.byWatcher, watcher, path);
+    this.totals?.count(path, watcher, -1);
     this.budget.give(bytesOf(path));
     this.held.set(watcher, this.held.get(watcher)! - bytesOf(path));
     return true;
@@ -77,6 +105,7 @@ class WatchList {
 
 export class Watches {
   readonly lists: Readonly<Record<WatchKind, WatchList>>;
+  private readonly totals = new WatchTotals();
   private readonly onExcess: (watcher: Watcher) => void;
 
   /** For each type of event, statistics on how many connections one change has notified. */
@@ -94,8 +123,10 @@ export class Watches {
    */
   constructor(bytes: number, onExcess: (watcher: Watcher) => void) {
     const budget = new SharedBudget(bytes, SHARE);
-    const list = (): WatchList => new WatchList(budget);
-    this.lists = { data: list(), children: list(), persistent: list(), recursive: list() };
+    const list = (): WatchList => new WatchList(budget, this.totals);
+    // As in ZooKeeper, the totals leave out one-shot watches on children.
+    const children = new WatchList(budget);
+    this.lists = { data: list(), children, persistent: list(), recursive: list() };
     this.onExcess = onExcess;
   }
 
@@ -114,6 +145,13 @@ export class Watches {
 
   removeAll(watcher: Watcher): void {
     for (const list of Object.values(this.lists)) list.removeAll(watcher);
+  }
+
+  /** Counts the watching connections, the watched paths and the watches. Its time does not depend on the number of watches. */
+  summary(): { readonly connections: number; readonly paths: number; readonly total: number } {
+    const { lists, paths, watches } = this.totals;
+    const watchers = new Set(lists.flatMap(({ byWatcher }) => Array.from(byWatcher.keys())));
+    return { connections: watchers.size, paths, total: watches };
   }
 
   get isEmpty(): boolean {

@@ -7,6 +7,7 @@ import os from "node:os";
 import { getHeapStatistics } from "node:v8";
 
 import { Op } from "../state/requests.ts";
+import type { SessionId } from "../state/session-id.ts";
 import type { Connection } from "./connection.ts";
 import { dump } from "./dump.ts";
 import { resetStats, stats } from "./stats.ts";
@@ -65,9 +66,8 @@ export const WORDS: Readonly<Record<string, Word>> = {
   wchp: ({ watches }) =>
     groups([...byPath(watches)].map(([path, sessions]) => [path, sessions.map(hex)])),
   wchs: ({ watches }) => {
-    const sessions = bySession(watches);
-    const total = [...sessions.values()].reduce((sum, paths) => sum + paths.length, 0);
-    return `${sessions.size} connections watching ${byPath(watches).size} paths\nTotal watches:${total}\n`;
+    const { connections, paths, total } = watches.summary();
+    return `${connections} connections watching ${paths} paths\nTotal watches:${total}\n`;
   },
 };
 
@@ -195,18 +195,18 @@ function connectionDetails(client: Connection): string {
 }
 
 /** Lists the watched paths of each session. As in ZooKeeper, one-shot watches on children are left out. */
-export function bySession(watches: Watches): ReadonlyMap<number, readonly string[]> {
+export function bySession(watches: Watches): ReadonlyMap<SessionId, readonly string[]> {
   return grouped(watches, (session, path) => [session, path]);
 }
 
 /** Lists the sessions that watch each path. As in ZooKeeper, one-shot watches on children are left out. */
-export function byPath(watches: Watches): ReadonlyMap<string, readonly number[]> {
+export function byPath(watches: Watches): ReadonlyMap<string, readonly SessionId[]> {
   return grouped(watches, (session, path) => [path, session]);
 }
 
 function grouped<K, V>(
   { lists: { data, persistent, recursive } }: Watches,
-  entryOf: (session: number, path: string) => readonly [K, V],
+  entryOf: (session: SessionId, path: string) => readonly [K, V],
 ): ReadonlyMap<K, readonly V[]> {
   const found = new Map<K, Set<V>>();
   for (const [{ session }, paths] of [

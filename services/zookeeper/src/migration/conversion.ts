@@ -1,9 +1,12 @@
 /**
  * Converts ZooKeeper's files (`version-2`) into a node's data directory, and back, while no server runs.
  *
- * Each founder converts its own files. The cluster token is a hash of the tree, so only servers with equal trees accept
- * each other. If a majority has equal trees, that tree contains every committed transaction, because each was on the
- * disks of a majority. The other servers then join with an empty log.
+ * Each founder converts its own files. The cluster token holds the last zxid and a hash of the tree and the sessions, so
+ * only servers with equal states accept each other. If a majority has equal states, that state contains every committed
+ * transaction, because each was on the disks of a majority. The other servers then join with an empty log.
+ *
+ * An ensemble that is stopped under load may have no such majority, because its leader has logged proposals that reached
+ * nobody else. A server that is ahead of the majority then converts its files again, without them ({@link committedLimit}).
  */
 
 import { createHash } from "node:crypto";
@@ -11,14 +14,17 @@ import fs from "node:fs";
 import path from "node:path";
 
 import { firstState, readSurvivor, writeMember } from "@quorate/host";
+import { encode } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
 import { replaceFile, syncDirectorySync } from "@quorate/storage";
 
 import { ZooConfigError } from "../compat/config-error.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import { zookeeper } from "../service.ts";
+import { sessionCodec } from "../state/results.ts";
 import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
 import { readDataDirectory } from "./data-directory.ts";
+import { importedSessions } from "./imported-sessions.ts";
 import { exportTree, loadCommands } from "./transfer.ts";
 
 /** Prefix of the cluster token of an ensemble that was converted from ZooKeeper's data. */
@@ -55,41 +61,64 @@ export function markConverted(config: ZooConfig): void {
 
 /**
  * Converts ZooKeeper's files into the data directory of a founding server, unless that directory exists already.
- * Resolves to `place` with a cluster token that is derived from the tree.
+ * Resolves to `place` with a cluster token that is derived from the state.
+ * @param lastZxid - Later transactions are left out, because they were never committed.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
 export async function convert<ServerPlacement extends Founder>(
   config: ZooConfig,
   place: ServerPlacement,
+  lastZxid: number = Infinity,
 ): Promise<ServerPlacement> {
-  const tree = await readDataDirectory(config.dataDir, config.dataLogDir).catch(
+  const tree = await readDataDirectory(config.dataDir, config.dataLogDir, lastZxid).catch(
     (error: unknown) => {
       throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
-  // All servers with the same tree must get the same hash, so sort the nodes. Their last zxids may still differ,
-  // because opening or closing a session takes a zxid without changing the tree. The code below therefore rounds the
-  // zxid up to a new epoch.
-  const records = [...tree.records()]
+  // Clients may have seen the first zxid of an epoch without transactions. We must continue above it, because a server
+  // refuses clients that are ahead of it.
+  const zxid = Math.min(Math.max(tree.zxid, currentEpoch(config) * EPOCH), lastZxid);
+  // All servers with the same tree must get the same hash, so sort the nodes.
+  const records = [...tree.records(true)]
     .filter((record) => record.path !== CONFIG_NODE)
     .toSorted((a, b) => (a.path < b.path ? -1 : 1));
   const machine = new ZooKeeperStore();
   const hash = createHash("sha256");
-  for (const command of loadCommands(records, (Math.floor(tree.zxid / EPOCH) + 1) * EPOCH)) {
+  for (const command of loadCommands(records, (Math.floor(zxid / EPOCH) + 1) * EPOCH)) {
     hash.update(command);
     machine.apply(command, { index: 0, timeMs: 0 });
   }
-  const clusterToken = `${CONVERTED}${hash.digest("hex").slice(0, 32)}-${place.clusterToken}`;
+  for (const session of importedSessions(tree.sessions)) {
+    hash.update(encode(sessionCodec, session));
+    machine.sessions.put(session);
+  }
+  const state = `${zxid.toString(16)}-${hash.digest("hex").slice(0, 32)}`;
+  const clusterToken = `${CONVERTED}${state}-${place.clusterToken}`;
   const { name, dataDir } = place;
   if (!fs.existsSync(dataDir)) {
     const fresh = `${dataDir}.tmp`;
     fs.rmSync(fresh, { recursive: true, force: true });
     const founders = place.founders.map((founder) => founder.name);
-    const state = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
-    await writeMember({ name, dataDir: fresh, founders, clusterToken }, [state]);
+    const first = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
+    await writeMember({ name, dataDir: fresh, founders, clusterToken }, [first]);
     move(fresh, dataDir);
   }
   return { ...place, clusterToken };
+}
+
+/** Returns the last zxid of the ZooKeeper data behind a cluster token, or undefined if the token is not of a conversion. */
+export function convertedZxid(clusterToken: string): number | undefined {
+  if (!clusterToken.startsWith(CONVERTED)) return undefined;
+  return Number.parseInt(clusterToken.slice(CONVERTED.length), 16);
+}
+
+/**
+ * Returns the highest zxid that ZooKeeper can have committed, which is the highest that a majority has reached.
+ * @param zxids - The last zxid of each participant. It is undefined if unknown, and that server may then have anything.
+ */
+export function committedLimit(zxids: readonly (number | undefined)[]): number {
+  const descending = zxids.map((zxid) => zxid ?? Infinity).toSorted((a, b) => (a > b ? -1 : 1));
+  return descending[Math.floor(zxids.length / 2)] ?? Infinity;
 }
 
 /**
@@ -134,6 +163,12 @@ export function setAside(directory: string): string {
 function move(from: string, to: string): void {
   fs.renameSync(from, to);
   syncDirectorySync(path.dirname(to));
+}
+
+/** Reads the epoch of the last leader that this server followed. A standalone server has none. */
+function currentEpoch({ dataDir }: ZooConfig): number {
+  const file = path.join(dataDir, FOLDER, "currentEpoch");
+  return (fs.existsSync(file) && Number.parseInt(fs.readFileSync(file, "utf8"), 10)) || 0;
 }
 
 function originalFiles(config: ZooConfig): readonly string[] {

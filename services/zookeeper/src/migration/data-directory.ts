@@ -19,9 +19,14 @@ interface NumberedFile {
  * Reads the newest complete snapshot and the transactions since.
  * @param dataDir - The server's `dataDir`.
  * @param logDir - Its `dataLogDir`. Without it, `dataDir` must contain both snapshots and logs.
+ * @param last - Transactions with higher zxids are left out.
  * @throws MalformedInput for damaged or missing files, and errors of the file system.
  */
-export async function readDataDirectory(dataDir: string, logDir?: string): Promise<ImportedTree> {
+export async function readDataDirectory(
+  dataDir: string,
+  logDir?: string,
+  last?: number,
+): Promise<ImportedTree> {
   const snapshots = numbered(dataDir, "snapshot");
   const logs = numbered(logDir ?? dataDir, "log");
   // Insist on both snapshots and logs, because either kind alone would give a valid tree that silently lacks data.
@@ -36,7 +41,7 @@ export async function readDataDirectory(dataDir: string, logDir?: string): Promi
   // because it may also contain transactions after the snapshot.
   const first = logs.findLastIndex(({ zxid }) => zxid <= after);
   for (const { file } of logs.slice(Math.max(0, first))) {
-    applyTransactionLog(readFileSync(file), tree, after);
+    applyTransactionLog(readFileSync(file), tree, after, last);
   }
   return tree;
 }

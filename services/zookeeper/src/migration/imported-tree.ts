@@ -8,6 +8,7 @@ import type { Acl } from "../state/acl.ts";
 import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { nameOf, parentOf, ROOT } from "../state/paths.ts";
 import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../state/quotas.ts";
+import type { SessionId } from "../state/session-id.ts";
 
 /** A node's data. Large data may stay in a temporary file until `read` is called. */
 export type ImportedData = string | undefined | { readonly length: number; read(): string };
@@ -30,6 +31,8 @@ export interface ImportedNode {
 export class ImportedTree {
   /** The nodes by path, with each parent before its children. */
   readonly nodes: Map<string, ImportedNode> = new Map();
+  /** The timeout of each open session, in milliseconds. */
+  readonly sessions: Map<SessionId, number> = new Map();
   /** The zxid of the last change in the files. */
   zxid = 0;
 
@@ -65,11 +68,16 @@ export class ImportedTree {
     if (parent !== undefined) parent.pzxid = Math.max(parent.pzxid, zxid);
   }
 
-  /** The nodes, parents first. Ephemeral nodes are omitted, since their sessions ended with the ensemble. */
-  *records(): IterableIterator<FullRecord> {
-    const usages = this.measureQuotas();
+  /**
+   * Lists the nodes, parents first.
+   * @param keepsSessions - Whether {@link sessions} are imported too. Only then are their ephemeral nodes included.
+   */
+  *records(keepsSessions: boolean = false): IterableIterator<FullRecord> {
+    const isKept = (lifetime: Lifetime | undefined): boolean =>
+      lifetime?.type !== "ephemeral" || (keepsSessions && this.sessions.has(lifetime.session));
+    const usages = this.measureQuotas(isKept);
     for (const [path, node] of this.nodes) {
-      if (node.lifetime?.type === "ephemeral") continue;
+      if (!isKept(node.lifetime)) continue;
       const usage = isCounts(path) ? usages.get(limitedBy(path)) : undefined;
       const own = typeof node.data === "object" ? node.data.read() : node.data;
       const data = usage === undefined ? own : formatUsage(usage);
@@ -82,16 +90,18 @@ export class ImportedTree {
 
   /**
    * Computes the usage of each quota, by the path that it limits. The usage in ZooKeeper's files cannot be reused: the
-   * transaction log does not update it, and it includes ephemeral nodes.
+   * transaction log does not update it, and it includes the ephemeral nodes that are left out.
    */
-  private measureQuotas(): ReadonlyMap<string, Usage> {
+  private measureQuotas(
+    isKept: (lifetime: Lifetime | undefined) => boolean,
+  ): ReadonlyMap<string, Usage> {
     const usages = new Map<string, Usage>();
     for (const path of this.nodes.keys()) {
       if (isCounts(path)) usages.set(limitedBy(path), { count: 0, bytes: 0 });
     }
     if (usages.size === 0) return usages;
     for (const [path, { data, lifetime }] of this.nodes) {
-      if (lifetime?.type === "ephemeral") continue;
+      if (!isKept(lifetime)) continue;
       for (let at: string | undefined = path; at !== undefined; at = parentOf(at)) {
         const used = usages.get(at);
         if (used === undefined) continue;

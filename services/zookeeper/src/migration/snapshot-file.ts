@@ -16,6 +16,7 @@ import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
 import { contentOf } from "../state/node-data.ts";
 import { ROOT } from "../state/paths.ts";
+import { readSessionId, sessionIdOf } from "../state/session-id.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import { ChunkedInput } from "./chunked-input.ts";
 import { ImportedTree } from "./imported-tree.ts";
@@ -54,11 +55,12 @@ export async function readSnapshotFile(
   if ((await int()) !== MAGIC) throw new MalformedInput("this is not a ZooKeeper snapshot");
   if ((await int()) !== VERSION) throw new MalformedInput("the snapshot has an unknown version");
   await long();
-  // Skip the sessions, each of which is an id and a timeout.
-  for (let left = await int(); left > 0; left--) await long().then(int);
+  const tree = new ImportedTree();
+  for (let left = await int(); left > 0; left--) {
+    tree.sessions.set(await input.read(readSessionId), await int());
+  }
   const lists = new Map<number, Acl>([[OPEN_LIST, OPEN_ACL]]);
   for (let left = await int(); left > 0; left--) lists.set(await long(), await input.read(readAcl));
-  const tree = new ImportedTree();
   for (
     let next = await input.read(readNode);
     next !== undefined;
@@ -179,8 +181,9 @@ function readLifetime(input: JuteReader): Lifetime | undefined {
   const [high, low] = [input.int(), input.int() >>> 0];
   if (high === 0 && low === 0) return undefined;
   if (high === CONTAINER && low === 0) return { type: "container" };
-  if ((high & TTL) === TTL) return { type: "ttl", ttlMs: (high & 0xff) * TWO_32 + low };
-  return { type: "ephemeral", session: high * TWO_32 + low };
+  // The sessions of server 255 begin with the same byte as a TTL node's mark, but only the mark continues with zeros.
+  if ((high & ~0xff) === TTL) return { type: "ttl", ttlMs: (high & 0xff) * TWO_32 + low };
+  return { type: "ephemeral", session: sessionIdOf(high, low) };
 }
 
 function writeLifetime(out: JuteWriter, lifetime: Lifetime | undefined): void {

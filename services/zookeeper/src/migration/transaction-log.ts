@@ -5,6 +5,7 @@ import { MalformedInput } from "@quorate/kernel";
 import { JuteReader } from "../wire/reader.ts";
 import type { Lifetime } from "../state/data-tree.ts";
 import { Op } from "../state/requests.ts";
+import { readSessionId, type SessionId } from "../state/session-id.ts";
 import { adler32 } from "./adler32.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readAcl } from "./snapshot-file.ts";
@@ -17,20 +18,26 @@ const END = 0x42;
 const RECONFIG = 16;
 const DELETE_CONTAINER = 20;
 const ERROR = -1;
+const CREATE_SESSION = -10;
 const CLOSE_SESSION = -11;
 
 interface Header {
-  readonly session: number;
+  readonly session: SessionId;
   readonly zxid: number;
   readonly timeMs: number;
 }
 
 /**
- * Applies a log file's transactions with zxids above `after` to the tree. A file ends with zeros, or after a crash with
+ * Applies a log file's transactions with zxids above `after` and up to `last` to the tree. A file ends with zeros, or after a crash with
  * an incomplete transaction.
  * @throws MalformedInput
  */
-export function applyTransactionLog(bytes: Uint8Array, tree: ImportedTree, after: number): void {
+export function applyTransactionLog(
+  bytes: Uint8Array,
+  tree: ImportedTree,
+  after: number,
+  last: number = Infinity,
+): void {
   if (new JuteReader(bytes).int() !== MAGIC) {
     throw new MalformedInput("this is not a ZooKeeper transaction log");
   }
@@ -47,9 +54,10 @@ export function applyTransactionLog(bytes: Uint8Array, tree: ImportedTree, after
       );
     }
     const entry = new JuteReader(bytes, start, start + length);
-    const [session] = [entry.long(), entry.int()];
+    const [session] = [readSessionId(entry), entry.int()];
     const header = { session, zxid: entry.long(), timeMs: entry.long() };
     const type = entry.int();
+    if (header.zxid > last) return;
     if (header.zxid > after) apply(type, entry, header, tree);
     tree.zxid = Math.max(tree.zxid, header.zxid);
     input.offset = start + length + 1;
@@ -67,7 +75,11 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
     case Op.delete:
     case DELETE_CONTAINER:
       return tree.delete(entry.text(), zxid);
+    case CREATE_SESSION:
+      tree.sessions.set(header.session, entry.int());
+      return;
     case CLOSE_SESSION:
+      tree.sessions.delete(header.session);
       // Since 3.6 this transaction lists the session's ephemeral nodes. Deleting them changes their parents' `pzxid`.
       if (entry.left === 0) return;
       for (const path of entry.vector((item) => item.text())) tree.delete(path, zxid);
@@ -88,7 +100,7 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
     case Op.multi:
       return applyMulti(entry, header, tree);
     default:
-    // New sessions and errors affect no imported node.
+    // Failed requests are logged too, but change nothing.
   }
 }
 

@@ -11,6 +11,7 @@ import { decodeServerCommand, LoggedRequest, REQUEST } from "../state/commands.t
 import { Code } from "../state/errors.ts";
 import { dataChecksum } from "../state/node-data.ts";
 import type { StoreResult } from "../state/results.ts";
+import type { SessionId } from "../state/session-id.ts";
 import { CLOSE_SESSION, EPOCH, ZooKeeperStore } from "../state/store.ts";
 import { JuteReader } from "../wire/reader.ts";
 
@@ -22,7 +23,7 @@ interface ModelNode {
   readonly data: string;
   readonly version: number;
   /** The session that owns an ephemeral node, or 0 for a persistent node. */
-  readonly owner: number;
+  readonly owner: SessionId;
 }
 
 export type State = ReadonlyMap<string, ModelNode>;
@@ -55,7 +56,7 @@ export function dataOf(xid: number): string {
 
 export class History {
   readonly writes: Map<number, Write> = new Map();
-  readonly sessions: Map<number, ModelSession> = new Map();
+  readonly sessions: Map<SessionId, ModelSession> = new Map();
   private readonly run: Run;
   /** The latest zxid that any replica has applied. */
   zxid: number = new ZooKeeperStore().zxid;
@@ -76,7 +77,7 @@ export class History {
     return this.states.slice(this.indices.get(first), this.indices.get(last)! + 1);
   }
 
-  hasEnded(session: number, zxid: number = this.zxid): boolean {
+  hasEnded(session: SessionId, zxid: number = this.zxid): boolean {
     return this.sessions.get(session)!.endZxid <= zxid;
   }
 
@@ -139,7 +140,7 @@ export class History {
     session.latestXid = xid;
   }
 
-  private execute({ xid, type, path, version }: Write, session: number): Code {
+  private execute({ xid, type, path, version }: Write, session: SessionId): Code {
     const state = new Map(this.at(this.zxid));
     const node = state.get(path);
     const data = dataOf(xid);
@@ -177,7 +178,7 @@ export class History {
     this.indices.set(zxid, this.states.push(state) - 1);
   }
 
-  private end(session: number): void {
+  private end(session: SessionId): void {
     this.push(new Map([...this.at(this.zxid)].filter(([, { owner }]) => owner !== session)));
     this.sessions.get(session)!.endZxid = this.zxid;
   }

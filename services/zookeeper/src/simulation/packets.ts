@@ -3,6 +3,7 @@
 import type { Operation } from "../client/requests.ts";
 import type { Handshake } from "../gateway/handshake.ts";
 import { PING_XID, Read } from "../gateway/opcodes.ts";
+import { writeSessionId } from "../state/session-id.ts";
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 
@@ -27,7 +28,7 @@ export function handshakePacket(handshake: Omit<Handshake, "isModern">): Uint8Ar
   out.int(0);
   out.long(handshake.lastZxid);
   out.int(handshake.timeoutMs);
-  out.long(handshake.session);
+  writeSessionId(out, handshake.session);
   out.binary(handshake.password);
   out.boolean(handshake.acceptsReadOnly);
   return new Uint8Array(out.take());

@@ -22,6 +22,7 @@ import {
 import type { Identity } from "./acl.ts";
 import type { FullRecord } from "./data-tree.ts";
 import { binary, recordCodec } from "./records.ts";
+import { type SessionId, sessionIdCodec } from "./session-id.ts";
 
 /**
  * The first byte of a command says whether it is a client's request or a {@link ServerCommand}. These values are stored
@@ -42,7 +43,7 @@ export type ServerCommand =
   /** A client resumes a session, perhaps at another server. */
   | {
       readonly type: "resume";
-      readonly session: number;
+      readonly session: SessionId;
       readonly timeoutMs: number;
       readonly password: string;
       readonly server: string;
@@ -50,13 +51,13 @@ export type ServerCommand =
   /** A local session becomes global. */
   | {
       readonly type: "upgrade";
-      readonly session: number;
+      readonly session: SessionId;
       readonly timeoutMs: number;
       readonly password: string;
       readonly server: string;
     }
   /** Renews sessions whose clients have sent something since the last renewal. */
-  | { readonly type: "renew"; readonly server: string; readonly sessions: readonly number[] }
+  | { readonly type: "renew"; readonly server: string; readonly sessions: readonly SessionId[] }
   /**
    * A server has started and has no clients yet. Sessions that expired while it was down end at
    * once: their clients have opened new ones, and would otherwise find their own old ephemeral
@@ -71,7 +72,7 @@ export type ServerCommand =
   /** Ends sessions that have timed out, except those that were renewed after this command was proposed. */
   | {
       readonly type: "expire";
-      readonly sessions: readonly { readonly id: number; readonly renewals: number }[];
+      readonly sessions: readonly { readonly id: SessionId; readonly renewals: number }[];
     }
   /** Deletes these container and TTL nodes, provided that they are still empty and expired. */
   | { readonly type: "reap"; readonly paths: readonly string[] }
@@ -91,15 +92,15 @@ export type ServerCommand =
 
 const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
   open: [0, { timeoutMs: uint, password: binary, server: text }],
-  resume: [1, { session: uint, timeoutMs: uint, password: binary, server: text }],
-  renew: [2, { server: text, sessions: list(uint) }],
-  expire: [3, { sessions: list(struct({ id: uint, renewals: uint })) }],
+  resume: [1, { session: sessionIdCodec, timeoutMs: uint, password: binary, server: text }],
+  renew: [2, { server: text, sessions: list(sessionIdCodec) }],
+  expire: [3, { sessions: list(struct({ id: sessionIdCodec, renewals: uint })) }],
   reap: [4, { paths: list(text) }],
   configure: [5, { config: text }],
   reconfigure: [9, { config: text, version: uint }],
   start: [7, { server: text }],
   lead: [10, {}],
-  upgrade: [8, { session: uint, timeoutMs: uint, password: binary, server: text }],
+  upgrade: [8, { session: sessionIdCodec, timeoutMs: uint, password: binary, server: text }],
   load: [6, { part: oneOf(["first", "next", "last"]), records: list(recordCodec) }],
 });
 
@@ -131,7 +132,7 @@ export function isFenced(command: Uint8Array): boolean {
 
 /** The fields that all requests of a connection have in common. */
 export interface Origin {
-  readonly session: number;
+  readonly session: SessionId;
   /** The zxid at which the connection opened or resumed the session. It identifies the connection. */
   readonly connection: number;
   readonly enforcesQuotas: boolean;
@@ -147,7 +148,7 @@ const identities: Codec<readonly Identity[]> = list(struct<Identity>({ scheme: t
 export function encodeOrigin(origin: Origin): Uint8Array {
   const writer = new Writer();
   writer.byte(REQUEST);
-  uint.write(writer, origin.session);
+  sessionIdCodec.write(writer, origin.session);
   uint.write(writer, origin.connection);
   writer.byte(origin.enforcesQuotas ? 1 : 0);
   const encoded = encode(identities, origin.identities);
@@ -170,7 +171,7 @@ export function requestCommand(origin: Uint8Array, op: number, record: Uint8Arra
 
 /** A client's request as the log holds it. */
 export class LoggedRequest {
-  readonly session: number;
+  readonly session: SessionId;
   readonly connection: number;
   readonly enforcesQuotas: boolean;
   readonly op: number;
@@ -183,7 +184,7 @@ export class LoggedRequest {
     const reader = new Reader(command);
     reader.byte();
     this.command = command;
-    this.session = uint.read(reader);
+    this.session = sessionIdCodec.read(reader);
     this.connection = uint.read(reader);
     this.enforcesQuotas = reader.byte() === 1;
     const length = uint.read(reader);

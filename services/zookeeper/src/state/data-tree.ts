@@ -14,6 +14,7 @@ import { AclTable } from "./acl-table.ts";
 import { contentOf, type Data, idOf, keptData } from "./node-data.ts";
 import { Int, Long, type NodeRecord, NodeTable, NONE, type Stat } from "./node-table.ts";
 import { nameOf, parentOf, ROOT } from "./paths.ts";
+import type { SessionId } from "./session-id.ts";
 
 /** The types of watch events, with their numbers in the wire protocol. */
 export const EventType = { created: 1, deleted: 2, dataChanged: 3, childrenChanged: 4 } as const;
@@ -31,7 +32,7 @@ export interface TreeEvent {
 
 /** Why a node may be deleted without a request: its session ends, or it stays empty for too long. */
 export type Lifetime =
-  | { readonly type: "ephemeral"; readonly session: number }
+  | { readonly type: "ephemeral"; readonly session: SessionId }
   | { readonly type: "container" }
   | { readonly type: "ttl"; readonly ttlMs: number };
 
@@ -82,7 +83,7 @@ export class DataTree {
   private readonly rows = new Map<string, number>();
   private readonly acls: AclTable = new AclTable();
   private readonly lifetimes = new Map<number, Lifetime>();
-  private readonly owned = new Map<number, Set<string>>();
+  private readonly owned = new Map<SessionId, Set<string>>();
   /** Functions that roll back the running transaction, newest last; undefined between transactions. */
   private undo: (() => void)[] | undefined;
   /** Values that the running transaction has replaced or deleted. A rollback needs them again. */
@@ -166,7 +167,7 @@ export class DataTree {
   }
 
   /** Paths of a session's ephemeral nodes, in the order of their creation. */
-  ephemeralsOf(session: number): readonly string[] {
+  ephemeralsOf(session: SessionId): readonly string[] {
     return [...(this.owned.get(session) ?? [])];
   }
 
@@ -413,7 +414,7 @@ export class DataTree {
     this.nodes.setInt(row, Int.accessChecksum, this.acls.checksumAt(number) + checksumOf(lifetime));
   }
 
-  private own(session: number, path: string): void {
+  private own(session: SessionId, path: string): void {
     const name = nameOf(path);
     const sequence = IN_QUEUE.exec(name)?.[1];
     if (sequence !== undefined) this.locks.enter(parentOf(path)!, name, Number(sequence));
@@ -422,7 +423,7 @@ export class DataTree {
     else paths.add(path);
   }
 
-  private disown(session: number, path: string): void {
+  private disown(session: SessionId, path: string): void {
     this.locks.leave(parentOf(path)!, nameOf(path));
     const paths = this.owned.get(session);
     paths?.delete(path);
@@ -443,5 +444,7 @@ const PLAIN = { acl: OPEN_ACL, lifetime: undefined } as const;
 function checksumOf(lifetime: Lifetime | undefined): number {
   if (lifetime === undefined) return 0;
   if (lifetime.type === "container") return 1;
-  return lifetime.type === "ttl" ? ~lifetime.ttlMs : lifetime.session | 0;
+  if (lifetime.type === "ttl") return ~lifetime.ttlMs;
+  const { session } = lifetime;
+  return typeof session === "number" ? session | 0 : Number(BigInt.asIntN(32, session));
 }

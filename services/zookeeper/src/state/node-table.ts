@@ -12,6 +12,7 @@
 import { crc32 } from "node:zlib";
 
 import { type Data, dataChecksum } from "./node-data.ts";
+import type { SessionId } from "./session-id.ts";
 
 /** A node's `Stat`, as clients receive it. Times are milliseconds since 1970. */
 export interface Stat {
@@ -22,7 +23,7 @@ export interface Stat {
   readonly version: number;
   readonly cversion: number;
   readonly aversion: number;
-  readonly ephemeralOwner: number;
+  readonly ephemeralOwner: SessionId;
   readonly dataLength: number;
   readonly numChildren: number;
   readonly pzxid: number;

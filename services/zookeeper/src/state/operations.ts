@@ -22,6 +22,7 @@ import {
   readMultiHeader,
   skipRecord,
 } from "./requests.ts";
+import type { SessionId } from "./session-id.ts";
 
 /** The result of an operation. With any code but `ok`, nothing has changed. */
 export interface Outcome {
@@ -35,7 +36,7 @@ export interface Outcome {
 
 /** The connection that sent a request. */
 export interface Caller {
-  readonly session: number;
+  readonly session: SessionId;
   readonly identities: readonly Identity[];
   /** Whether hard limits of quotas are enforced. */
   readonly enforcesQuotas: boolean;

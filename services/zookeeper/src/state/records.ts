@@ -16,9 +16,10 @@ import { binaryAt, writeBinary } from "../wire/strings.ts";
 import type { AclEntry } from "./acl.ts";
 import type { FullRecord, Lifetime } from "./data-tree.ts";
 import type { Data, StoredData } from "./node-data.ts";
+import { sessionIdCodec } from "./session-id.ts";
 
 const lifetime: Codec<Lifetime> = union<Lifetime>({
-  ephemeral: [0, { session: uint }],
+  ephemeral: [0, { session: sessionIdCodec }],
   container: [1, {}],
   ttl: [2, { ttlMs: uint }],
 });

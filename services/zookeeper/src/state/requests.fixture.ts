@@ -10,6 +10,7 @@ import {
 } from "./commands.ts";
 import { Op } from "./requests.ts";
 import type { StoreResult } from "./results.ts";
+import type { SessionId } from "./session-id.ts";
 import { CLOSE_SESSION, ZooKeeperStore } from "./store.ts";
 
 export { check, create, multi, type Operation, remove, setData } from "../client/requests.ts";
@@ -25,7 +26,7 @@ export function setAcl(path: string, acl: Acl, version: number = -1): Operation 
 /** A session that applies requests directly to a store, which is either its own or shared with another client. */
 export class TestClient {
   readonly store: ZooKeeperStore;
-  readonly session: number;
+  readonly session: SessionId;
   readonly connection: number;
   identities: readonly Identity[] = [{ scheme: "ip", id: "127.0.0.1" }];
   enforcesQuotas = false;

@@ -5,6 +5,7 @@ import { MalformedInput } from "@quorate/kernel";
 import type { JuteReader } from "../wire/reader.ts";
 import type { Acl, AclEntry } from "./acl.ts";
 import type { Lifetime } from "./data-tree.ts";
+import type { SessionId } from "./session-id.ts";
 
 /** Operations that change the tree, by their protocol number. */
 export const Op = {
@@ -81,7 +82,7 @@ export function inMulti(creation: Creation): Creation {
  */
 export function kindOf(
   { op, flags, ttlMs }: Creation,
-  session: number,
+  session: SessionId,
 ): { readonly sequential: boolean; readonly lifetime: Lifetime | undefined } | undefined {
   const mode = MODES[flags];
   if (mode === undefined) return undefined;
@@ -135,6 +136,15 @@ export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry):
     if (error instanceof MalformedInput) return "malformed";
     throw error;
   }
+}
+
+/** Whether a well-formed write request creates a node with a time to live. */
+export function createsTtlNode(op: number, record: JuteReader): boolean {
+  if (op !== Op.multi) return op === Op.createTtl;
+  for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
+    if (MODES[skipRecord(type, record)]?.type === "ttl") return true;
+  }
+  return false;
 }
 
 function partOf(op: number, flags: number): Content {

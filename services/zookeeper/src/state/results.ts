@@ -6,6 +6,7 @@ import type { Code } from "./errors.ts";
 import type { Stat } from "./node-table.ts";
 import type { Outcome } from "./operations.ts";
 import { binary } from "./records.ts";
+import { sessionIdCodec } from "./session-id.ts";
 import type { Session } from "./sessions.ts";
 
 /** The result of a client's request or a server's command. */
@@ -23,13 +24,13 @@ const stat: Codec<Stat> = struct<Stat>({
   version: int,
   cversion: int,
   aversion: int,
-  ephemeralOwner: uint,
+  ephemeralOwner: sessionIdCodec,
   dataLength: uint,
   numChildren: uint,
   pzxid: uint,
 });
 export const sessionCodec: Codec<Session> = struct<Session>({
-  id: uint,
+  id: sessionIdCodec,
   timeoutMs: uint,
   password: binary,
   connection: uint,

@@ -6,8 +6,13 @@
  * that change. Requests of earlier connections, which may still be in flight, are rejected.
  */
 
+import type { SessionId } from "./session-id.ts";
+
+/** Stands in `Session.server` for a session that was imported from Apache ZooKeeper, until the first server has started. */
+export const IMPORTED = "(imported)";
+
 export interface Session {
-  readonly id: number;
+  readonly id: SessionId;
   readonly timeoutMs: number;
   /** 16 bytes, one character each. A client needs it to resume the session. */
   readonly password: string;
@@ -25,13 +30,13 @@ export interface Session {
 }
 
 export class Sessions {
-  private readonly sessions = new Map<number, Session>();
+  private readonly sessions = new Map<SessionId, Session>();
 
   get size(): number {
     return this.sessions.size;
   }
 
-  get(id: number): Session | undefined {
+  get(id: SessionId): Session | undefined {
     return this.sessions.get(id);
   }
 
@@ -50,17 +55,19 @@ export class Sessions {
   abandon(server: string, timeMs: number): readonly Session[] {
     for (const session of this.sessions.values()) {
       if (session.server === server) this.sessions.set(session.id, { ...session, server: "" });
+      // ZooKeeper's files do not say when a client was last heard from, so an imported session's timeout begins now.
+      if (session.server === IMPORTED) this.put({ ...session, server: "", renewedMs: timeMs });
     }
     // Sort the result, so that its order is the same on replicas that were restored from a snapshot.
     return this.all()
       .filter(
         ({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs,
       )
-      .toSorted((a, b) => a.id - b.id);
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /** Renews a session at `timeMs`. Does nothing if it has ended. */
-  renew(id: number, timeMs: number, changes: Partial<Session> = {}): Session | undefined {
+  renew(id: SessionId, timeMs: number, changes: Partial<Session> = {}): Session | undefined {
     const session = this.sessions.get(id);
     if (session === undefined) return undefined;
     const renewals = session.renewals + 1;
@@ -69,7 +76,7 @@ export class Sessions {
     return renewed;
   }
 
-  delete(id: number): void {
+  delete(id: SessionId): void {
     this.sessions.delete(id);
   }
 }

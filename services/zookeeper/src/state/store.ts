@@ -41,6 +41,7 @@ import { WRITE_OPS } from "./requests.ts";
 import { ROOT } from "./paths.ts";
 import { QUOTA_ROOT, Quotas } from "./quotas.ts";
 import { resultCodec, type StoreResult } from "./results.ts";
+import type { SessionId } from "./session-id.ts";
 import { Sessions } from "./sessions.ts";
 
 /** The type byte of a request that ends its session (-11 in the protocol). */
@@ -88,6 +89,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   readonly digests: DigestLog = new DigestLog();
   /** The zxid and wall-clock time of the last snapshot that this replica wrote or installed. */
   lastImage: { readonly zxid: number; readonly timeMs: number } | undefined;
+  /** Called for each ephemeral node that is deleted because its session has ended. The audit log sets it. */
+  onEphemeralDeleted: ((session: SessionId, path: string) => void) | undefined;
   private loading: LoadingTree | undefined;
   /** Whether a gateway has called {@link observe}. Only then are watch events and ended or moved sessions recorded. */
   private observed = false;
@@ -99,9 +102,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
    * The sessions that have ended or moved to another connection since the last {@link takeReleased}. They are recorded
    * only after {@link observe}.
    */
-  private released: number[] = [];
+  private released: SessionId[] = [];
   /** Sessions that the current command has ended. */
-  private readonly ended: { readonly id: number; readonly zxid: number }[] = [];
+  private readonly ended: { readonly id: SessionId; readonly zxid: number }[] = [];
   /** Number of ephemeral nodes that this replica has deleted so far, over all commands. */
   private deletedEphemerals = 0;
   /** While a large command is half applied: the zxid before that command. Otherwise undefined. */
@@ -205,6 +208,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     for (const { id, zxid } of this.ended.splice(0)) {
       for (const path of this.tree.ephemeralsOf(id)) {
         this.operations.remove(this.tree.find(path)!, zxid);
+        this.onEphemeralDeleted?.(id, path);
         if (++this.deletedEphemerals % SLICE_NODES === 0) yield;
       }
     }
@@ -335,7 +339,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   /** Ends a session. Its ephemeral nodes are deleted at the end of the command. */
-  private end(id: number, { zxid }: Moment): void {
+  private end(id: SessionId, { zxid }: Moment): void {
     this.ended.push({ id, zxid });
     this.sessions.delete(id);
     this.release(id);
@@ -351,13 +355,13 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
    * Returns the sessions that have ended or moved to another connection since the last call. Their old connections must
    * be closed.
    */
-  takeReleased(): readonly number[] {
+  takeReleased(): readonly SessionId[] {
     const { released } = this;
     if (released.length > 0) this.released = [];
     return released;
   }
 
-  private release(session: number): void {
+  private release(session: SessionId): void {
     if (this.observed) this.released.push(session);
   }
 

@@ -49,18 +49,20 @@ export function serverView(server: Server, before: ServerView | undefined): Serv
   const { tree } = store;
   const znodes = Array.from(tree.below(tree.find("/")!), (row) => {
     const { ephemeralOwner: owner, version } = tree.stat(row);
-    return { path: tree.nodes.pathAt(row)!, owner, version };
+    return { path: tree.nodes.pathAt(row)!, owner: Number(owner), version };
   })
     .filter(({ path }) => !path.startsWith("/zookeeper"))
     .toSorted((a, b) => a.path.slice(-DIGITS).localeCompare(b.path.slice(-DIGITS)));
-  return { role, zxid: store.finishedZxid, znodes, sessions: store.sessions.all(), watches };
+  // Only sessions that were imported from ZooKeeper have ids that are too large for a number, and the lab has none.
+  const sessions = store.sessions.all().map(({ id, timeoutMs }) => ({ id: Number(id), timeoutMs }));
+  return { role, zxid: store.finishedZxid, znodes, sessions, watches };
 }
 
 function watchesOf({ watches }: Server): readonly Watch[] {
   if (watches === undefined || watches.isEmpty) return [];
   return Object.values(watches.lists).flatMap(({ byWatcher }) => {
     return [...byWatcher].flatMap(([{ session }, paths]) => {
-      return Array.from(paths, (path) => ({ session, path }));
+      return Array.from(paths, (path) => ({ session: Number(session), path }));
     });
   });
 }
