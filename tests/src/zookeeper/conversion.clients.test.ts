@@ -62,7 +62,7 @@ test("a Curator client keeps its leadership through a conversion from Apache Zoo
   ]);
   t.after(() => curator.kill());
   const prints = (line: RegExp) =>
-    until(`Curator prints ${line.source}`, () => line.exec(curator.stdout) ?? undefined);
+    until(`Curator prints ${line.source}`, () => line.exec(curator.stdout) ?? assert.fail(curator.stdout + curator.stderr));
   const [, session] = await prints(/^session (\d+)$/m);
 
   // Stop the servers as if under load, so that each has a different last transaction.

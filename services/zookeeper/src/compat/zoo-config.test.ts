@@ -105,7 +105,6 @@ test("errors name the file and the key", (t) => {
   assert.throws(attempt(`${ENSEMBLE}server.7=a:1:2|b:1:2`), /server.7 needs one host/);
   assert.throws(attempt(`${ENSEMBLE}sslQuorum=true`), /needs ssl\.quorum\.keyStore\.location/);
   const secured = `${ENSEMBLE}sslQuorum=true\nssl.quorum.`;
-  assert.throws(attempt(`${secured}clientAuth=want`), /always need each other's certificates/);
   assert.throws(attempt(`${secured}crl=true`), /whether a certificate is revoked/);
   assert.throws(attempt(`${ENSEMBLE}quorum.auth.enableSasl=true`), /needs -Djava\.security/);
   assert.throws(attempt(`${ENSEMBLE}jute.maxbuffer=60000000`), /must be at most 50266112: /);

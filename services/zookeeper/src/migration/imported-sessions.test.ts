@@ -36,7 +36,7 @@ test("an imported session is resumed with its own password only", async (t) => {
   assert.equal((await resume(own!.password)).session, ID);
 });
 
-test("an imported session's timeout begins when the first server starts", () => {
+test("the start of a server does not end an imported session", () => {
   const client = new TestClient();
   const { sessions, tree } = client.store;
   sessions.put(importedSessions(new Map([[ID, 9000]]))[0]!);
@@ -46,7 +46,7 @@ test("an imported session's timeout begins when the first server starts", () => 
     client.serve({ type: "start", server: "n2" });
     return client.stat("/a")?.ephemeralOwner;
   };
-  assert.deepEqual([100_000, 108_999, 109_000].map(ownerAfterStart), [ID, ID, undefined]);
+  assert.deepEqual([0, 100_000].map(ownerAfterStart), [ID, ID]);
 });
 
 test("ephemeral nodes are imported only together with their sessions", () => {

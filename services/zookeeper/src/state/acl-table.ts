@@ -28,8 +28,9 @@ export class AclTable {
 
   /** Returns the number of a list and adds a reference. */
   retain(acl: Acl): number {
+    if (acl === OPEN_ACL) return 0;
     const key = aclKey(acl);
-    if (acl === OPEN_ACL || key === OPEN_KEY) return 0;
+    if (key === OPEN_KEY) return 0;
     let shared = this.numbers.get(key);
     if (shared === undefined) {
       shared = { acl, number: ++this.last, checksum: crc32(key), nodes: 0 };
@@ -56,10 +57,12 @@ export class AclTable {
    * whereas the number may differ.
    */
   checksumAt(number: number): number {
+    if (number === 0) return 0;
     return this.lists.get(number)?.checksum ?? 0;
   }
 
   at(number: number): Acl {
+    if (number === 0) return OPEN_ACL;
     return this.lists.get(number)?.acl ?? OPEN_ACL;
   }
 }

@@ -52,7 +52,7 @@ export function resolveAcl(
   asked: Acl,
   holder: { readonly identities: readonly Identity[] },
 ): Acl | undefined {
-  if (isOpen(asked)) return OPEN_ACL;
+  if (asked === OPEN_ACL || isOpen(asked)) return OPEN_ACL;
   const resolved: AclEntry[] = [];
   // Remove duplicates only among the entries that the client has sent. As in ZooKeeper, expanding an `auth` entry may
   // still produce a duplicate.

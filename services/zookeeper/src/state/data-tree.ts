@@ -222,20 +222,24 @@ export class DataTree {
     for (let child = first; child !== NONE; child = this.nodes.int(child, Int.next)) yield child;
   }
 
+  /**
+   * Creates a node below an existing parent, and returns its row.
+   * @param parent - The parent's row, if the caller has looked it up already.
+   */
   create(
     path: string,
     data: string | undefined,
     acl: Acl,
     lifetime: Lifetime | undefined,
     { zxid, timeMs }: Moment,
+    parent: number = this.rows.get(parentOf(path)!)!,
   ): number {
     const { nodes } = this;
-    const parent = this.rows.get(parentOf(path)!)!;
     const pzxid = nodes.long(parent, Long.pzxid);
     const created = nodes.int(parent, Int.created);
     this.keep(parent);
     const longs = [zxid, zxid, zxid, timeMs, timeMs];
-    const row = this.load({ path, data, longs, ints: [0, 0, 0], acl, lifetime });
+    const row = this.load({ path, data, longs, ints: NEW_INTS, acl, lifetime }, parent);
     nodes.setLong(parent, Long.pzxid, zxid);
     nodes.setInt(parent, Int.created, created + 1);
     this.undo?.push(() => {
@@ -326,15 +330,18 @@ export class DataTree {
   }
 
   record(row: number): FullRecord {
-    const record = this.nodes.record(row);
-    return { ...record, acl: this.aclAt(row), lifetime: this.lifetimes.get(row) };
+    const { path, data, longs, ints } = this.nodes.record(row);
+    return { path, data, longs, ints, acl: this.aclAt(row), lifetime: this.lifetimes.get(row) };
   }
 
   /**
    * Inserts a node from its record, and links it to its parent if that exists already. A record for the root replaces
    * the current root.
    */
-  load(record: FullRecord): number {
+  load(
+    record: FullRecord,
+    parent: number | undefined = this.rows.get(parentOf(record.path) ?? ""),
+  ): number {
     const { nodes } = this;
     const { path, data, acl, lifetime } = record;
     if (path === ROOT && this.rows.has(ROOT)) this.unload(this.rows.get(ROOT)!);
@@ -348,7 +355,6 @@ export class DataTree {
       this.lifetimes.set(row, lifetime);
       if (lifetime.type === "ephemeral") this.own(lifetime.session, path);
     }
-    const parent = this.rows.get(parentOf(path) ?? "");
     if (parent !== undefined) nodes.link(parent, row);
     return row;
   }
@@ -439,6 +445,7 @@ export class DataTree {
   }
 }
 
+const NEW_INTS: readonly number[] = [0, 0, 0];
 const PLAIN = { acl: OPEN_ACL, lifetime: undefined } as const;
 
 function checksumOf(lifetime: Lifetime | undefined): number {

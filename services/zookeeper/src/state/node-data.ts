@@ -6,6 +6,7 @@ import { crc32 } from "node:zlib";
 import { LARGE_VALUE_BYTES, type ValueRef, type Values } from "@quorate/consensus";
 
 import { binaryAt } from "../wire/strings.ts";
+import { crcOf } from "./short-crc.ts";
 
 /**
  * A reference to data on disk. It includes the length and the checksum, because stats and digests need them and must
@@ -52,6 +53,6 @@ export function idOf(path: string, { checksum, length }: StoredData): string {
 
 /** A checksum of the data, which is the same whether the data is in memory or on disk. */
 export function dataChecksum(data: Data): number {
-  if (typeof data === "string") return crc32(Buffer.from(data, "latin1")) + 1;
+  if (typeof data === "string") return crcOf(data, "latin1") + 1;
   return data?.checksum ?? 0;
 }

@@ -9,10 +9,9 @@
  * not depend on row numbers or links, because those differ between replicas.
  */
 
-import { crc32 } from "node:zlib";
-
 import { type Data, dataChecksum } from "./node-data.ts";
 import type { SessionId } from "./session-id.ts";
+import { crcOf } from "./short-crc.ts";
 
 /** A node's `Stat`, as clients receive it. Times are milliseconds since 1970. */
 export interface Stat {
@@ -126,13 +125,19 @@ export class NodeTable {
     const row = this.free.pop() ?? this.size++;
     if (row * LONGS >= this.longs.length) this.grow();
     this.paths[row] = path;
-    this.longs.set(longs, row * LONGS);
-    this.ints.fill(0, row * INTS, (row + 1) * INTS).set(ints, row * INTS);
-    this.setInt(row, Int.pathChecksum, crc32(path));
+    this.data[row] = data;
+    // These loops are faster than `set` and `fill`, which call into the runtime.
+    for (let column = 0; column < LONGS; column++)
+      this.longs[row * LONGS + column] = longs[column] ?? 0;
+    const at = row * INTS;
+    for (let column = 0; column < INTS; column++) {
+      this.ints[at + column] = column < ints.length ? ints[column]! : 0;
+    }
+    this.ints[at + Int.pathChecksum] = crcOf(path, "utf8");
+    this.ints[at + Int.dataChecksum] = dataChecksum(data);
+    this.ints[at + Int.parent] = NONE;
+    this.ints[at + Int.first] = NONE;
     this.checksum = (this.checksum + this.termsOf(row)) | 0;
-    this.setData(row, data);
-    this.setInt(row, Int.parent, NONE);
-    this.setInt(row, Int.first, NONE);
     return row;
   }
 
@@ -144,11 +149,12 @@ export class NodeTable {
   }
 
   record(row: number): NodeRecord {
+    const { longs } = this;
     const at = row * LONGS;
     return {
       path: this.paths[row]!,
       data: this.data[row],
-      longs: Array.from(this.longs.subarray(at, at + LONGS)),
+      longs: [longs[at]!, longs[at + 1]!, longs[at + 2]!, longs[at + 3]!, longs[at + 4]!],
       ints: [this.int(row, Int.version), this.int(row, Int.aversion), this.int(row, Int.created)],
     };
   }

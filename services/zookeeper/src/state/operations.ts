@@ -101,9 +101,10 @@ export class Operations {
     if (caller.enforcesQuotas && !this.quotas.allows(path, 1, bytes)) {
       return refused(Code.quotaExceeded);
     }
-    const row = tree.create(path, data, granted, kind.lifetime, at);
+    const row = tree.create(path, data, granted, kind.lifetime, at, parent);
     this.quotas.count(path, 1, bytes);
-    return { code: Code.ok, op, path, stat: tree.stat(row) };
+    // The reply to the plain `create` has only the path.
+    return { code: Code.ok, op, path, stat: op === Op.create ? undefined : tree.stat(row) };
   }
 
   private delete(record: JuteReader, caller: Caller, { zxid }: Moment): Outcome {

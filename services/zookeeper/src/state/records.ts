@@ -2,6 +2,7 @@
 
 import {
   type Codec,
+  encode,
   int,
   list,
   MalformedInput,
@@ -10,10 +11,11 @@ import {
   text,
   uint,
   union,
+  type Writer,
 } from "@quorate/kernel";
 
 import { binaryAt, writeBinary } from "../wire/strings.ts";
-import type { AclEntry } from "./acl.ts";
+import { type Acl, type AclEntry, OPEN_ACL } from "./acl.ts";
 import type { FullRecord, Lifetime } from "./data-tree.ts";
 import type { Data, StoredData } from "./node-data.ts";
 import { sessionIdCodec } from "./session-id.ts";
@@ -58,11 +60,38 @@ const data: Codec<Data> = {
   },
 };
 
-export const recordCodec: Codec<FullRecord> = struct<FullRecord>({
+const acl: Codec<Acl> = list(struct<AclEntry>({ permissions: uint, scheme: text, id: text }));
+const OPEN_ACL_BYTES = encode(acl, OPEN_ACL);
+const optionalLifetime = option(lifetime);
+const fields = struct<FullRecord>({
   path: text,
   data,
   longs: list(uint),
   ints: list(int),
-  acl: list(struct<AclEntry>({ permissions: uint, scheme: text, id: text })),
-  lifetime: option(lifetime),
+  acl,
+  lifetime: optionalLifetime,
 });
+
+/** Writing is spelled out field by field, because every checkpoint does it for every node. */
+export const recordCodec: Codec<FullRecord> = {
+  write(writer, record) {
+    text.write(writer, record.path);
+    data.write(writer, record.data);
+    uint.write(writer, record.longs.length);
+    for (const value of record.longs) writeLong(writer, value);
+    uint.write(writer, record.ints.length);
+    for (const value of record.ints) int.write(writer, value);
+    if (record.acl !== OPEN_ACL) acl.write(writer, record.acl);
+    else for (const byte of OPEN_ACL_BYTES) writer.byte(byte);
+    optionalLifetime.write(writer, record.lifetime);
+  },
+  read: (reader) => fields.read(reader),
+};
+
+/** Writes a zxid or a time as `uint` does. It splits off the lowest 28 bits, to avoid slow floating-point remainders. */
+function writeLong(writer: Writer, value: number): void {
+  if (value < 2 ** 28) return uint.write(writer, value);
+  const low = value & 0xfff_ffff;
+  for (let shift = 0; shift < 28; shift += 7) writer.byte(((low >>> shift) & 0x7f) | 0x80);
+  uint.write(writer, Math.floor(value / 2 ** 28));
+}

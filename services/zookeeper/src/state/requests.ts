@@ -3,7 +3,7 @@
 import { MalformedInput } from "@quorate/kernel";
 
 import type { JuteReader } from "../wire/reader.ts";
-import type { Acl, AclEntry } from "./acl.ts";
+import { type Acl, type AclEntry, OPEN_ACL } from "./acl.ts";
 import type { Lifetime } from "./data-tree.ts";
 import type { SessionId } from "./session-id.ts";
 
@@ -55,10 +55,15 @@ const MODES: readonly { readonly type?: Lifetime["type"]; readonly sequential: b
 /** The longest time to live that ZooKeeper's encoding allows, in milliseconds. */
 const LONGEST_TTL_MS = 0xff_ffff_ffff;
 
+/** {@link OPEN_ACL} as clients encode it. Most nodes have it, and comparing its bytes is much faster than decoding them. */
+const OPEN_ACL_BYTES = new TextEncoder().encode(
+  "\0\0\0\x01\0\0\0\x1f\0\0\0\x05world\0\0\0\x06anyone",
+);
+
 export function readCreation(op: number, record: JuteReader): Creation {
   const path = record.text();
   const data = record.binary();
-  const acl = record.vector(readAclEntry);
+  const acl = record.skipIf(OPEN_ACL_BYTES) ? OPEN_ACL : record.vector(readAclEntry);
   const flags = record.int();
   return { op, path, data, acl, flags, ttlMs: op === Op.createTtl ? record.long() : -1 };
 }
@@ -111,7 +116,7 @@ export function readMultiHeader(record: JuteReader): number | undefined {
  */
 type Content = "malformed" | "removal" | "ephemeral" | "other";
 
-/** Consumes one entry of an access control list. */
+/** Consumes one entry of an access control list. It is not called for the open list. */
 type OnAclEntry = (record: JuteReader) => void;
 
 /**
@@ -159,11 +164,12 @@ export function skipRecord(
   onEntry: OnAclEntry = skipAclEntry,
 ): number {
   record.skip();
-  if (op === Op.setData || CREATIONS.has(op)) record.skip();
-  if (op === Op.setAcl || CREATIONS.has(op)) record.vector(onEntry);
+  const isCreation = CREATIONS.has(op);
+  if (op === Op.setData || isCreation) record.skip();
+  if ((op === Op.setAcl || isCreation) && !record.skipIf(OPEN_ACL_BYTES)) record.vector(onEntry);
   const flagsOrVersion = record.int();
   if (op === Op.createTtl) record.long();
-  return CREATIONS.has(op) ? flagsOrVersion : 0;
+  return isCreation ? flagsOrVersion : 0;
 }
 
 function skipAclEntry(record: JuteReader): void {

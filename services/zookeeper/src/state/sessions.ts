@@ -8,7 +8,11 @@
 
 import type { SessionId } from "./session-id.ts";
 
-/** Stands in `Session.server` for a session that was imported from Apache ZooKeeper, until the first server has started. */
+/**
+ * Stands in `Session.server` for a session that was imported from Apache ZooKeeper, until its client reconnects. ZooKeeper's
+ * files do not say when that client was last heard from. So {@link Sessions.abandon} leaves such a session alone, and it
+ * expires one timeout after the ensemble has a leader.
+ */
 export const IMPORTED = "(imported)";
 
 export interface Session {
@@ -55,8 +59,6 @@ export class Sessions {
   abandon(server: string, timeMs: number): readonly Session[] {
     for (const session of this.sessions.values()) {
       if (session.server === server) this.sessions.set(session.id, { ...session, server: "" });
-      // ZooKeeper's files do not say when a client was last heard from, so an imported session's timeout begins now.
-      if (session.server === IMPORTED) this.put({ ...session, server: "", renewedMs: timeMs });
     }
     // Sort the result, so that its order is the same on replicas that were restored from a snapshot.
     return this.all()

@@ -67,6 +67,15 @@ export class JuteReader {
     if (length > 0) this.take(length);
   }
 
+  /** Skips the next bytes if they equal `expected`. Returns whether they did. */
+  skipIf(expected: Uint8Array): boolean {
+    const { bytes, offset } = this;
+    if (offset + expected.length > this.end) return false;
+    for (let i = 0; i < expected.length; i++) if (bytes[offset + i] !== expected[i]) return false;
+    this.offset += expected.length;
+    return true;
+  }
+
   /** Reads a vector's items. A null vector gives an empty array. */
   vector<T>(item: (reader: JuteReader) => T): T[] {
     const count = this.int();

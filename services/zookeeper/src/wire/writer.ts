@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 
 const FIRST_BYTES = 4096;
+const SHORT_LENGTH = 48;
 const TWO_32 = 0x1_0000_0000;
 
 export class JuteWriter {
@@ -43,7 +44,7 @@ export class JuteWriter {
   /** A 64-bit number between -2^53 and 2^53. */
   long(value: number): void {
     this.int(Math.floor(value / TWO_32));
-    this.int(value % TWO_32);
+    this.int(value | 0);
   }
 
   text(value: string): void {
@@ -52,7 +53,9 @@ export class JuteWriter {
     const start = this.length;
     this.int(value.length);
     this.reserve(value.length * 3);
-    const written = this.buffer.write(value, this.length, "utf8");
+    const written = this.ascii(value)
+      ? value.length
+      : this.buffer.write(value, this.length, "utf8");
     this.length += written;
     if (written !== value.length) this.replaceInt(start, written);
   }
@@ -82,6 +85,18 @@ export class JuteWriter {
     const written = this.buffer.subarray(0, this.length);
     this.length = 0;
     return written;
+  }
+
+  /** Copies a short ASCII string, which is faster than a call into the runtime. Returns false for any other string. */
+  private ascii(value: string): boolean {
+    if (value.length > SHORT_LENGTH) return false;
+    const { buffer, length } = this;
+    for (let i = 0; i < value.length; i++) {
+      const unit = value.charCodeAt(i);
+      if (unit >= 0x80) return false;
+      buffer[length + i] = unit;
+    }
+    return true;
   }
 
   private reserve(extra: number): void {
