@@ -99,6 +99,7 @@ const SUITES = {
         "participants/mariadb-engines.",
         "zookeeper/applications/flink.",
         "zookeeper/applications/spark.",
+        "zookeeper/conversion.",
         "zookeeper/kazoo-handlers.",
         "zookeeper/kazoo-recipes.",
         "zookeeper/migration.",

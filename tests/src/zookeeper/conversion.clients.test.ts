@@ -62,7 +62,10 @@ test("a Curator client keeps its leadership through a conversion from Apache Zoo
   ]);
   t.after(() => curator.kill());
   const prints = (line: RegExp) =>
-    until(`Curator prints ${line.source}`, () => line.exec(curator.stdout) ?? assert.fail(curator.stdout + curator.stderr));
+    until(
+      `Curator prints ${line.source}`,
+      () => line.exec(curator.stdout) ?? assert.fail(curator.stdout + curator.stderr),
+    );
   const [, session] = await prints(/^session (\d+)$/m);
 
   // Stop the servers as if under load, so that each has a different last transaction.
