@@ -11,7 +11,7 @@ const PART = 128;
 const CALLS_AT_ONCE = 8;
 const CALL_MS = 30_000;
 
-export function connect(cluster: Cluster, node: number): Promise<GrpcConnection> {
+export function connect(cluster: Pick<Cluster, "ports">, node: number): Promise<GrpcConnection> {
   return GrpcConnection.open(`${HOST}:${cluster.ports[node]!}`, { timeoutMs: CALL_MS });
 }
 
@@ -20,7 +20,7 @@ export function keyOf(number: number): Buffer {
 }
 
 /** Writes each key once, in transactions at the leader. */
-export async function fill(cluster: Cluster, keys: number, valueBytes: number): Promise<void> {
+export async function fill(cluster: Pick<Cluster, "name" | "ports" | "leader">, keys: number, valueBytes: number): Promise<void> {
   const connection = await connect(cluster, await cluster.leader());
   const content = Buffer.alloc(valueBytes, "x");
   let next = 0;
