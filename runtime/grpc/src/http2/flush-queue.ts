@@ -14,11 +14,18 @@ export interface Flushable {
 }
 
 /**
- * Size of a pooled output buffer. A connection with more output in one event-loop iteration allocates its own buffer.
+ * Size of a pooled output buffer. A connection with more output in one event-loop iteration gets a larger one.
  */
 const outputBufferBytes = 65_536;
 
 const maxPooledBuffers = 64;
+
+/**
+ * Limits for the pool of larger buffers. A long response fills one buffer while the socket writes another. Without the
+ * pool, it would allocate twice its own size, and the operating system would have to clear all that memory.
+ */
+const maxLargeBuffers = 2;
+const maxLargeBytes = 2 << 20;
 
 /** The list of connections to flush, and the pool of their buffers. */
 export class FlushQueue {
@@ -27,6 +34,7 @@ export class FlushQueue {
   /** An empty array that is swapped with `waiting` at each flush, to save an allocation. */
   private spare: Flushable[] = [];
   private readonly pool: Buffer[] = [];
+  private readonly largePool: Buffer[] = [];
   private readonly flush: () => void;
 
   constructor(turn: Pick<Turn, "atEnd">) {
@@ -41,7 +49,13 @@ export class FlushQueue {
 
   /** An output buffer of at least `bytes`. */
   take(bytes: number): Buffer {
-    if (bytes > outputBufferBytes) return Buffer.allocUnsafeSlow(bytes);
+    if (bytes > outputBufferBytes) {
+      // A pooled buffer that is too small is dropped, so that the pool adapts to the size in demand.
+      const pooled = this.largePool.pop();
+      return pooled !== undefined && pooled.length >= bytes
+        ? pooled
+        : Buffer.allocUnsafeSlow(bytes);
+    }
     // When many connections have output at once, allocate only the bytes that each one needs. With a full-size buffer
     // each, one event sent to 10,000 connections would allocate 650 MB.
     if (this.waiting.length >= maxPooledBuffers) return Buffer.allocUnsafe(bytes);
@@ -52,6 +66,8 @@ export class FlushQueue {
   give(buffer: Buffer): void {
     if (buffer.length === outputBufferBytes && this.pool.length < maxPooledBuffers) {
       this.pool.push(buffer);
+    } else if (buffer.length > outputBufferBytes && buffer.length <= maxLargeBytes) {
+      if (this.largePool.push(buffer) > maxLargeBuffers) this.largePool.shift();
     }
   }
 

@@ -52,6 +52,8 @@ export interface OutboundHost {
 
 /** Up to this many bytes, a plain loop copies faster than `Uint8Array.set`. */
 const loopBytes = 32;
+/** A message above this size gets a separate frame for its prefix, which is cheaper than copying the message once more. */
+const largeBytes = 128 << 10;
 
 /** Writes frames to an output buffer, and flushes the buffer once per event-loop iteration. */
 export class Outbound implements Flushable {
@@ -211,6 +213,13 @@ export class Outbound implements Flushable {
       this.sentContent = true;
       return;
     }
+    if (payload > largeBytes) {
+      const prefix = Buffer.alloc(5);
+      prefix.writeUInt32BE(end - start, 1);
+      this.part(stream, prefix);
+      this.part(stream, message.subarray(start, end));
+      return;
+    }
     const copy = Buffer.allocUnsafe(payload);
     layMessage(copy, 0, message, start, end);
     this.enqueue(stream, copy);
@@ -219,6 +228,27 @@ export class Outbound implements Flushable {
   /** Sends bytes on a stream without copying; the caller must not modify them afterwards. */
   bytes(stream: SendingStream, bytes: Buffer): void {
     if (bytes.length > 0) this.enqueue(stream, bytes);
+  }
+
+  /**
+   * Sends a part of a message. The bytes are copied before this returns: straight into the output buffer as far as flow
+   * control allows, and the rest into the stream's queue.
+   */
+  part(stream: SendingStream, bytes: Uint8Array): void {
+    let start = 0;
+    // Streams that are already waiting go first.
+    while (stream.queuedBytes === 0 && this.head === this.line.length) {
+      const size = Math.min(bytes.length - start, stream.sendWindow, this.window, this.maxFrame);
+      if (size <= 0 || this.transportBytes >= this.transportLimit) break;
+      const at = this.reserve(frameHeaderBytes + size);
+      const body = layHeader(this.buffer!, at, size, frameType.data, 0, stream.id);
+      this.buffer!.set(bytes.subarray(start, start + size), body);
+      this.window -= size;
+      stream.sendWindow -= size;
+      this.sentContent = true;
+      start += size;
+    }
+    if (start < bytes.length) this.enqueue(stream, Buffer.from(bytes.subarray(start)));
   }
 
   /**

@@ -213,7 +213,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   sendPart(part: Uint8Array): void {
     if (this.ended) return;
     this.host.sentBytes += part.length;
-    this.owner.outbound.bytes(this, Buffer.from(part));
+    this.owner.outbound.part(this, part);
   }
 
   get isBackedUp(): boolean {
