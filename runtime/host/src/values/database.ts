@@ -67,12 +67,11 @@ export class Database {
 
   /**
    * Reads a value without copying it. The bytes are valid only until the next read from any database, or until the end
-   * of this turn of the event loop.
+   * of this turn of the event loop. The result may be the library's shared buffer with only its `length` property changed,
+   * so make a view of that length before passing it on.
    */
-  get(ref: ValueRef): Buffer | undefined {
-    const bytes = this.lmdb.getBinaryFast(ref);
-    // Make a real view, because the library returns its shared buffer with only the `length` property changed.
-    return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  get(ref: ValueRef): Uint8Array | undefined {
+    return this.lmdb.getBinaryFast(ref);
   }
 
   /** Makes the operating system load the pages that hold these values. */

@@ -24,6 +24,8 @@ const FULL_BYTES = budgetBytes(16 << 20);
 const DELETED_REFS = 2048;
 /** How many values are read ahead or copied in one step. */
 const STEP_REFS = 256;
+/** A read-ahead of many values first tries one in this many, to find out whether they are in memory. */
+const SAMPLE_STRIDE = 16;
 const CHECKSUM_BYTES = 4;
 /** Disk space that defragmentation must leave free for the write-ahead log. */
 const RESERVED_BYTES = 128 << 20;
@@ -165,23 +167,38 @@ export class LmdbFile implements ValueFile {
   }
 
   private load(ref: ValueRef): Uint8Array {
-    const lost = (how: string, cause?: unknown): ValueLost => {
-      return new ValueLost(`value ${ref} in ${this.database?.path ?? this.name} ${how}`, { cause });
-    };
-    if (this.closing !== undefined) throw lost("is no longer available");
-    let stored: Buffer | undefined;
+    if (this.closing !== undefined) throw this.lost(ref, "is no longer available");
+    let stored: Uint8Array | undefined;
     try {
       stored = this.database?.get(ref);
     } catch (error) {
-      throw lost(`cannot be read (${String(error)})`, error);
+      throw this.lost(ref, `cannot be read (${String(error)})`, error);
     }
-    if (stored === undefined || stored.length < CHECKSUM_BYTES) throw lost("is missing");
+    if (stored === undefined || stored.length < CHECKSUM_BYTES) throw this.lost(ref, "is missing");
     const value = withoutChecksum(stored);
-    if (stored.readUInt32LE(value.length) !== crc32(value, ref >>> 0)) throw lost("is damaged");
+    if (checksumOf(stored) !== crc32(value, ref >>> 0)) throw this.lost(ref, "is damaged");
     return value;
   }
 
+  private lost(ref: ValueRef, how: string, cause?: unknown): ValueLost {
+    return new ValueLost(`value ${ref} in ${this.database?.path ?? this.name} ${how}`, { cause });
+  }
+
+  /**
+   * Makes the operating system load these values, so that reading them does not block the thread. Usually it has them
+   * in memory already, and asking for each would add half to the cost of a long list. So of many values, a sample is
+   * loaded first. If that causes no disk access, so few of the others can be on disk that they are left to the read.
+   */
   private async readAhead(refs: readonly ValueRef[]): Promise<void> {
+    if (refs.length > STEP_REFS) {
+      const faults = process.resourceUsage().majorPageFault;
+      await this.pageIn(refs.filter((_, index) => index % SAMPLE_STRIDE === 0));
+      if (process.resourceUsage().majorPageFault === faults) return;
+    }
+    await this.pageIn(refs);
+  }
+
+  private async pageIn(refs: readonly ValueRef[]): Promise<void> {
     for (let at = 0; at < refs.length; at += STEP_REFS) {
       const step = () => this.database?.prefetch(refs.slice(at, at + STEP_REFS));
       // Ignore errors here, because the real read that follows will report them.
@@ -268,7 +285,8 @@ export class LmdbFile implements ValueFile {
         await this.readAhead(refs);
         for (const ref of refs) {
           if (bytes >= maxBytes) break;
-          const stored = Buffer.from(from.get(ref)!);
+          const shared = from.get(ref)!;
+          const stored = Buffer.copyBytesFrom(shared, 0, shared.length);
           written.push([ref, stored]);
           bytes += stored.length;
           copy.lastRef = ref;
@@ -314,6 +332,13 @@ function fill(stored: Buffer, ref: ValueRef, bytes: Uint8Array): void {
   stored.writeUInt32LE(crc32(bytes, ref >>> 0), bytes.length);
 }
 
-function withoutChecksum({ buffer, byteOffset, length }: Buffer): Uint8Array {
+/** Reads the little-endian checksum at the end of a stored value. */
+function checksumOf(stored: Uint8Array): number {
+  const at = stored.length - CHECKSUM_BYTES;
+  const low = stored[at]! | (stored[at + 1]! << 8) | (stored[at + 2]! << 16);
+  return low + stored[at + 3]! * 2 ** 24;
+}
+
+function withoutChecksum({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length - CHECKSUM_BYTES);
 }

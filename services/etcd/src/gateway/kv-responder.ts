@@ -7,6 +7,7 @@ import type { Failure } from "../state/errors.ts";
 import type { OpResult } from "../state/results.ts";
 import { Selection } from "../state/selection.ts";
 import type { EtcdStore } from "../state/store.ts";
+import { isPause } from "../state/walk.ts";
 import { writeKeyValueField } from "../wire/kv-codecs.ts";
 import { ResponseWriter, writeResponse } from "../wire/kv-responses.ts";
 import { fail } from "./calls.ts";
@@ -119,8 +120,12 @@ function* sendInParts(call: ServerCall, response: ResponseWriter): Steps {
   for (const { at, tag, kvs } of response.gaps) {
     call.sendPart(response.bytes.subarray(sent, at));
     sent = at;
-    const pages = kvs instanceof Selection ? kvs.pages() : [kvs];
-    yield* sendPages(call, pages, (writer, kv) => writeKeyValueField(writer, tag, kv));
+    if (kvs instanceof Selection) {
+      for (const page of kvs.encoded(tag)) {
+        if (!isPause(page)) call.sendPart(page);
+        yield isPause(page) ? page : undefined;
+      }
+    } else yield* sendPages(call, [kvs], (writer, kv) => writeKeyValueField(writer, tag, kv));
   }
   call.sendPart(response.bytes.subarray(sent, response.length));
   call.finish(Status.ok);

@@ -11,7 +11,6 @@ import { filters, type RangeResult } from "../state/range.ts";
 import { Selection } from "../state/selection.ts";
 import { isPause } from "../state/walk.ts";
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
-import { writeKeyValueField } from "../wire/kv-codecs.ts";
 import { type EncodedHeader, ResponseWriter, writeResponse } from "../wire/kv-responses.ts";
 import { writeVarint } from "../wire/proto.ts";
 import type { Steps } from "./responder.ts";
@@ -36,25 +35,21 @@ export function checkRangeStream(request: RangeRequest): Failure | undefined {
  */
 export function* streamRange(call: ServerCall, header: EncodedHeader, result: RangeResult): Steps {
   const { kvs } = result;
-  for (const page of kvs instanceof Selection ? kvs.pages() : []) {
-    if (!isPause(page)) {
-      body.length = 0;
-      for (const kv of page) writeKeyValueField(body, KVS, kv);
-      sendBody(call);
-    }
+  for (const page of kvs instanceof Selection ? kvs.encoded(KVS) : []) {
+    if (!isPause(page)) send(call, page);
     yield isPause(page) ? page : undefined;
   }
   body.length = 0;
   writeResponse(body, header, kvs instanceof Selection ? { ...result, kvs: [] } : result);
-  sendBody(call);
+  send(call, body.view());
   call.finish(Status.ok);
 }
 
-function sendBody(call: ServerCall): void {
+function send(call: ServerCall, response: Uint8Array): void {
   framed.length = 0;
   framed.byte(RANGE_RESPONSE);
-  writeVarint(framed, body.length);
-  framed.raw(body.view());
+  writeVarint(framed, response.length);
+  framed.raw(response);
   call.send(framed.view());
 }
 

@@ -158,12 +158,23 @@ export class Keyspace {
   }
 
   /**
-   * Loads the large values of these changes from disk without blocking. Returns undefined if there is nothing to wait
-   * for.
+   * Loads the large values of these changes from disk without blocking, and waits for the repair of damaged ones.
+   * Returns undefined if there is nothing to wait for.
    */
   readAhead(places: readonly LogPosition[]): Promise<void> | undefined {
     const refs = places.map(({ segment, slot }) => segment.refAt(slot)).filter((ref) => ref !== 0);
     return refs.length === 0 ? undefined : this.values.prefetch(refs);
+  }
+
+  /** Like {@link readAhead}, but much cheaper, because it neither checks the values nor puts them into the cache. */
+  pageIn(pages: readonly (readonly LogPosition[])[]): Promise<void> | undefined {
+    const refs: number[] = [];
+    for (const page of pages) {
+      for (const { segment, slot } of page) {
+        if (segment.refAt(slot) !== 0) refs.push(segment.refAt(slot));
+      }
+    }
+    return refs.length === 0 ? undefined : this.values.file?.prefetch(refs);
   }
 
   /**
@@ -204,6 +215,12 @@ export class Keyspace {
   valueAt({ segment, slot }: LogPosition): Uint8Array {
     const ref = segment.refAt(slot);
     return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
+  }
+
+  /** Like {@link valueAt}, but a large value is not cached, and its bytes are valid only until the next read. */
+  peekValueAt({ segment, slot }: LogPosition): Uint8Array {
+    const ref = segment.refAt(slot);
+    return ref === 0 ? segment.smallValueAt(slot) : this.values.peek(ref);
   }
 
   /** A checksum of the replicated state, equal on all replicas. */

@@ -13,7 +13,7 @@
  */
 
 import type { ValueRef } from "@quorate/consensus";
-import { demand } from "@quorate/kernel";
+import { demand, type Writer } from "@quorate/kernel";
 
 import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 
@@ -285,6 +285,17 @@ export class Segment {
 
   keyAt(slot: number): Binary {
     return binaryOf(this.bytes, this.startOf(slot), this.numbers[slot * NUMBERS + KEY_END]);
+  }
+
+  /** Appends a slot's key to `writer`. Keys are short, so a loop is faster than creating a view to copy from. */
+  writeKeyAt(slot: number, writer: Writer): void {
+    const start = this.startOf(slot);
+    const length = this.keyLengthAt(slot);
+    writer.reserve(length);
+    const from = this.bytes;
+    const { bytes: into, length: offset } = writer;
+    for (let at = 0; at < length; at++) into[offset + at] = from[start + at]!;
+    writer.length = offset + length;
   }
 
   keyLengthAt(slot: number): number {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Slices, type Work } from "@quorate/consensus";
+import { Slices, ValueLost, type Work } from "@quorate/consensus";
 import { decode, encode, Writer } from "@quorate/kernel";
 
 import { COMPARE_RESULT, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
@@ -13,6 +13,7 @@ import { Keyspace } from "./keyspace.ts";
 import { compact, op, put, rangeOf, remove, run, txn, versionIs } from "./requests.fixture.ts";
 import { type KeyValues, listOf, Selection } from "./selection.ts";
 import { EtcdStore } from "./store.ts";
+import { isPause } from "./walk.ts";
 
 const KEYS = 12_000;
 const ALL = { key: "k", rangeEnd: "l" };
@@ -34,12 +35,26 @@ function interrupted<T>(work: Work<T>, between: (step: number) => void): T {
   }
 }
 
+function finished<T>(work: Work<T>): T {
+  for (;;) {
+    const { done, value } = work.next();
+    if (done === true) return value;
+  }
+}
+
 function measured(kvs: KeyValues) {
   assert.ok(kvs instanceof Selection);
   const [list, writer] = [listOf(kvs), new Writer()];
   for (const kv of list) writeKeyValueField(writer, 0x12, kv);
   assert.deepEqual([kvs.length, kvs.byteLength], [list.length, writer.length]);
+  assert.ok(encoded(kvs).equals(writer.view()), "the pages are the encoded pairs");
   return list;
+}
+
+function encoded(kvs: Selection): Buffer {
+  const writer = new Writer();
+  for (const page of kvs.encoded(0x12)) if (!isPause(page)) writer.raw(page);
+  return Buffer.from(writer.view());
 }
 
 const READS = {
@@ -71,6 +86,22 @@ for (const [name, options] of Object.entries(READS)) {
     assert.ok(store.sizes().total < total / 2);
   });
 }
+
+test("a long list bypasses the cache of values, and waits for the repair of a damaged one", (t) => {
+  const store = new EtcdStore();
+  for (let i = 0; i < 1000; i++) store.apply(put(keyOf(i % 900), "v".repeat(i)));
+  const result = finished(store.rangeInSteps(rangeOf(ALL)));
+  assert.ok(result.type === "range" && result.kvs instanceof Selection);
+  measured(result.kvs);
+  const expected = encoded(result.kvs);
+  const read = t.mock.method(store.values, "read");
+  const prefetch = t.mock.method(store.values, "prefetch");
+  t.mock.method(store.values, "peek").mock.mockImplementationOnce(() => {
+    throw new ValueLost("a value has a wrong checksum");
+  }, 100);
+  assert.ok(encoded(result.kvs).equals(expected));
+  assert.deepEqual([read.mock.callCount(), prefetch.mock.callCount()], [0, 1]);
+});
 
 test("a reader that begins after a compaction does not delay the removal of that history", () => {
   const store = filled();

@@ -4,10 +4,12 @@
  * applies a command without having to respond reads no such values.
  */
 
-import type { Work } from "@quorate/consensus";
+import { ValueLost, type Work } from "@quorate/consensus";
+import { Writer } from "@quorate/kernel";
 
 import type { KeyValue } from "../wire/kv.ts";
 import { fieldLength, pairLength } from "../wire/kv-codecs.ts";
+import { writeBytes, writeId, writeInt, writeVarint } from "../wire/proto.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { LogPosition } from "./log.ts";
 import { STEP_COST } from "./segment.ts";
@@ -30,6 +32,9 @@ const PAGE_BYTES = 256 << 10;
  */
 const AHEAD_BYTES = 4 << 20;
 const AHEAD_PAIRS = 4096;
+
+/** Holds the page that {@link Selection.encoded} has yielded last. */
+const pageWriter = new Writer();
 
 /**
  * Tracks how many more key-value pairs one request may copy into its result. A result that needs more becomes a {@link
@@ -83,10 +88,58 @@ export class Selection {
     return places.map((place) => keyspace.keyValueAt(place, keysOnly));
   }
 
-  pages(): Pages<KeyValue> {
+  /**
+   * Reads the pairs in pages, and yields each page encoded as a repeated protobuf field with this tag. The caller must
+   * use or copy a page before any other response takes a step, because all selections share one buffer.
+   * @throws ValueLost if a value is damaged and cannot be repaired.
+   */
+  *encoded(tag: number): Generator<Uint8Array | Pause, void> {
     const { keyspace, keysOnly } = this.source;
-    const read = (place: LogPosition): KeyValue => keyspace.keyValueAt(place, keysOnly);
-    return pagesOf(keyspace, this.places(), (place) => (keysOnly ? [] : [place]), read);
+    const valueBytes = ({ segment, slot }: LogPosition): number =>
+      keysOnly ? 0 : segment.valueLengthAt(slot);
+    for (const pages of batchesOf(this.source.places(), valueBytes, this.length)) {
+      yield pages === undefined || keysOnly ? undefined : keyspace.pageIn(pages);
+      for (const page of pages ?? []) {
+        try {
+          this.encode(tag, page);
+        } catch (error) {
+          if (!(error instanceof ValueLost)) throw error;
+          // Damage is so rare that the values are not checked ahead. `readAhead` checks them, and waits for the repair.
+          yield keyspace.readAhead(page);
+          this.encode(tag, page);
+        }
+        yield pageWriter.view();
+      }
+    }
+  }
+
+  /**
+   * Encodes a page straight from the change log, as `writeKeyValueField` would. An object and a string for each pair
+   * would cost more than the encoding itself.
+   */
+  private encode(tag: number, page: readonly LogPosition[]): void {
+    const { keyspace, keysOnly } = this.source;
+    // A long list bypasses the cache of values, because it would only displace the values that are read often.
+    const isLong = this.byteLength > PAGE_BYTES;
+    const writer = pageWriter;
+    writer.length = 0;
+    for (const place of page) {
+      const { segment, slot } = place;
+      writer.byte(tag);
+      writeVarint(writer, lengthAt(place, keysOnly));
+      if (segment.keyLengthAt(slot) > 0) {
+        writer.byte(0x0a);
+        writeVarint(writer, segment.keyLengthAt(slot));
+        segment.writeKeyAt(slot, writer);
+      }
+      writeInt(writer, 0x10, segment.createAt(slot));
+      writeInt(writer, 0x18, segment.modAt(slot));
+      writeInt(writer, 0x20, segment.versionAt(slot));
+      if (!keysOnly) {
+        writeBytes(writer, 0x2a, isLong ? keyspace.peekValueAt(place) : keyspace.valueAt(place));
+      }
+      writeId(writer, 0x30, segment.leaseAt(slot));
+    }
   }
 
   private *places(): Stepwise<LogPosition> {
@@ -108,28 +161,44 @@ export function* pagesOf<T>(
   valuesOf: (place: LogPosition) => readonly LogPosition[],
   read: (place: LogPosition) => T,
 ): Pages<T> {
-  let pages: LogPosition[][] = [];
-  let [bytes, pairs, pageEnd] = [0, 0, 0];
-  function* flush(): Pages<T> {
-    yield keyspace.readAhead(pages.flat().flatMap(valuesOf));
-    for (const page of pages) yield page.map(read);
-    [pages, bytes, pairs, pageEnd] = [[], 0, 0, 0];
+  const valueBytes = (place: LogPosition): number =>
+    valuesOf(place).reduce((sum, { segment, slot }) => sum + segment.valueLengthAt(slot), 0);
+  for (const pages of batchesOf(changes, valueBytes)) {
+    yield pages && keyspace.readAhead(pages.flat().flatMap(valuesOf));
+    for (const page of pages ?? []) yield page.map(read);
   }
+}
+
+/**
+ * Divides changes into pages, and yields them in batches whose values are loaded from disk together.
+ * @param valueBytes - Returns the size of the values that will be read for a change.
+ * @param limit - Changes beyond this number are left out.
+ */
+function* batchesOf(
+  changes: Stepwise<LogPosition>,
+  valueBytes: (place: LogPosition) => number,
+  limit: number = Infinity,
+): Stepwise<readonly (readonly LogPosition[])[]> {
+  let pages: LogPosition[][] = [];
+  let page: LogPosition[] = [];
+  let [bytes, pairs, pageEnd, left] = [0, 0, 0, limit];
   for (const place of changes) {
     if (place === undefined) {
       yield undefined;
       continue;
     }
     if (bytes >= pageEnd) {
-      pages.push([]);
+      pages.push((page = []));
       pageEnd = bytes + PAGE_BYTES;
     }
-    pages.at(-1)!.push(place);
-    bytes += PAIR_BYTES + place.segment.keyLengthAt(place.slot);
-    for (const { segment, slot } of valuesOf(place)) bytes += segment.valueLengthAt(slot);
-    if (++pairs === AHEAD_PAIRS || bytes >= AHEAD_BYTES) yield* flush();
+    page.push(place);
+    if (--left === 0) break;
+    bytes += PAIR_BYTES + place.segment.keyLengthAt(place.slot) + valueBytes(place);
+    if (++pairs < AHEAD_PAIRS && bytes < AHEAD_BYTES) continue;
+    yield pages;
+    [pages, bytes, pairs, pageEnd] = [[], 0, 0, 0];
   }
-  yield* flush();
+  yield pages;
 }
 
 /** Selects the first `limit` pairs of a source, and reports whether it has more. */

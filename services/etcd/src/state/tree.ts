@@ -212,6 +212,7 @@ export class KeyTree {
     if (at + 1 < node.children.length) merged(node, at);
   }
 
+  /** Scans the part of the range that lies under `node`. Returns false if `visit` has ended the scan. */
   private scanNode(
     node: Node,
     from: Binary,
@@ -221,13 +222,19 @@ export class KeyTree {
     if (node.children === undefined) {
       const { ids } = node;
       const stop = end === undefined ? ids.length : this.placeOf(node, end);
-      for (let at = this.placeOf(node, from); at < stop; at++) {
+      for (let at = from === "" ? 0 : this.placeOf(node, from); at < stop; at++) {
         if (!visit(this.keys.newestOf(ids[at]!))) return false;
       }
-      return stop === ids.length;
+      return true;
     }
-    for (let at = childFor(node, from); at < node.children.length; at++) {
-      if (!this.scanNode(node.children[at]!, from, end, visit)) return false;
+    // The children between the first and the last lie wholly inside the range, so they need not compare any keys.
+    const first = childFor(node, from);
+    const last = end === undefined ? node.children.length - 1 : childFor(node, end);
+    for (let at = first; at <= last; at++) {
+      const child = node.children[at]!;
+      if (!this.scanNode(child, at === first ? from : "", at === last ? end : undefined, visit)) {
+        return false;
+      }
     }
     return true;
   }

@@ -152,6 +152,9 @@ export class ProtoReader {
 /** Encoded length of a varint. */
 export function varintLength(value: number): number {
   if (value < 0) return 10;
+  if (value < 0x80) return 1;
+  if (value < 0x4000) return 2;
+  if (value < 0x20_0000) return 3;
   let length = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length++;
   return length;
