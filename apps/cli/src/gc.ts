@@ -1,7 +1,7 @@
 /** Tunes V8's garbage collector for a node's process. */
 
 import { constants, PerformanceObserver } from "node:perf_hooks";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /**
  * Makes full collections more frequent, for nodes that run the documents service. A busy node then uses a fifth less
@@ -42,6 +42,33 @@ export function collectLater(): void {
     const isFrequent = performance.now() - lastMs < FREQUENT_MS;
     lastMs = performance.now();
     setFlagsFromString(`--heap-growing-percent=${isFrequent && percent >= 100 ? percent : 0}`);
+  });
+  observer.observe({ entryTypes: ["gc"] });
+}
+
+/** The size at which {@link limitYoungGeneration} stops the growth. It counts both semi-spaces. */
+const YOUNG_BYTES = 8 << 20;
+
+/**
+ * Keeps V8's young generation at a quarter of its usual size, for `quorate etcd`. Under load, V8 grows it to 32 MB,
+ * which is a quarter of a member's memory. A member gains nothing from that, because its data lives outside the heap
+ * and the objects of a request die at once.
+ *
+ * V8 reads `--max-semi-space-size` only at its start, so we switch the growth off and on instead. It has to be switched
+ * on again because V8 shrinks the young generation of an idle process.
+ */
+export function limitYoungGeneration(): void {
+  const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ");
+  const isChosen = /semi.space/.test(options);
+  // From V8 13 on, the young generation is sized differently, and we have not measured the flag's effect there.
+  const isKnown = Number.parseInt(process.versions.v8, 10) < 13;
+  if (isChosen || !isKnown || process.env["QUORATE_SAVE_CODE"] === "1") return;
+  let mayGrow = true;
+  const observer = new PerformanceObserver(() => {
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    const isSmall = (young?.space_size ?? 0) < YOUNG_BYTES;
+    if (isSmall !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isSmall ? 2 : 1}`);
+    mayGrow = isSmall;
   });
   observer.observe({ entryTypes: ["gc"] });
 }

@@ -19,6 +19,7 @@ import { type CompleteSettings, hasNodeData, saveCluster } from "@quorate/server
 import { reasonOf, ServerError, version } from "@quorate/server/settings";
 
 import { EXIT, type ExitStatus } from "../errors.ts";
+import { limitYoungGeneration } from "../gc.ts";
 import { serveWith } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { certificatesOf } from "./certificates.ts";
@@ -95,6 +96,8 @@ async function runMember(
       recordFlag(dataDir, isForced);
     },
     onReady: () => {
+      // Wait until now, because V8 rejects the cached code of Node's own modules once a flag has changed.
+      limitYoungGeneration();
       // Tools that launch etcd wait for these exact log lines.
       logger.info(`enabled capabilities for version ${CLUSTER_VERSION.replace(/\.0$/, "")}`);
       logger.info("published local member to cluster through raft");
