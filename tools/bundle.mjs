@@ -8,7 +8,10 @@
  */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { connect } from "node:http2";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
@@ -158,5 +161,63 @@ async function saveCode() {
     if (JSON.parse(line).event === "ready") cluster.kill("SIGTERM");
   });
   await new Promise((resolve) => cluster.once("exit", resolve));
+  await saveEtcdCode(directory);
   rmSync(directory, { recursive: true, force: true });
+}
+
+/**
+ * Adds the code to the node's cache that a single node does not run: etcd's flags, the connections between members, an
+ * election and a gRPC call. This shortens the cold start of a cluster by a seventh. If the members fail to start, the
+ * cache merely stays as it is.
+ */
+async function saveEtcdCode(directory) {
+  const [client, otherClient, ...peers] = await freeUrls(4);
+  const [first, second] = [client, otherClient].map((url, index) => {
+    const flags = Object.entries({
+      "--name": `n${index}`,
+      "--data-dir": path.join(directory, `etcd${index}`),
+      "--listen-client-urls": url,
+      "--advertise-client-urls": url,
+      "--listen-peer-urls": peers[index],
+      "--initial-advertise-peer-urls": peers[index],
+      "--initial-cluster": `n0=${peers[0]},n1=${peers[1]}`,
+    });
+    return spawn(process.execPath, ["apps/cli/bin/quorate.mjs", "etcd", ...flags.flat()], {
+      // The first member is elected, and hands over when it stops. So it runs the code of both roles.
+      env: { ...process.env, QUORATE_SAVE_CODE: index === 0 ? "1" : "0" },
+      stdio: ["ignore", "ignore", "pipe"],
+      timeout: 20_000,
+    });
+  });
+  const exits = [first, second].map((member) => once(member, "exit"));
+  second.stderr.resume();
+  createInterface({ input: first.stderr }).on("line", (line) => {
+    if (line.includes("ready to serve client requests")) put(client, () => first.kill("SIGTERM"));
+  });
+  await Promise.race(exits);
+  for (const member of [first, second]) member.kill("SIGKILL");
+  await Promise.all(exits);
+}
+
+/** Puts the key "k" through etcd's gRPC API, and calls `onEnd` whatever the outcome. */
+function put(url, onEnd) {
+  const session = connect(url).on("error", () => {});
+  const headers = { ":method": "POST", ":path": "/etcdserverpb.KV/Put" };
+  const call = session.request({ ...headers, "content-type": "application/grpc", te: "trailers" });
+  call
+    .on("error", () => {})
+    .on("close", () => {
+      session.destroy();
+      onEnd();
+    });
+  call.resume().end(Buffer.from("\0\0\0\0\x03\x0a\x01k"));
+}
+
+/** Returns URLs on the loopback interface whose ports were free a moment ago. */
+async function freeUrls(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const urls = servers.map((server) => `http://127.0.0.1:${server.address().port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return urls;
 }

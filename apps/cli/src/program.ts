@@ -28,6 +28,7 @@ type OnEnd = (status: ExitStatus) => void;
 const ALONE: ReadonlyMap<string | undefined, typeof addUp> = new Map([
   ["up", addUp],
   ["serve", addServe],
+  ["etcd", addEtcd],
   ["status", addStatus],
   ["members", addMembers],
   ["kv", addKv],
@@ -61,12 +62,7 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addUp(root, terminal, onEnd);
   addServe(root, terminal, onEnd);
   addAgent(root, terminal, onEnd);
-  root
-    .command("etcd [flags...]")
-    .description("run one member with etcd's own flags, ETCD_* variables or configuration file")
-    .action(async (args: readonly string[]) =>
-      onEnd(await (await import("./etcd/run.ts")).etcd(args, terminal)),
-    );
+  addEtcd(root, terminal, onEnd);
   addZooKeeper(root, terminal, onEnd);
   addStatus(root, terminal, onEnd);
   addDoctor(root, terminal, onEnd);
@@ -84,6 +80,15 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     "after",
     examples("quorate up", "quorate status", "quorate kv put greeting hello"),
   );
+}
+
+function addEtcd(root: Command, terminal: Terminal, onEnd: OnEnd): void {
+  root
+    .command("etcd [flags...]")
+    .description("run one member with etcd's own flags, ETCD_* variables or configuration file")
+    .action(async (args: readonly string[]) =>
+      onEnd(await (await import("./etcd/run.ts")).etcd(args, terminal)),
+    );
 }
 
 function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {

@@ -76,7 +76,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   run.ended = true;
   const seconds = (performance.now() - run.startedAt) / 1000;
   for (const connection of connections) connection.close();
-  const latencies = run.samples.subarray(0, Math.min(run.calls, MAX_SAMPLES));
+  const latencies = run.samples.subarray(0, run.calls);
   return { calls: run.calls, errors: run.errors, seconds, latencies };
 }
 
@@ -86,13 +86,15 @@ class Run {
   errors = 0;
   ended = false;
   startedAt = 0;
-  readonly samples: Float64Array = new Float64Array(MAX_SAMPLES);
+  readonly samples: Float64Array;
   /** For each client, its encoded calls and the index of the call that it sends next. */
   private readonly scripts: readonly { readonly calls: readonly Buffer[]; next: number }[];
   private onSuccess: (() => void) | undefined;
 
   constructor(options: LoadOptions) {
     const { clients } = options;
+    // A load that waits for one success is repeated while servers start, and must not take CPU time from them.
+    this.samples = new Float64Array(options.until === "success" ? 0 : MAX_SAMPLES);
     const callsOf = "callsOf" in options ? options.callsOf : () => [options];
     this.scripts = Array.from({ length: clients }, (_, client) => {
       return { calls: callsOf(client).map(framesOf), next: 0 };
@@ -117,7 +119,7 @@ class Run {
 
   done(latencyMs: number, ok: boolean): void {
     if (this.ended) return;
-    if (this.calls < MAX_SAMPLES) this.samples[this.calls] = latencyMs;
+    if (this.calls < this.samples.length) this.samples[this.calls] = latencyMs;
     this.calls++;
     if (ok) this.onSuccess?.();
     else this.errors++;
