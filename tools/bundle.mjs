@@ -167,7 +167,7 @@ async function saveCode() {
 
 /**
  * Adds the code to the node's cache that a single node does not run: etcd's flags, the connections between members, an
- * election and a gRPC call. This shortens the cold start of a cluster by a seventh. If the members fail to start, the
+ * election and a gRPC call. This shortens the cold start of a cluster by about a tenth. If the members fail to start, the
  * cache merely stays as it is.
  */
 async function saveEtcdCode(directory) {
