@@ -2,11 +2,11 @@
 # The differential tests accept a mismatch only if an entry `matches` it.
 etcd:
   - case: version
-    original: its own; since 3.6 a storage version
-    quorate: "3.5.24; no storage version, no `downgrade`"
+    original: its own; `downgrade` prepares the data for the release before
+    quorate: "3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](#move-back-to-etcd) instead"
   - case: version in metrics, body of `/health`
     original: its version; 3.4 has no `reason`
-    quorate: as 3.5
+    quorate: as 3.7
     e2e:
       tests:
         [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
@@ -36,14 +36,26 @@ etcd:
       tests: [TestEtcdPeerCNAuth]
       output: peer-cert-allowed-cn does not allow
   - case: RangeStream, `get --stream`
-    original: since 3.7
-    quorate: "`UNIMPLEMENTED`"
+    original: since 3.7; messages grow with the number of keys
+    quorate: messages of about 256 KiB; also as JSON, at `/v3/kv/rangestream`
   - case: "`keys_only`"
     original: "3.7 omits the lease, unless sorted by value"
     quorate: includes it
-  - case: HashKV at a compacted revision
-    original: since 3.5 keeps the latest hashes
-    quorate: rejected
+  - case: HashKV at the revision of a compaction
+    original: remembers the hashes of its latest compactions, which cover the removed history
+    quorate: hashes the keys at that revision; earlier revisions are rejected
+  - case: a gRPC call at a member that has had no leader for three seconds
+    original: waits for its timeout
+    quorate: "[fails at once](#when-a-member-is-cut-off), unless it needs no quorum"
+  - case: "`dbSize`"
+    original: includes free space, which counts against the quota
+    quorate: equals `dbSizeInUse`, because free space does not count
+  - case: log messages
+    original: have a `caller`; `--log-format=console` writes plain text
+    quorate: always JSON with `level`, `ts` and `msg`; most messages have other words
+  - case: "`--wal-dir`"
+    original: holds the log's files
+    quorate: holds [a folder](#put-the-write-ahead-log-on-its-own-disk) with the log and the checkpoints
   - case: size of a request
     original: counts some 18 bytes more
     quorate: counts the client's bytes
@@ -153,9 +165,9 @@ zookeeper:
     source: "3.8.0, measured with Curator 5.4.0; CURATOR-696"
     quorate: the session ends before its server accepts clients
   - case: a container is empty
-    original: deleted after about a minute; a reused kazoo lock fails with NoNode, Curator's namespaces and fencing numbers fail
+    original: deleted at the next check, which runs once a minute, even if it has only just become empty
     source: "3.8.0, measured with kazoo 2.8.0 and Curator 5.4.0"
-    quorate: deleted after a day
+    quorate: deleted once it has stayed empty for a minute
   - case: the tree takes half of the process's heap
     original: the server runs out of memory, and again after each restart
     source: "3.8.0, `DataTree.java` has no limit"
@@ -191,7 +203,7 @@ zookeeper:
   - case: a session's password
     original: computed from its id
     source: "3.9.5, `ZooKeeperServer.java`"
-    quorate: random
+    quorate: random, except for a session that was converted from ZooKeeper
   - case: four-letter words without a whitelist
     original: "`srvr` only, so that kazoo's `server_version()` fails"
     source: "3.8.0, measured with kazoo 2.8.0; ZOOKEEPER-2693"
@@ -203,7 +215,7 @@ zookeeper:
   - case: "`extendedTypesEnabled` is not set"
     original: nodes with a time to live are refused (-6)
     source: "3.8.0, measured"
-    quorate: they can be created; `false` is rejected at the start
+    quorate: they can be created, unless it is set to `false`
   - case: a user of the AdminServer downloads or replaces the tree
     original: allowed with all permissions for `/`, which by default everyone has; a snapshot replaces the tree of one server
     source: "3.9.5, `Commands.java`"

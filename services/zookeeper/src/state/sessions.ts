@@ -6,8 +6,17 @@
  * that change. Requests of earlier connections, which may still be in flight, are rejected.
  */
 
+import type { SessionId } from "./session-id.ts";
+
+/**
+ * Stands in `Session.server` for a session that was imported from Apache ZooKeeper, until its client reconnects. ZooKeeper's
+ * files do not say when that client was last heard from. So {@link Sessions.abandon} leaves such a session alone, and it
+ * expires one timeout after the ensemble has a leader.
+ */
+export const IMPORTED = "(imported)";
+
 export interface Session {
-  readonly id: number;
+  readonly id: SessionId;
   readonly timeoutMs: number;
   /** 16 bytes, one character each. A client needs it to resume the session. */
   readonly password: string;
@@ -25,13 +34,13 @@ export interface Session {
 }
 
 export class Sessions {
-  private readonly sessions = new Map<number, Session>();
+  private readonly sessions = new Map<SessionId, Session>();
 
   get size(): number {
     return this.sessions.size;
   }
 
-  get(id: number): Session | undefined {
+  get(id: SessionId): Session | undefined {
     return this.sessions.get(id);
   }
 
@@ -56,11 +65,11 @@ export class Sessions {
       .filter(
         ({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs,
       )
-      .toSorted((a, b) => a.id - b.id);
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /** Renews a session at `timeMs`. Does nothing if it has ended. */
-  renew(id: number, timeMs: number, changes: Partial<Session> = {}): Session | undefined {
+  renew(id: SessionId, timeMs: number, changes: Partial<Session> = {}): Session | undefined {
     const session = this.sessions.get(id);
     if (session === undefined) return undefined;
     const renewals = session.renewals + 1;
@@ -69,7 +78,7 @@ export class Sessions {
     return renewed;
   }
 
-  delete(id: number): void {
+  delete(id: SessionId): void {
     this.sessions.delete(id);
   }
 }
