@@ -2,6 +2,7 @@
 
 import type { TraceEvent } from "@quorate/lab";
 
+import { releaseAbortSignals } from "./abort-signals.ts";
 import { AppHost } from "./app-host.ts";
 import { type FaultKind, Faults, type Injected, type Listed, type Timing } from "./faults.ts";
 import type { Self } from "./interfaces.ts";
@@ -52,6 +53,7 @@ export async function runOnce(
     (isIdle) => stuck(world, isIdle, timeLimitMs),
   );
   for (const node of world.nodes.values()) if (node instanceof AppHost) node.stop();
+  releaseAbortSignals(world);
   return {
     seed,
     failure: world.failure,

@@ -7,6 +7,7 @@ import { createHook } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
 import { format } from "node:util";
 
+import { patchAbortSignals } from "./abort-signals.ts";
 import { currentProcess, outside, stopTracking } from "./app-process.ts";
 import { checkResource, patchEscapes } from "./escapes.ts";
 import { mainGlobal, Patches } from "./patches.ts";
@@ -36,6 +37,7 @@ export async function inSandbox<Result>(task: () => Promise<Result>): Promise<Re
 
 function install(): void {
   patchTimers(patches);
+  patchAbortSignals(patches);
   patchClocks(patches);
   patchRandomness(patches);
   patchEscapes(patches);

@@ -8,7 +8,7 @@
  *
  * So we let Node create its usual timer object, and take it over in an async hook: the real timer is postponed for
  * weeks, and the simulator calls its callback. Every way to start a timer passes through that hook, including
- * `AbortSignal.timeout` and `util.promisify(setTimeout)`. The price is that we use fields which Node does not document.
+ * `timers/promises` and `util.promisify(setTimeout)`. The price is that we use fields which Node does not document.
  * The package's tests run this on each supported version of Node.
  */
 
