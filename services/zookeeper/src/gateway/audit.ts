@@ -8,11 +8,10 @@ import { LoggedRequest } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
 import type { Outcome } from "../state/operations.ts";
 import { CREATIONS, Op, readAclEntry, readMultiHeader, skipRecord } from "../state/requests.ts";
-import type { SessionId } from "../state/session-id.ts";
+import { hex, type SessionId } from "../state/session-id.ts";
 import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
 import { JuteReader } from "../wire/reader.ts";
 import { isListed } from "./identification.ts";
-import { hex } from "./view.ts";
 
 /** The part of a logger that the audit log needs. */
 export interface AuditLog {

@@ -19,7 +19,7 @@ import { ConnectionThrottle } from "./connection-throttle.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { Reaper } from "./reaper.ts";
 import { ConnectionClosed, RawClient, serve } from "./server.fixture.ts";
-import { hex } from "./view.ts";
+import { hex } from "../state/session-id.ts";
 
 async function ask(client: RawClient, { op, record }: Operation): Promise<number> {
   return (await client.request(op, record)).code;

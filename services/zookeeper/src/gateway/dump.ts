@@ -1,6 +1,7 @@
 /** The four-letter word `dump`: sessions, their ephemeral nodes, and connections. */
 
-import { hex, type ServerView } from "./view.ts";
+import { hex } from "../state/session-id.ts";
+import type { ServerView } from "./view.ts";
 
 /**
  * The text that describes a session or connection, and the wall-clock time at which the session or connection expires

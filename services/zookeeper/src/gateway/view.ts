@@ -2,7 +2,6 @@
 
 import type { Address } from "@quorate/net";
 
-import type { SessionId } from "../state/session-id.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
 import type { Elections } from "./elections.ts";
@@ -82,11 +81,6 @@ export function outstanding({ clients }: ServerView): number {
 /** The node count as ZooKeeper reports it, which counts the root twice. */
 export function nodeCount({ store }: ServerView): number {
   return store.tree.size + 1;
-}
-
-/** The id of a session, as ZooKeeper prints it. */
-export function hex(session: SessionId): string {
-  return `0x${session.toString(16)}`;
 }
 
 /** Rounds to four decimal places, as ZooKeeper does for averages. */

@@ -7,13 +7,13 @@ import os from "node:os";
 import { getHeapStatistics } from "node:v8";
 
 import { Op } from "../state/requests.ts";
-import type { SessionId } from "../state/session-id.ts";
+import { hex, type SessionId } from "../state/session-id.ts";
 import type { Connection } from "./connection.ts";
 import { dump } from "./dump.ts";
 import { resetStats, stats } from "./stats.ts";
 import { OPEN, Read, RECONFIG } from "./opcodes.ts";
 import type { Packet } from "./packets.ts";
-import { decimal, hex, nodeCount, outstanding, type ServerView, VERSION } from "./view.ts";
+import { decimal, nodeCount, outstanding, type ServerView, VERSION } from "./view.ts";
 import type { Watches } from "./watches.ts";
 
 type Word = (view: ServerView, mask: number) => string;

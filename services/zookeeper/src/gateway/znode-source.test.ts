@@ -12,7 +12,7 @@ import { NodeTable } from "../state/node-table.ts";
 import { create, multi, remove, setData, TestClient } from "../state/requests.fixture.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import { serve } from "./server.fixture.ts";
-import { hex } from "./view.ts";
+import { hex } from "../state/session-id.ts";
 
 const flags = EPHEMERAL | SEQUENTIAL;
 const ANN = `ann:${createHash("sha1").update("ann:a b").digest("base64")}`;

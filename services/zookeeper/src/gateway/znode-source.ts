@@ -28,7 +28,7 @@ import { Identification } from "./identification.ts";
 import { shownAcl } from "./reads.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
 import type { ServerSettings } from "./server-settings.ts";
-import { hex } from "./view.ts";
+import { hex } from "../state/session-id.ts";
 import type { Watcher } from "./watches.ts";
 
 type Reader = Pick<Watcher, "identities">;

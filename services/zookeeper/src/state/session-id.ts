@@ -22,6 +22,11 @@ export function sessionIdOf(high: number, low: number): SessionId {
   return normalized((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0));
 }
 
+/** Formats a session id as ZooKeeper prints it. */
+export function hex(session: SessionId): string {
+  return `0x${session.toString(16)}`;
+}
+
 export function readSessionId(input: JuteReader): SessionId {
   return sessionIdOf(input.int(), input.int());
 }
