@@ -33,18 +33,41 @@ async function withLog(t: TestContext) {
 
 test("a move replaces the copy of an interrupted attempt", async (t) => {
   const { directory, logDir, target, isIn } = await withLog(t);
-  fs.mkdirSync(target, { recursive: true });
-  fs.writeFileSync(path.join(target, "stale"), "");
+  fs.mkdirSync(`${target}.tmp`, { recursive: true });
+  fs.writeFileSync(path.join(`${target}.tmp`, "stale"), "");
   assert.deepEqual(placeLog(directory, logDir), []);
   isIn(target);
 });
 
-test("a move that was interrupted before the link was made is completed", async (t) => {
-  const { directory, wal, logDir, target, isIn } = await withLog(t);
-  fs.cpSync(wal, target, { recursive: true });
-  fs.renameSync(wal, `${wal}.moved`);
+test("a move that was interrupted before the link was made is completed, also after a start without the setting", async (t) => {
+  for (const suffix of [".tmp", ""]) {
+    for (const wasOpened of [false, true]) {
+      const { directory, wal, logDir, target, isIn } = await withLog(t);
+      fs.cpSync(wal, target + suffix, { recursive: true });
+      fs.renameSync(wal, `${wal}.moved`);
+      // `Wal.open` creates the directory before it finds that the log is missing.
+      if (wasOpened) fs.mkdirSync(wal);
+      placeLog(directory, logDir);
+      isIn(target);
+    }
+  }
+});
+
+test("an older copy of the log in the data directory does not replace the log", async (t) => {
+  const { directory, wal, logDir, target } = await withLog(t);
   placeLog(directory, logDir);
-  isIn(target);
+  fs.rmSync(wal);
+  fs.mkdirSync(wal);
+  fs.writeFileSync(path.join(wal, "segment"), "older votes");
+  assert.throws(() => placeLog(directory, logDir), /move one of them away/);
+  assert.equal(fs.readFileSync(path.join(target, "segment"), "utf8"), "votes");
+  assert.equal(fs.readFileSync(path.join(wal, "segment"), "utf8"), "older votes");
+});
+
+test("the log stays where it is if the setting names its usual place", async (t) => {
+  const { directory, wal, isIn } = await withLog(t);
+  assert.deepEqual(placeLog(directory, wal), []);
+  isIn(wal);
 });
 
 test("another directory is refused until the log is moved there, and a missing log is never created anew", async (t) => {

@@ -20,12 +20,14 @@ const DIRECTORY_ID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
  * Call this before the log is opened. An interrupted move is completed by the next call.
  *
  * @returns The logs of other data directories in `logDir`. They are never deleted here, because they may be needed.
- * @throws StorageError `io` or `diskFull`, also if the log is in a third place. No part of the log is lost then.
+ * @throws StorageError `io` or `diskFull`, also if the log is in a third place or in both places. No part of the log
+ *   is lost then.
  */
 export function placeLog(
   { path: dataDir, identity }: Pick<DataDirectory, "path" | "identity">,
   logDir: string,
 ): readonly string[] {
+  if (path.resolve(logDir) === path.resolve(dataDir, WAL_NAME)) return [];
   const target = path.resolve(logDir, identity.directoryId);
   try {
     fs.mkdirSync(logDir, { recursive: true, mode: 0o700 });
@@ -40,8 +42,12 @@ export function placeLog(
   }
 }
 
+/**
+ * Makes `wal` a link to `target`. A move gives the copy its final name only after the original has lost its own, so an
+ * interruption never leaves a log in both places.
+ */
 function link(wal: string, target: string, hasLog: boolean): void {
-  const moved = `${wal}.moved`;
+  const [moved, copy] = [`${wal}.moved`, `${target}.tmp`];
   const found = fs.lstatSync(wal, { throwIfNoEntry: false });
   if (found?.isSymbolicLink() === true && fs.existsSync(wal)) {
     const actual = fs.realpathSync(wal);
@@ -49,10 +55,18 @@ function link(wal: string, target: string, hasLog: boolean): void {
       throw new Error(`it is in ${actual}; move that folder to ${target} first`);
     }
   } else {
-    if (found?.isDirectory() === true) {
-      copyDurably(wal, target);
+    // An empty directory is not a log. It is left behind by an attempt to open the log while the link was missing.
+    if (found?.isDirectory() === true && fs.readdirSync(wal).length === 0) fs.rmdirSync(wal);
+    else if (found?.isDirectory() === true) {
+      if (fs.existsSync(target)) {
+        throw new Error(`both ${wal} and ${target} hold this node's log; move one of them away`);
+      }
+      copyDurably(wal, copy);
       fs.renameSync(wal, moved);
-    } else if (!hasLog) fs.mkdirSync(target, { recursive: true, mode: 0o700 });
+      syncDirectorySync(path.dirname(wal));
+    }
+    if (fs.existsSync(moved) && fs.existsSync(copy)) fs.renameSync(copy, target);
+    if (!hasLog) fs.mkdirSync(target, { recursive: true, mode: 0o700 });
     if (!fs.existsSync(target)) throw new Error(`${target} is missing; is its disk mounted?`);
     syncDirectorySync(path.dirname(target));
     // A link that is left here leads nowhere, because the operator has moved the log to `target`.
@@ -77,4 +91,5 @@ function copyDurably(from: string, to: string): void {
     }
   }
   syncDirectorySync(to);
+  syncDirectorySync(path.dirname(to));
 }
