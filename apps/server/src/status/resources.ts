@@ -4,6 +4,7 @@
  */
 
 import fs from "node:fs";
+import path from "node:path";
 
 import type { Node } from "@quorate/host";
 import { memoryBytes } from "@quorate/net";
@@ -67,10 +68,13 @@ export class Resources {
   async check(): Promise<void> {
     if (this.isMeasuring) return;
     this.isMeasuring = true;
-    const found = await fs.promises.statfs(this.dataDir).catch(() => undefined);
+    // The write-ahead log may be a link to another disk. The node stops when either disk is full, so the fuller counts.
+    const places = [this.dataDir, path.join(this.dataDir, "wal")];
+    const free = (await Promise.all(places.map(freeBytesAt))).filter(
+      (bytes) => bytes !== undefined,
+    );
     this.isMeasuring = false;
-    // Some virtual file systems report no blocks at all.
-    this.freeBytes = found && found.blocks > 0 ? found.bavail * found.bsize : undefined;
+    this.freeBytes = free.length > 0 ? Math.min(...free) : undefined;
     const { disk, memory } = this.report().shortages;
     this.warn("disk", disk, "enlarge the disk, because the node stops when it is full");
     this.warn("memory", memory, "raise the limit or delete data, before the system kills the node");
@@ -95,6 +99,12 @@ export class Resources {
     this.warnedAt.set(resource, now);
     this.node.logger.warn({ resource }, `this node has ${shortage}: ${remedy}`);
   }
+}
+
+async function freeBytesAt(place: string): Promise<number | undefined> {
+  const found = await fs.promises.statfs(place).catch(() => undefined);
+  // Some virtual file systems report no blocks at all.
+  return found && found.blocks > 0 ? found.bavail * found.bsize : undefined;
 }
 
 /**
