@@ -14,7 +14,13 @@ import { etcdProgram } from "@quorate/testkit/peers/installed";
 import { Program, run } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 
-function start(t: TestContext, name: string, host: string, dataDir: string): Program {
+function start(
+  t: TestContext,
+  name: string,
+  host: string,
+  dataDir: string,
+  ...flags: readonly string[]
+): Program {
   const urls = [
     `--listen-client-urls=http://${host}:2379`,
     `--listen-peer-urls=http://${host}:2380`,
@@ -25,6 +31,7 @@ function start(t: TestContext, name: string, host: string, dataDir: string): Pro
     `--name=${name}`,
     `--data-dir=${dataDir}`,
     ...urls,
+    ...flags,
   ]);
   atEnd(t, () => member.killed());
   return member;
@@ -100,4 +107,24 @@ test("members start from what etcdutl has restored, but not where etcd has run",
       assert.deepEqual(fs.readdirSync(dataDir), ["member"]);
     },
   );
+
+  await t.test("with --wal-dir, only the log that etcdutl has written is deleted", async (sub) => {
+    const [dataDir, walDir] = [path.join(directory, "apart"), path.join(directory, "log")];
+    const [host, flag] = [ownAddress(), `--wal-dir=${walDir}`];
+    const etcdLog = path.join(walDir, "0000000000000000-0000000000000000.wal");
+    await restore(file, dataDir, flag);
+    assert.ok(fs.existsSync(etcdLog));
+    const first = start(sub, "default", host, dataDir, flag);
+    await hasData(first, host, []);
+    await first.killed();
+    const log = fs.realpathSync(path.join(dataDir, "member", "wal"));
+    assert.deepEqual(fs.readdirSync(walDir), [path.basename(log)]);
+
+    // If etcdutl is not given the flag, a file of that name belongs to the old etcd, which needs it for a rollback.
+    fs.rmSync(dataDir, { recursive: true });
+    fs.writeFileSync(etcdLog, "the old log");
+    await restore(file, dataDir);
+    await hasData(start(sub, "default", host, dataDir, flag), host, []);
+    assert.equal(fs.readFileSync(etcdLog, "utf8"), "the old log");
+  });
 });

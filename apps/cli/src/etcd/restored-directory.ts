@@ -35,6 +35,12 @@ export async function convertRestored(
   const restored = restoredMember(member, logDir);
   if (restored !== undefined) {
     for (const directory of [converted, original]) remove(directory);
+    // The import recognises a restored database by the log beside it, but `etcdutl --wal-dir` has put that elsewhere.
+    const wal = path.join(member, "wal");
+    if (logDir !== undefined && !fs.existsSync(wal)) {
+      remove(wal);
+      fs.symlinkSync(path.resolve(logDir), wal);
+    }
     const progress = progressOn(terminal);
     await restore({
       ...restored,
@@ -48,7 +54,8 @@ export async function convertRestored(
   }
   if (!fs.existsSync(original)) return;
   if (fs.existsSync(converted)) move(converted, member);
-  // etcdutl writes its log into --wal-dir, and refuses to restore again while the file is there.
-  if (logDir !== undefined) remove(path.join(logDir, RESTORED_LOG));
+  // etcdutl refuses to restore again while its log is in --wal-dir. We delete the file through the link, because without
+  // a link, a file of that name in --wal-dir belongs to the old etcd, which needs it for a rollback.
+  remove(path.join(original, "wal", RESTORED_LOG));
   remove(original);
 }
