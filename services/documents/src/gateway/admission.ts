@@ -57,7 +57,10 @@ export class Admission {
       const onLoaded: OnLoaded = (hindrance) => (hindrance ? reply(hindrance) : grant(permission));
       this.load(document, onLoaded, permission.context);
     };
-    const handlers = { reply: onPermission, onFailure: () => reply(NOT_AUTHENTICATED) };
+    // The hook has not returned a context yet, but its error may quote the credentials from which it makes one.
+    const { token, headers } = credentials;
+    const context = JSON.stringify([token, headers.cookie, headers.authorization]);
+    const handlers = { context, reply: onPermission, onFailure: () => reply(NOT_AUTHENTICATED) };
     this.hooks.call("authenticate", authorize, { ...credentials, document }, handlers);
   }
 

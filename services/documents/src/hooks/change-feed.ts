@@ -203,7 +203,9 @@ export class ChangeFeed {
     };
     const onFailure = (error: unknown): void => {
       delivery.error = messageOf(error).slice(0, ERROR_UNITS);
-      this.wait(delivery, retryMs(++delivery.failures));
+      delivery.failures++;
+      // Do not back off during a shutdown, because the pause could outlast the grace period.
+      this.wait(delivery, retryMs(this.isFlushing ? 1 : delivery.failures));
       clock.after(FAILED_MS, endCall);
     };
     this.running++;

@@ -26,7 +26,7 @@ export interface HookCallsOptions {
 }
 
 interface CallHandlers<Answer> {
-  /** The context in the hook's argument, as JSON. Its values are masked in the hook's errors. */
+  /** The context or the credentials in the hook's argument, as JSON. Its values are masked in the hook's errors. */
   readonly context?: string | undefined;
   readonly reply: (answer: Answer) => void;
   readonly onFailure: (error?: unknown) => void;

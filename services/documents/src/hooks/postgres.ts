@@ -3,6 +3,7 @@
  * extension.
  */
 
+import { hasAllOf } from "../storage/known-ids.ts";
 import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
 import { type ReadableContent, withContent } from "./readable.ts";
@@ -45,7 +46,8 @@ const ROW_BYTES = 1000;
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
  * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
  *
- * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it again.
+ * @throws the driver's error, when a hook is called. `change` also fails once if it finds that the row was replaced. A failed
+ *   `change` may have written its row, and the node calls it again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
  * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });
@@ -74,7 +76,10 @@ export function postgresHooks(
     const known = recent.get(document);
     const { rows } = await database.query(select, [document, known?.xmin ?? ""]);
     const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
-    if (found === undefined) return undefined;
+    if (found === undefined) {
+      recent.delete(document);
+      return undefined;
+    }
     const row =
       found.xmin === known?.xmin
         ? known
@@ -85,8 +90,14 @@ export function postgresHooks(
   return {
     load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
     change: async ({ document, update }) => {
+      const before = recent.get(document)?.data;
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
+        // Fail once instead of writing the old content back. If the application calls `unload`, there is no retry.
+        if (before && wasReplaced(before, row?.data, update))
+          throw new Error(
+            `the row of ${document} was replaced, so its change waits for a call of unload`,
+          );
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
@@ -104,6 +115,21 @@ export function postgresHooks(
       throw new Error(`the row of ${document} keeps changing, or a policy forbids writing it`);
     },
   };
+}
+
+/**
+ * Whether the application has replaced or removed a row, and `update` is from before that. Merging only ever adds to a
+ * row, so a row that lacks something which it had `before` was not written by these hooks.
+ */
+function wasReplaced(
+  before: Uint8Array,
+  now: Uint8Array | null | undefined,
+  update: Uint8Array,
+): boolean {
+  if (!now) return true;
+  if (now === before || hasAllOf(now, before)) return false;
+  // If the update has content that is new in the row, another node has already loaded the replacement.
+  return hasAllOf(before, now) || !hasAllOf(update, now);
 }
 
 /** A row's content, and its `xmin`. That changes with each write, so it serves as the row's version. */
@@ -131,7 +157,7 @@ class RecentRows {
     }
   }
 
-  private delete(name: string): void {
+  delete(name: string): void {
     const row = this.rows.get(name);
     if (row !== undefined) this.bytes -= ROW_BYTES + (row.data?.length ?? 0);
     this.rows.delete(name);

@@ -15,6 +15,7 @@ import { openWithYWebsocket, type RunningService, startDocuments } from "../serv
 import { CLOSE } from "../wire/channel.ts";
 import { connect, refusalOf } from "./clients.fixture.ts";
 import type { DocumentChange, Grant } from "./hooks.ts";
+import { withContent } from "./readable.ts";
 
 const limits = { timeout: 60_000 };
 const HOUR_MS = 3_600_000;
@@ -283,5 +284,61 @@ test(
       failures: 1,
       error: "page 7 is locked",
     });
+  },
+);
+
+test("an error of authenticate is logged without the token and the cookies", limits, async (t) => {
+  const logged: unknown[] = [];
+  const { url } = await startDocuments(t, {
+    onHookFailure: (_hook, error) => logged.push(error),
+    hooks: {
+      authenticate: (request) => {
+        // HTTP clients such as axios attach the whole request to their errors.
+        const message = `503 for ${request.token} and ${request.cookies["session"]}`;
+        throw Object.assign(new Error(message), { request });
+      },
+    },
+  });
+  connect(t, url, "session=private-cookie")("a", () => "secret-token");
+  const error = await until(() => logged[0]);
+  assert.equal(String(error), "Error: 503 for [context] and [context]");
+  assert.doesNotMatch(inspect(error, { depth: 9 }), /secret-token|private-cookie/);
+});
+
+test("a stop keeps retrying a failed change without backing off", limits, async (t) => {
+  let calls = 0;
+  const change = (): void => {
+    if (++calls <= 9) throw new Error("the database is down");
+  };
+  const service = await startDocuments(t, { hooks: { change }, onHookFailure: () => {} });
+  await edit(service, "page");
+  // With the usual backoff, the tenth call would come after 45 s.
+  await service.server.close(40_000);
+  assert.equal(service.documents.changes.pending.size, 0);
+});
+
+test(
+  "after a failed first write, another instance's row is merged and not overwritten",
+  limits,
+  async (t) => {
+    const other = new Y.Doc();
+    other.getText("other").insert(0, "y");
+    let row: Uint8Array | undefined;
+    const service = await startDocuments(t, {
+      hooks: {
+        load: () => row,
+        change: ({ update }) => {
+          if (row !== undefined) return (row = update);
+          row = Y.encodeStateAsUpdate(other);
+          throw new Error("duplicate key");
+        },
+      },
+      onHookFailure: () => {},
+      documentsChangeMs: 0,
+      documentsRefreshMs: HOUR_MS,
+    });
+    await edit(service, "page");
+    await until(() => service.documents.changes.pending.size === 0);
+    assert.deepEqual(withContent({ update: row! }).json, { other: "y", text: "x" });
   },
 );

@@ -182,8 +182,13 @@ export class Loading {
         } catch (error) {
           return fail(error);
         }
-        watch.seen = { row: change.update, unloads };
-        hook(withContent({ ...request, users, version, isDeleted, update }), reply, fail);
+        const onStored = (answer: unknown): void => {
+          // Only a write that has succeeded tells what the row holds. After a failed first write, the row of another
+          // instance would otherwise look like a replacement, and be overwritten.
+          if (documents.unloadsOf(name) === unloads) watch.seen = { row: change.update, unloads };
+          reply(answer);
+        };
+        hook(withContent({ ...request, users, version, isDeleted, update }), onStored, fail);
       };
       load(request, onRow, fail);
     };

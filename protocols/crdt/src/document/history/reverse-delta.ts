@@ -41,7 +41,8 @@ const TAG = 0;
  */
 export function reverseDelta(past: Doc, present: Doc): Uint8Array {
   const changed = new Map<number, number[]>();
-  for (const log of past.store.logs) {
+  // A document does not differ from itself, and finding that out item by item takes long if it is large.
+  for (const log of past === present ? [] : past.store.logs) {
     const ranges = changedRanges(past.store, log, present.store);
     if (ranges.length > 0) changed.set(log.id, ranges);
   }
