@@ -129,7 +129,7 @@ export class DocumentServer {
     this.inquiries = new Inquiries({ gateway, documents, clock, peers, tell, randomId });
     this.administration = this.gateway.administration;
     const requests = new ContentRequests(documents, this.gateway);
-    this.route = { pages, requests, updateBytes: MESSAGE_BYTES };
+    this.route = { pages, requests, updateBytes: MESSAGE_BYTES, wallMs: () => node.clock.wallMs() };
     const answer: Route["answer"] = (request) =>
       answerOverHttp(request, request.url!.slice(PATH.length), this.route);
     this.routes = new Map([[`${PATH}/**`, { method: "ANY", answer }]]);

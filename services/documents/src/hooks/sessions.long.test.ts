@@ -1,6 +1,8 @@
 /** How the application controls a session after it has begun, and how failing deliveries are kept apart. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type IncomingMessage, request as httpRequest } from "node:http";
 import { test, type TestContext } from "node:test";
 import { inspect } from "node:util";
 
@@ -342,3 +344,22 @@ test(
     assert.deepEqual(withContent({ update: row! }).json, { other: "y", text: "x" });
   },
 );
+
+test("an upload that ends after untilMs is checked again", limits, async (t) => {
+  const untilMs = Date.now() + HOUR_MS / 2;
+  let loads = 0;
+  const service = await startDocuments(t, {
+    hooks: {
+      authenticate: () => ({ user: "ann", access: "write", untilMs }),
+      load: () => void loads++,
+    },
+  });
+  const skipHour = skipper(t, service);
+  const upload = httpRequest(`${service.url.replace("ws:", "http:")}/page`, { method: "PUT" });
+  upload.write('{"text":');
+  await until(() => loads > 0);
+  skipHour();
+  const [response] = (await once(upload.end('"late"}'), "response")) as [IncomingMessage];
+  assert.equal(response.resume().statusCode, 401);
+  assert.equal(service.documents.size, 0);
+});

@@ -7,6 +7,7 @@ import type { IncomingMessage } from "node:http";
 
 import { type AllowedPages, type HttpResponse, json, pageRefusal, readBytes } from "@quorate/http";
 
+import type { Admitted } from "../gateway/admission.ts";
 import { roomOf } from "../wire/room-url.ts";
 import { type ContentRequests, faultOf, refusal } from "./content-requests.ts";
 
@@ -15,6 +16,8 @@ export interface RouteOptions {
   readonly requests: ContentRequests;
   /** Maximum length of an update. */
   readonly updateBytes: number;
+  /** Returns the time in milliseconds since 1970. */
+  readonly wallMs: () => number;
 }
 
 const METHODS = ["GET", "HEAD", "PATCH", "PUT"];
@@ -51,7 +54,7 @@ export async function answerOverHttp(
 async function answerAllowed(
   request: IncomingMessage,
   end: string,
-  { requests, updateBytes }: RouteOptions,
+  { requests, updateBytes, wallMs }: RouteOptions,
 ): Promise<HttpResponse> {
   const { method = "", headers } = request;
   if (method === "OPTIONS") return preflight(request);
@@ -65,16 +68,26 @@ async function answerAllowed(
   const token =
     /^Bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1] ?? query.get("token") ?? "";
   const credentials = { token, headers, parameters: Object.fromEntries(query) };
-  const admitted = await requests.admit(name, credentials);
-  if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
-  if (admitted.type === "damaged") return refusal("damaged", admitted.reason);
-  if (admitted.type !== "granted") return refusal("unavailable", admitted.reason);
-  if (method === "GET" || method === "HEAD") return requests.answer({ name, query });
-  if (!admitted.canWrite) return refusal("forbidden", "this client may only read");
+  let admitted = await requests.admit(name, credentials);
+  if (admitted.type === "granted" && (method === "GET" || method === "HEAD"))
+    return requests.answer({ name, query });
+  if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
   const update = await readBytes(request, updateBytes, UPLOAD_MS);
   if (!(update instanceof Uint8Array)) return json(update.status, { error: update.error });
+  // The client decides how long its upload takes, so its access may have expired meanwhile.
+  if (wallMs() >= Math.min(admitted.untilMs, admitted.recheckMs ?? Infinity)) {
+    admitted = await requests.admit(name, credentials);
+    if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
+  }
   const body = method === "PUT" ? new TextDecoder().decode(update) : update;
   return requests.answer({ name, query, body, author: admitted.author });
+}
+
+/** Returns the answer for a client that was not admitted, or that wants to write but may only read. */
+function refusalOf(admitted: Admitted): HttpResponse {
+  if (admitted.type === "granted") return refusal("forbidden", "this client may only read");
+  if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
+  return refusal(admitted.type === "damaged" ? "damaged" : "unavailable", admitted.reason);
 }
 
 function preflight({ headers }: IncomingMessage): HttpResponse {
