@@ -58,7 +58,11 @@ export const zookeeper: Protocol<Request> = {
       };
     });
     for (const { connection } of sessions) await connection.endSession();
-    return JSON.parse(JSON.stringify(answers).replaceAll(root, ROOT), (name, value) => {
+    // ZooKeeper's session ids are bigints, which JSON lacks. Rounding is harmless, because they are only compared with zero.
+    const json = JSON.stringify(answers, (_, value: unknown) =>
+      typeof value === "bigint" ? Number(value) : value,
+    );
+    return JSON.parse(json.replaceAll(root, ROOT), (name, value) => {
       if (name.endsWith("zxid")) return value === 0 ? 0 : (zxids.get(value) ?? "end of a session");
       return /time$|Owner$/.test(name) ? value !== 0 : value;
     });
