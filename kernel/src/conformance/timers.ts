@@ -79,10 +79,16 @@ export const timerScenarios: readonly Scenario[] = [
     title: "a timer that is set again in a later step is replaced",
     async play(cluster) {
       cluster.perform("a", setTimer("t", 40), setTimer("again", 10, [setTimer("t", 60)]));
-      await cluster.until("it fires", () => cluster.timersFired("a", "t").length > 0);
+      // On a busy machine both timers can become overdue, and then `t` may rightly fire first. So count only the firings
+      // after it was set again.
+      const firedSince = () => {
+        const step = cluster.timersFired("a", "again")[0]?.step ?? Infinity;
+        return cluster.timersFired("a", "t").filter((each) => each.step > step);
+      };
+      await cluster.until("it fires", () => firedSince().length > 0);
       await marker(cluster);
       const again = cluster.timersFired("a", "again")[0]!;
-      const fired = cluster.timersFired("a", "t");
+      const fired = firedSince();
       cluster.check(fired.length === 1, "a replaced timer fires once");
       cluster.check(isDue(fired[0]!.now, again.now, 60), "the delay counts from the last setting");
     },
