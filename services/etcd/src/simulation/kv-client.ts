@@ -102,8 +102,7 @@ export class KvClient {
       const put = transaction.success.find((each) => each.type === "put");
       if (refusal === undefined) this.unanswered = transaction;
       else if (put && refusal === FAILURES.leaseNotFound.message) leases.onNotFound(put.lease);
-      else if (!isExcusedByDamage(refusal, run.settings))
-        run.violated("linearizability", `a valid request is refused: ${refusal}`);
+      else run.violated("linearizability", `a valid request is refused: ${refusal}`);
     };
     channel.call(method, request, (response) => this.check(transaction, response, least), onError);
   }
@@ -183,16 +182,4 @@ export class KvClient {
 
 function answerText({ succeeded, found }: Answer): string {
   return `${succeeded ? "success" : "failure"} ${found.map(pairsText).join(" ")}, changing `;
-}
-
-/**
- * Whether a refusal is the documented answer for a damaged value whose good copies are out of reach, as during a
- * partition. Only a run that damages values may see it. That run still fails if the value is not repaired once the faults
- * have ended.
- */
-function isExcusedByDamage(refusal: string, settings: EtcdRun["settings"]): boolean {
-  return (
-    settings["damagePermille"] !== 0 &&
-    refusal.includes("no member that is reachable has a good copy")
-  );
 }
