@@ -4,8 +4,6 @@
  * application's own transaction ends.
  */
 
-import pg from "pg";
-
 /** The branch sets these for itself, so they must get their earlier value back and not the server's default. */
 const BRANCH_LIMITS = new Set(["lock_timeout", "idle_in_transaction_session_timeout"]);
 
@@ -34,7 +32,9 @@ export class LocalSettings {
       if (this.earlier.has(name)) continue;
       // Unlike a `SELECT`, `SHOW` does not take the transaction's snapshot.
       const [row] = BRANCH_LIMITS.has(name) ? await execute(`SHOW ${name}`) : [];
-      this.earlier.set(name, row === undefined ? "DEFAULT" : pg.escapeLiteral(String(row[name])));
+      // The server shows a duration such as `5s`, which needs no escaping. Importing `pg` for its `escapeLiteral` would
+      // break applications that do not have that optional driver.
+      this.earlier.set(name, row === undefined ? "DEFAULT" : `'${String(row[name])}'`);
     }
   }
 }
