@@ -123,6 +123,20 @@ const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const
 const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
 const load = option(struct<Load>({ kind: oneOf(LOADS), unloads: uint }));
 
+/** An edit as earlier builds wrote it, before authors had contexts and documents could be unloaded. It is only read. */
+interface EarlierEdit extends AnonymousEdit {
+  readonly author: Omit<Author, "context"> | undefined;
+  readonly isLoad: boolean | undefined;
+}
+type StoredCommand =
+  | DocumentCommand
+  | { readonly type: "earlierEdits"; readonly edits: readonly EarlierEdit[] };
+const earlierEdit = struct<EarlierEdit>({
+  ...edit,
+  author: option(struct<Omit<Author, "context">>({ user: text, epoch: uint })),
+  isLoad: option(bool),
+});
+
 /**
  * The tags are stored in logs, so never renumber them. Tag 4 is no longer supported: a member that finds it in the log
  * halts instead of applying the command.
@@ -133,7 +147,8 @@ const COMMANDS = {
   keep: [3, { name: text, label: text }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
-  edits: [7, { edits: list(struct<Edit>({ ...edit, author, load })) }],
+  earlierEdits: [7, { edits: list(earlierEdit) }],
+  edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   deleteDamaged: [10, { name: text }],
@@ -143,7 +158,19 @@ const COMMANDS = {
   drop: [16, { name: text }],
 } as const;
 
-export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
+const storedCodec = union<StoredCommand>(COMMANDS);
+
+export const commandCodec: Codec<DocumentCommand> = {
+  write: (writer, command) => storedCodec.write(writer, command),
+  read(reader) {
+    const command = storedCodec.read(reader);
+    if (command.type !== "earlierEdits") return command;
+    const edits = command.edits.map(({ isLoad, ...rest }): Edit => {
+      return { ...rest, load: isLoad === true ? { kind: "row", unloads: 0 } : undefined };
+    });
+    return { type: "edits", edits };
+  },
+};
 
 /**
  * Whether this release understands a command. A long command is judged by its first part, which begins with the

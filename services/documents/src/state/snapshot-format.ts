@@ -30,8 +30,8 @@ import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /**
- * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kinds 3, 21
- * and 23 are retired, and kind 4 marks the end of every snapshot.
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 3 is
+ * retired, and kind 4 marks the end of every snapshot.
  */
 const CHANGED_DOCUMENT = 2;
 /** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
@@ -54,6 +54,8 @@ const LAST_CHANGE = 22;
 const REVOCATION = 24;
 /** A row that tells how often the preceding document was unloaded, and whether it still is. It is omitted if it never was. */
 const UNLOADS = 30;
+/** Rows that are only read. Earlier builds wrote them, before changes had contexts and documents could be revoked. */
+const [EARLIER_CHANGE, EARLIER_REVOCATION] = [21, 23];
 
 const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
 const changeCodec = struct<PendingChange>({
@@ -63,6 +65,16 @@ const changeCodec = struct<PendingChange>({
 });
 const revocationCodec = struct<Revocation>({
   scope: oneOf(["user", "document"]),
+  name: text,
+  epoch: uint,
+  timeMs: uint,
+});
+const earlierChangeCodec = struct<PendingChange>({
+  name: text,
+  version: uint,
+  users: list(struct<Omit<PendingUser, "context">>({ user: text, version: uint })),
+});
+const earlierRevocationCodec = struct<Omit<Revocation, "scope">>({
   name: text,
   epoch: uint,
   timeMs: uint,
@@ -286,6 +298,10 @@ export class DocumentReader implements RowSink {
       this.changes.version = uint.read(reader);
     } else if (kind === REVOCATION) {
       this.revocations.set(revocationCodec.read(reader));
+    } else if (kind === EARLIER_CHANGE) {
+      this.changes.set(earlierChangeCodec.read(reader));
+    } else if (kind === EARLIER_REVOCATION) {
+      this.revocations.set({ scope: "user", ...earlierRevocationCodec.read(reader) });
     } else if (kind === BASE && last !== undefined) {
       last.base = contentCodec.read(reader);
     } else if (kind === PART) {
