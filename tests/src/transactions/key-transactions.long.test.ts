@@ -27,7 +27,7 @@ test("a transaction that has listed keys runs again if one is added, and is refu
     let runs = 0;
     const { outcome } = await transactions.run(async (tx) => {
       const seats = await tx.keyspace("etcd").list("seat/");
-      if (runs++ === 0) await add("ann");
+      if (runs++ === 0) await transactions.outside(() => add("ann"));
       await tx.keyspace("etcd").put("taken", [...seats.keys()].join());
     });
     assert.deepEqual([outcome, runs], ["committed", 2]);
