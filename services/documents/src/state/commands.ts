@@ -158,6 +158,10 @@ const COMMANDS = {
   drop: [16, { name: text }],
 } as const;
 
+function upgraded({ isLoad, ...rest }: EarlierEdit): Edit {
+  return { ...rest, load: isLoad === true ? { kind: "row", unloads: 0 } : undefined };
+}
+
 const storedCodec = union<StoredCommand>(COMMANDS);
 
 export const commandCodec: Codec<DocumentCommand> = {
@@ -165,10 +169,7 @@ export const commandCodec: Codec<DocumentCommand> = {
   read(reader) {
     const command = storedCodec.read(reader);
     if (command.type !== "earlierEdits") return command;
-    const edits = command.edits.map(({ isLoad, ...rest }): Edit => {
-      return { ...rest, load: isLoad === true ? { kind: "row", unloads: 0 } : undefined };
-    });
-    return { type: "edits", edits };
+    return { type: "edits", edits: command.edits.map(upgraded) };
   },
 };
 
