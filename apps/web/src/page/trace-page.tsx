@@ -20,7 +20,7 @@ export class TraceViewer {
   private readonly root: HTMLElement;
   private trace: TraceFile | undefined;
   private conditions: ReadonlyMap<TraceEvent, Conditions> = new Map();
-  /** The events that pass the filter. The last `shown` of them are drawn. */
+  /** The trace's events that pass the user's filter. The page draws only the latest ones, and `shown` says how many. */
   private events: readonly TraceEvent[] = [];
   private shown = PAGE;
   private isCausesOnly = false;

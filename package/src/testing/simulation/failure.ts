@@ -93,7 +93,7 @@ function timelineText(timeline: readonly Line[]): string[] {
 }
 
 function excerptOf(timeline: readonly Line[]): string[] {
-  // A test that causes many faults itself would fill the terminal, so only the last ones count.
+  // Show the lines around only the last ten faults. A test can cause hundreds, and their lines would fill the terminal.
   const faults = timeline.flatMap(({ isFault }, i) => (isFault ? [i] : [])).slice(-10);
   const isShown = (i: number): boolean =>
     i >= timeline.length - LAST_LINES || faults.some((at) => Math.abs(at - i) <= NEAR_FAULT);

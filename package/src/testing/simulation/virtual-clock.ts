@@ -26,7 +26,8 @@ export function patchClocks(patches: Patches): void {
   patches.set(globalThis, "Date", new Proxy(Date, dates));
   // Some libraries recognize a date by `value.constructor === Date`, so both sides must be the proxy.
   patches.set(Date.prototype, "constructor", Date);
-  // The packed client ignores fake clocks, so it asks for the virtual time here (see tools/pack/host-globals.cjs).
+  // The published package does not use the global `Date`, so that a test runner's fake timers cannot stop its clock. To
+  // follow the virtual time, it calls the function under this symbol instead (see tools/pack/host-globals.cjs).
   patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
 
   for (const each of new Set([globalThis.performance, nodePerformance]))

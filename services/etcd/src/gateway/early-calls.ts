@@ -18,7 +18,10 @@ export class EarlyCalls {
   private readonly calls: Pick<GroupCalls<unknown>, "read">;
   private readonly isolation: Isolation;
   private heldBytes = 0;
-  /** Whether a call has already waited in vain. Further calls then fail at once while the member has no leader. */
+  /**
+   * Whether a call has timed out while waiting for this member to catch up. After that, new calls do not wait while the
+   * member has no leader, but fail at once.
+   */
   private hasTimedOut = false;
 
   constructor(group: EarlyCalls["group"], calls: EarlyCalls["calls"], isolation: Isolation) {

@@ -145,7 +145,8 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async renew(level: string): Promise<void> {
-    // There are no rows to commit, but a rollback would undo the session's settings.
+    // End the old transaction with COMMIT, because ROLLBACK would also undo the application's `SET` statements. A branch
+    // is renewed only before it has written a row, so no row is committed early.
     await this.explained(this.connection().query(`COMMIT; ${this.beginAt(level)}`));
     this.mayHoldLocks = false;
   }
