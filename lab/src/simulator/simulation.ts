@@ -63,6 +63,11 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   private readonly network: Network;
   private readonly capacity: number;
   private order = 0;
+  /**
+   * The lowest order given to an event that waited during a pause. It counts down from 0, because such an event must run
+   * before the events that are already queued for the millisecond in which the pause ends.
+   */
+  private overdueOrder = 0;
   private requests = 0;
 
   constructor(options: SimulationOptions<V, P>) {
@@ -214,9 +219,10 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     host.paused = false;
     const { backlog } = host;
     host.backlog = [];
-    for (const event of backlog) {
+    this.overdueOrder -= backlog.length;
+    for (const [index, event] of backlog.entries()) {
       event.time = this.now;
-      if (this.options.resumesInDueOrder === true) event.order = this.order++;
+      if (this.options.resumesInDueOrder === true) event.order = this.overdueOrder + index;
       this.queue.push(event);
     }
   }

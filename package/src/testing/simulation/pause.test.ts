@@ -19,3 +19,20 @@ test("after a pause, timers fire in the order in which they became due, as in No
     await sleep(1);
     assert.deepEqual(fired, ["work", "expiry"]);
   }));
+
+// A connection delivers its data through timers of the host, so this order is also what keeps a watch's events in order.
+test("what is due at the very end of a pause comes after what waited during it", () =>
+  simulate({ seeds: 1, faults: [] }, async ({ host }) => {
+    const fired: string[] = [];
+    const worker = host("worker", async () => {
+      // The test starts its sleep first, so it resumes the worker in the same millisecond as "last", just before it.
+      await sleep(50);
+      setTimeout(() => fired.push("first"), 500);
+      setTimeout(() => fired.push("last"), 1000 - performance.now());
+    });
+    setTimeout(() => worker.pause(), 100);
+    await sleep(1000);
+    worker.resume();
+    await sleep(1);
+    assert.deepEqual(fired, ["first", "last"]);
+  }));
