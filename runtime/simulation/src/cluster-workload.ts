@@ -29,6 +29,11 @@ export const MONOTONIC_MEMBERS: Guarantee = {
     "a member never offers its clients an older state than before, not even after a restart",
 };
 
+export const SHARED_COPIES: Guarantee = {
+  name: "shared-copies",
+  sentence: "a member that has a good copy of a value gives it to a member whose copy is damaged",
+};
+
 export const COMMON_MARKS: readonly Mark[] = [
   { name: "reset", text: "a client's connection is reset" },
   { name: "restored", text: "a replica installs a snapshot" },
@@ -67,6 +72,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   private readonly shown = new Map<NodeId, number>();
   /** The highest index that any node applied while faults were still being injected. */
   private applied = 0;
+  /** A violation that `sent` has found. It is reported when the sender's step ends. */
+  private withheld: Broken | undefined;
 
   constructor(
     service: SimulatedService<AnyMachine, unknown, unknown>,
@@ -134,6 +141,23 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.connections.toClient(packet);
   }
 
+  /**
+   * Checks each answer that says "I have no copy of this value". The clients cannot check this, because the error that
+   * they get for a damaged value is also the right answer while the good copies are out of reach.
+   */
+  sent(from: NodeId, to: NodeId, message: NodeVocabulary["Message"]): void {
+    if (message.type !== "valuePart" || message.part !== undefined) return;
+    const { machine, fault } = this.view.process(from)!.replica;
+    const { values } = machine;
+    if (values === undefined || fault !== "") return;
+    const intact = [...values.live.after(0, Infinity)].filter((ref) => !values.lost.all.has(ref));
+    for (const { id, label } of machine.nameValues?.(new Set(intact)).values() ?? []) {
+      if (id !== message.id) continue;
+      const text = `${from} tells ${to} that it has no copy of ${label}, although it has one`;
+      this.withheld = { invariant: SHARED_COPIES.name, text };
+    }
+  }
+
   noted(_node: NodeId, note: NodeVocabulary["Note"]): void {
     if (note.type === "restored") this.view.mark("restored");
   }
@@ -145,6 +169,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
+    if (this.withheld !== undefined) return this.withheld;
     // Do not check a replica that has lost stored values, provided that the simulator caused the loss. It does so by
     // damaging values, or by restoring an old disk whose log refers to values that were deleted since. Such a replica
     // may have applied half of a command, but it never serves clients.

@@ -15,6 +15,7 @@ import {
   COMMON_MARKS,
   EQUAL_REPLICAS,
   MONOTONIC_MEMBERS,
+  SHARED_COPIES,
 } from "./cluster-workload.ts";
 import { nodeFormat } from "./format.ts";
 import { ServiceNode } from "./service-node.ts";
@@ -78,7 +79,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     summary,
     bugs,
     parameters: { ...PARAMETERS, ...service.parameters },
-    invariants: () => [...service.guarantees, EQUAL_REPLICAS, MONOTONIC_MEMBERS],
+    invariants: () => [...service.guarantees, EQUAL_REPLICAS, MONOTONIC_MEMBERS, SHARED_COPIES],
     marks: [...service.marks, ...COMMON_MARKS],
     format: nodeFormat(engine, (message) => service.messageText?.(message) ?? anyText(message)),
     placeholderOf(outer) {

@@ -102,7 +102,7 @@ export const BUGS: readonly PlantedBug[] = [
   {
     name: "lends-no-values",
     sentence: "a member sends its copy of a value to one that has lost it (replica-S22)",
-    breaks: ["linearizability"],
+    breaks: ["shared-copies"],
     scenarios,
     settings: { damagePermille: 50, nodes: 3 },
     plant({ machine }) {

@@ -102,7 +102,8 @@ export class KvClient {
       const put = transaction.success.find((each) => each.type === "put");
       if (refusal === undefined) this.unanswered = transaction;
       else if (put && refusal === FAILURES.leaseNotFound.message) leases.onNotFound(put.lease);
-      else run.violated("linearizability", `a valid request is refused: ${refusal}`);
+      else if (!isExcusedByDamage(refusal, run.settings))
+        run.violated("linearizability", `a valid request is refused: ${refusal}`);
     };
     channel.call(method, request, (response) => this.check(transaction, response, least), onError);
   }
@@ -163,7 +164,8 @@ export class KvClient {
       },
       (refusal) => {
         const isGone = refusal === FAILURES.compacted.message && revision < history.compacted;
-        if (refusal !== undefined && !isGone) fail(refusal);
+        if (refusal === undefined || isGone || isExcusedByDamage(refusal, run.settings)) return;
+        fail(refusal);
       },
     );
   }
@@ -182,4 +184,16 @@ export class KvClient {
 
 function answerText({ succeeded, found }: Answer): string {
   return `${succeeded ? "success" : "failure"} ${found.map(pairsText).join(" ")}, changing `;
+}
+
+/**
+ * Whether a refusal is the documented answer for a damaged value whose good copies are out of reach, as during a
+ * partition. Only a run that damages values may see it. In such a run, the `shared-copies` checker makes sure that no
+ * member which was asked has withheld its copy.
+ */
+function isExcusedByDamage(refusal: string, settings: EtcdRun["settings"]): boolean {
+  return (
+    settings["damagePermille"] !== 0 &&
+    refusal.includes("no member that is reachable has a good copy")
+  );
 }
