@@ -26,6 +26,8 @@ const LINK = /```.*?```|`[^`]*`|(?<=\]\(|<img src=")([^)"\s]+)/gs;
  * apps/web/src/protocols/catalogue.ts.
  */
 const LAB = /^<!-- lab: ([\w-]+) -->$/gm;
+/** Matches a placeholder comment for a link to one of the lab's stories. */
+const STORY = /^<!-- story: ([\w-]+) -->$/gm;
 /**
  * Matches the pages that are meant to be read beside a clone. They link to hundreds of source files, and a page for each
  * would make the build take many minutes and gigabytes. So the site shows these links as plain text.
@@ -122,7 +124,10 @@ function withLinks(file, linked) {
 
 function withLabs(text, page) {
   const lab = path.relative(path.dirname(page), "lab/index.html");
-  return text.replaceAll(LAB, (_, name) => {
+  const withStories = text.replaceAll(STORY, (_, name) => {
+    return `<p><a class="story" href="${lab}#story/${name}" target="_self">Watch the story, one step at a time</a></p>`;
+  });
+  return withStories.replaceAll(LAB, (_, name) => {
     return `<iframe class="lab" src="${lab}?embed#${name}" title="The lab: ${name}" loading="lazy"></iframe>`;
   });
 }

@@ -78,7 +78,7 @@ test("search finds a guide, and leads by keyboard to a call with its docstring",
 });
 
 test("each protocol of the lab runs within a page under Protocols", async (t) => {
-  const page = await open(t, "internals/protocols/raft.html");
+  const page = await open(t, "protocols/raft.html");
   const shown = new Set();
   for (const { text, link } of sidebar().find((group) => group.text === "Protocols").items) {
     await page.locator(".VPSidebar").getByRole("link", { name: text, exact: true }).click();
@@ -105,7 +105,7 @@ for (const [colorScheme, width] of [
     for (const name of [
       "",
       "start/which-protocol.html",
-      "internals/protocols/raft.html",
+      "protocols/raft.html",
       "guides/chubby.html",
       "api/quorate.testing.html",
       "source/examples/order.mjs.html",

@@ -51,8 +51,8 @@ export default {
       { text: "Which protocol?", link: "/start/which-protocol" },
       {
         text: "Protocols",
-        link: "/internals/protocols/raft",
-        activeMatch: "^/internals/protocols/",
+        link: "/protocols/raft",
+        activeMatch: "^/protocols/",
       },
       { text: "Guides", link: "/source/client/", activeMatch: "^/(guides|source/client)/" },
       { text: "API", link: "/api/", activeMatch: "^/api/" },
