@@ -133,14 +133,20 @@ function withLabs(text, page) {
 }
 
 /**
- * Builds the home page from the README. home.yaml replaces the README's title, and the live lab replaces its
- * screenshot.
+ * Builds the home page from the README. home.yaml replaces the README's title. The README's example moves to the top,
+ * where it stands beside the live lab, which replaces the screenshot.
  */
 function home() {
-  const readme = readFileSync("README.md", "utf8")
-    .replace(/^# .*/, "")
-    .replace(/^<img .*lab\.png.*/m, "<!-- lab: raft -->");
-  return `---\n${readFileSync("site/home.yaml", "utf8")}---\n${readme}`;
+  const readme = readFileSync("README.md", "utf8");
+  const [section, example] = /^## A lock in a service\n([^]*?)(?=^## )/m.exec(readme);
+  const rest = readme
+    .replace(section, "")
+    .replace(/^# .*/, "## What Quorate is for")
+    .replace(/^<img .*lab\.png.*/m, "");
+  const hint =
+    "The moving cluster is the real code, running in your browser. Crash its leader, and watch another take over.";
+  const showcase = `<div class="showcase"><div>\n${example}${hint}\n\n</div>\n\n<!-- lab: raft -->\n\n</div>`;
+  return `---\n${readFileSync("site/home.yaml", "utf8")}---\n\n${showcase}\n\n${rest}`;
 }
 
 function listing(folder) {

@@ -54,7 +54,11 @@ export default {
         link: "/protocols/raft",
         activeMatch: "^/protocols/",
       },
-      { text: "Guides", link: "/source/client/", activeMatch: "^/(guides|source/client)/" },
+      {
+        text: "Guides",
+        link: "/guides/distributed-lock",
+        activeMatch: "^/(guides|source/client)/",
+      },
       { text: "API", link: "/api/", activeMatch: "^/api/" },
       { text: "Lab", link: "/lab/index.html", target: "_self", noIcon: true },
     ],

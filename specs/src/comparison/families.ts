@@ -67,11 +67,11 @@ export function familyText({ protocols, operation }: Family): string {
     row(`a ${operation}, ${NODES} nodes`, ({ name }) => name),
     [
       row("messages", ({ cost }) => `${cost(NODES).messages}`),
-      row("latency beside", ({ latency }) => milliseconds(latency(NODES).besideMs)),
-      row("latency away", ({ latency }) => milliseconds(latency(NODES).awayMs)),
-      row("at all nodes", ({ latency }) => milliseconds(latency(NODES).everywhereMs)),
+      row("latency, nearby client", ({ latency }) => milliseconds(latency(NODES).besideMs)),
+      row("latency, distant client", ({ latency }) => milliseconds(latency(NODES).awayMs)),
+      row("time to reach all nodes", ({ latency }) => milliseconds(latency(NODES).everywhereMs)),
       row("crashes tolerated", ({ toleratedCrashes }) => `${toleratedCrashes(NODES)}`),
-      row("interruption", interruption),
+      row("downtime after a crash", interruption),
     ],
   );
 }
@@ -89,8 +89,8 @@ export function familyPlots(family: Family, sizes: readonly number[]): ReadonlyM
   const latency = spreads
     ? lines((protocol, n) => protocol.latency(n).everywhereMs!)
     : [
-        ...lines((protocol, n) => protocol.latency(n).awayMs, "away: ").map(dashed),
-        ...lines((protocol, n) => protocol.latency(n).besideMs, "beside: "),
+        ...lines((protocol, n) => protocol.latency(n).awayMs, "distant: ").map(dashed),
+        ...lines((protocol, n) => protocol.latency(n).besideMs, "nearby: "),
       ];
   const timed = spreads ? "Time to all nodes" : `Latency of a ${operation}`;
   const plot = (title: string, unit: string, series: readonly Series[]) =>

@@ -27,8 +27,8 @@ export function crashesText(protocols: readonly Measured[]): string {
     const { name, toleratedCrashes, published } = protocol;
     return [name, `${toleratedCrashes(NODES)}`, interruption(protocol), published];
   });
-  const heading = ["protocol", "crashes", "interruption", "literature: tolerates"];
-  const caption = `${NODES} nodes on a local network. An interruption is the median of ${SEEDS} runs.`;
+  const heading = ["protocol", "crashes", "downtime after a crash", "literature: tolerates"];
+  const caption = `${NODES} nodes on a local network. The downtime is the median of ${SEEDS} runs.`;
   return `${caption}\n\n${markdownTable(heading, rows)}`;
 }
 
@@ -43,7 +43,13 @@ export function regionsText(protocols: readonly Measured[]): string {
     }
   }
   const rows = Array.from(names, ([cells, same]) => [same.join(", ")].concat(cells.split("|")));
-  const heading = ["protocol", "operation", "beside", "away", "at all nodes"];
+  const heading = [
+    "protocol",
+    "operation",
+    "nearby client",
+    "distant client",
+    "time to reach all nodes",
+  ];
   return `${geographyText()}\n${markdownTable(heading, rows)}`;
 }
 
@@ -51,10 +57,10 @@ export function geographyText(): string {
   const [home, second, away] = REGIONS;
   const trip = (from: number, to: number) => milliseconds(GEOGRAPHY.roundTripMs[from]![to]);
   return (
-    `Latency is that of ${NODES} nodes in three regions. A round trip from ${home} takes ${trip(0, 1)} to ${second} and ` +
+    `Latencies are for ${NODES} nodes that are spread over three regions. A round trip from ${home} takes ${trip(0, 1)} to ${second} and ` +
     `${trip(0, 2)} to ${away}; it takes ${trip(1, 2)} between these two, and ${trip(0, 0)} within a region. ` +
     `A disk write takes ${milliseconds(GEOGRAPHY.writeMs)}. ` +
-    `The leader or coordinator is in ${home}. One client is **beside** it, and one is **away**, in ${away}.\n`
+    `The leader or coordinator is in ${home}. The **nearby** client is in the same region, and the **distant** client is in ${away}.\n`
   );
 }
 
