@@ -16,10 +16,10 @@ ENV QUORATE_DATA_DIR=/var/lib/quorate
 # The node creates the operator token at its first start, unless a file is mounted at this path.
 ENV QUORATE_OPERATOR_TOKEN_FILE=/etc/quorate/operator-token
 ENV QUORATE_HOST=0.0.0.0
-# Port 7000 serves status and operations, 7001 the other members, and 7002 etcd clients.
-EXPOSE 7000 7001 7002
+# Port 7500 serves status and operations, 7501 the other members, and 7502 etcd clients.
+EXPOSE 7500 7501 7502
 # The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:7000/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["quorate"]
 CMD ["serve"]

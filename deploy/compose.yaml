@@ -13,7 +13,7 @@ x-member: &member
   mem_limit: 2g
 
 x-environment: &environment
-  QUORATE_CLUSTER: n1=n1:7001,n2=n2:7001,n3=n3:7001
+  QUORATE_CLUSTER: n1=n1:7501,n2=n2:7501,n3=n3:7501
   QUORATE_SERVICES: etcd
   QUORATE_QUOTA_MEMORY_BYTES: "536870912"
   # A member whose volume is lost or rolled back fetches the state from the others, and keeps its name.
@@ -27,21 +27,21 @@ services:
       <<: *environment
       QUORATE_NAME: n1
     volumes: ["n1:/var/lib/quorate", "operator:/etc/quorate"]
-    ports: ["127.0.0.1:2379:7002", "127.0.0.1:7000:7000"]
+    ports: ["127.0.0.1:2379:7502", "127.0.0.1:7500:7500"]
   n2:
     <<: *member
     environment:
       <<: *environment
       QUORATE_NAME: n2
     volumes: ["n2:/var/lib/quorate", "operator:/etc/quorate"]
-    ports: ["127.0.0.1:22379:7002"]
+    ports: ["127.0.0.1:22379:7502"]
   n3:
     <<: *member
     environment:
       <<: *environment
       QUORATE_NAME: n3
     volumes: ["n3:/var/lib/quorate", "operator:/etc/quorate"]
-    ports: ["127.0.0.1:32379:7002"]
+    ports: ["127.0.0.1:32379:7502"]
 
 volumes:
   # The members share the operator token: docker compose exec n1 quorate members step-down n1

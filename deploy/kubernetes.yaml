@@ -15,9 +15,9 @@ spec:
   publishNotReadyAddresses: true
   selector: { app: quorate }
   ports:
-    - { name: http, port: 7000 }
-    - { name: peer, port: 7001 }
-    - { name: etcd, port: 7002 }
+    - { name: http, port: 7500 }
+    - { name: peer, port: 7501 }
+    - { name: etcd, port: 7502 }
 ---
 apiVersion: v1
 kind: Service
@@ -92,15 +92,15 @@ spec:
             - name: QUORATE_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: QUORATE_CLUSTER
-              value: quorate-0=quorate-0.quorate:7001,quorate-1=quorate-1.quorate:7001,quorate-2=quorate-2.quorate:7001
+              value: quorate-0=quorate-0.quorate:7501,quorate-1=quorate-1.quorate:7501,quorate-2=quorate-2.quorate:7501
             - { name: QUORATE_SERVICES, value: etcd }
             - { name: QUORATE_QUOTA_MEMORY_BYTES, value: "536870912" }
             - { name: QUORATE_REJOIN, value: "true" }
             - { name: QUORATE_INSECURE, value: "true" }
           ports:
-            - { name: http, containerPort: 7000 }
-            - { name: peer, containerPort: 7001 }
-            - { name: etcd, containerPort: 7002 }
+            - { name: http, containerPort: 7500 }
+            - { name: peer, containerPort: 7501 }
+            - { name: etcd, containerPort: 7502 }
           # A pod without data starts to listen only after the other members have accepted it.
           # A restart would not help a pod that waits for a majority, so these two probes only check that it responds.
           startupProbe:

@@ -10,7 +10,7 @@ const done = new AbortController();
 const periods = new Set();
 
 async function copyOfTheService() {
-  const q = cluster.connect(); // in production: connect("10.0.0.1:7002,…"), also to a real etcd
+  const q = cluster.connect(); // in production: connect("10.0.0.1:7502,…"), also to a real etcd
   const sendReport = async ({ due }) => {
     console.log(periods.has(due) ? "a report was sent twice" : `report ${periods.add(due).size}`);
     if (periods.size === 2) {

@@ -12,7 +12,7 @@ import type { Servers } from "@quorate/testkit/servers";
 /** The address of all clusters of this benchmark. */
 export const HOST: string = ownAddress();
 
-let lastPortBase = 7000;
+let lastPortBase = 7500;
 
 export interface Cluster {
   readonly name: string;

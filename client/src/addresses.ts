@@ -4,7 +4,7 @@ import { formatAddress, parseAddress } from "@quorate/net";
 import { isValidPath } from "@quorate/zookeeper/client";
 
 /** The default addresses, which are those of a cluster started by `quorate up` on this machine. */
-const LOCAL = "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042";
+const LOCAL = "127.0.0.1:7502,127.0.0.1:7522,127.0.0.1:7542";
 
 const ZOOKEEPER_PORT = 2181;
 
@@ -54,7 +54,7 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
   const endpoints = parts.map(({ text, rest, path }) => {
     const address = parseAddress(rest, isZooKeeper ? ZOOKEEPER_PORT : undefined);
     if (address === undefined || address.port === 0 || (path !== undefined && !isZooKeeper)) {
-      throw new TypeError(`"${text}" is not a node address: use HOST:PORT, such as 127.0.0.1:7002`);
+      throw new TypeError(`"${text}" is not a node address: use HOST:PORT, such as 127.0.0.1:7502`);
     }
     return formatAddress(address);
   });

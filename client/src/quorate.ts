@@ -76,7 +76,7 @@ const TIMEOUT_MS = 10_000;
  *   with `chubby://`. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this machine.
  * @throws TypeError for an invalid address
  * @example
- * const q = connect("10.0.0.1:7002,10.0.0.2:7002,10.0.0.3:7002");
+ * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
  */
 export function connect(
   addresses?: string | readonly string[],

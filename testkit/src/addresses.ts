@@ -14,7 +14,7 @@ export function ownAddress(): string {
 }
 
 /** The first node's first port. Each node has a block of `NODE_PORTS` consecutive ports. */
-export const PORT_BASE = 7000;
+export const PORT_BASE = 7500;
 export const NODE_PORTS = 20;
 
 /** Listens on a port and closes every connection. */

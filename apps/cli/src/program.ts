@@ -117,8 +117,8 @@ function addServe(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       `${examples(
         "quorate serve --name n1 --data-dir /var/lib/quorate",
         "quorate serve --name n2 --data-dir d2 \\\n" +
-          "    --cluster n1=127.0.0.1:7001,n2=127.0.0.1:7021,n3=127.0.0.1:7041",
-        "quorate serve --name n4 --data-dir d4 --port-base 7060 --join 127.0.0.1:7001",
+          "    --cluster n1=127.0.0.1:7501,n2=127.0.0.1:7521,n3=127.0.0.1:7541",
+        "quorate serve --name n4 --data-dir d4 --port-base 7560 --join 127.0.0.1:7501",
       )}\n\nFlags override QUORATE_* variables (such as QUORATE_DATA_DIR), which override the file.`,
     )
     .action(async (flags) => onEnd(await (await import("./serve.ts")).serve(flags, terminal)));
@@ -175,7 +175,7 @@ function addDoctor(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       .command("doctor")
       .description("find problems that could cause an outage, and suggest fixes"),
   )
-    .addHelpText("after", examples("quorate doctor", "quorate doctor --endpoints 10.0.0.1:7000"))
+    .addHelpText("after", examples("quorate doctor", "quorate doctor --endpoints 10.0.0.1:7500"))
     .action(async (flags) =>
       onEnd(await (await import("./doctor/doctor.ts")).doctor(flags, terminal)),
     );
@@ -189,7 +189,7 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       "after",
       examples(
         "quorate members",
-        "quorate members add n4 --address 127.0.0.1:7061",
+        "quorate members add n4 --address 127.0.0.1:7561",
         "quorate members remove n1",
       ),
     );
@@ -207,8 +207,8 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .addHelpText(
       "after",
       examples(
-        "quorate members add n4 --address 127.0.0.1:7061",
-        "quorate members add n4 --address 10.0.0.4:7001 --learner --endpoints 10.0.0.1:7000",
+        "quorate members add n4 --address 127.0.0.1:7561",
+        "quorate members add n4 --address 10.0.0.4:7501 --learner --endpoints 10.0.0.1:7500",
       ),
     )
     .action(async (name, flags) => onEnd(await (await load()).add(name, flags, terminal)));
@@ -236,7 +236,7 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
   overHttp(members.command("update <name>").description("change the address of a member"))
     .requiredOption("--address <address>", "the node's peer address: HOST:PEERPORT")
-    .addHelpText("after", examples("quorate members update n2 --address 10.0.0.9:7001"))
+    .addHelpText("after", examples("quorate members update n2 --address 10.0.0.9:7501"))
     .action(async (name, flags) => onEnd(await (await load()).update(name, flags, terminal)));
 }
 
@@ -267,7 +267,7 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       "after",
       examples(
         "quorate consensus move etcd --to paxos",
-        "quorate consensus move etcd --to raft --endpoints 10.0.0.1:7000 --json",
+        "quorate consensus move etcd --to raft --endpoints 10.0.0.1:7500 --json",
       ),
     )
     .action(async (group, flags) => onEnd(await (await load()).move(group, flags, terminal)));

@@ -34,7 +34,7 @@ test("no two services share a setting, a port or the id of a group", () => {
   const ports = [...NODE_PORTS, ...catalogue.flatMap((service) => service.ports)];
   const offsets = ports.flatMap(({ offset, count }) => range(offset, count));
   assert.deepEqual(repeated(offsets), []);
-  assert.ok(7000 + Math.max(...offsets) < portBaseOf(7000, 1));
+  assert.ok(7500 + Math.max(...offsets) < portBaseOf(7500, 1));
   const ids = catalogue.flatMap(({ groupId, groupCount }) =>
     groupId === 0 ? [] : range(groupId, groupCount),
   );

@@ -34,7 +34,7 @@ const COUNT: Command = { type: "count" };
 class Instances {
   private readonly checkout: string;
   private readonly directory = mkdtempSync(path.join(os.tmpdir(), "quorate-bench-"));
-  private readonly cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7001`]));
+  private readonly cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7501`]));
   private readonly processes = new Map<string, ChildProcess>();
 
   constructor(checkout: string) {

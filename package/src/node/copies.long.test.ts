@@ -24,7 +24,7 @@ class Copies {
 
   constructor(directory: string) {
     this.directory = directory;
-    const addresses = NAMES.map((name) => [name, `${ownAddress()}:7001`] as const);
+    const addresses = NAMES.map((name) => [name, `${ownAddress()}:7501`] as const);
     this.cluster = JSON.stringify(Object.fromEntries(addresses));
   }
 

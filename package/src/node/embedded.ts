@@ -18,7 +18,7 @@ export interface NodeOptions {
   /** Directory for this node's data. No other node may use it. */
   readonly dataDir: string;
   /**
-   * The names and addresses of the cluster's founding instances, such as `{ n1: "10.0.0.1:7001", … }`. It must be the
+   * The names and addresses of the cluster's founding instances, such as `{ n1: "10.0.0.1:7501", … }`. It must be the
    * same on each of them. By default, this node runs alone.
    */
   readonly cluster?: Readonly<Record<string, string>>;

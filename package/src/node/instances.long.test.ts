@@ -14,7 +14,7 @@ const NAMES = ["n1", "n2", "n3"] as const;
 /** Returns a function that starts one of the instances, keeping any data from its earlier runs. */
 function clusterFor(t: TestContext) {
   const directory = temporaryDirectory(t);
-  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7001`]));
+  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7501`]));
   return async <State, Command, Result>(name: string, machine: Machine<State, Command, Result>) => {
     const flags = {
       host: cluster[name]!.split(":")[0],

@@ -15,7 +15,7 @@ const NAMES = ["n1", "n2", "n3"];
 test("an embedded instance that returns with an empty directory rejoins by itself", async (t) => {
   const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-lost-disk-"));
   const hosts = new Map(NAMES.map((name) => [name, ownAddress()]));
-  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${hosts.get(name)}:7001`]));
+  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${hosts.get(name)}:7501`]));
   const instances = new Map<string, Documents>();
   const errors: unknown[] = [];
   const start = async (name: string): Promise<Documents> => {

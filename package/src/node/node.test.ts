@@ -47,6 +47,6 @@ test("a node keeps the order of its key spaces", async (t) => {
 });
 
 test("a node with `members` in place of `cluster` does not found a cluster of its own", () => {
-  const options = { name: "n1", dataDir: "unused", members: { n1: "127.0.0.1:7001" } };
+  const options = { name: "n1", dataDir: "unused", members: { n1: "127.0.0.1:7501" } };
   assert.throws(() => new Node(options), /members is not an option; the options are: .*cluster/);
 });

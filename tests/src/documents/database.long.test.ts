@@ -147,7 +147,7 @@ test("a cluster drops the documents that are closed on all nodes and delivered, 
     return table.hooks.change!(given);
   };
   const hosts = ["n1", "n2", "n3"].map((name) => [name, ownAddress()] as const);
-  const cluster = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7001`]));
+  const cluster = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7501`]));
   const nodes = await Promise.all(
     hosts.map(([name, host]) => {
       const flags = { host, documentsUnloadMs: 3000 };
@@ -266,7 +266,7 @@ test("options that would lose documents are refused", async () => {
   const { hooks } = new Table();
   await assert.rejects(Documents.start({}), /without a dataDir.*load and change/);
   await assert.rejects(
-    Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7001" } }),
+    Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7501" } }),
     /cluster.*dataDir/,
   );
   const flags = { documentsUnloadMs: 1000 };

@@ -17,7 +17,7 @@ function probes(): readonly (readonly ["http" | "etcd", string])[] {
   const read = (file: string): string => {
     return fs.readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8");
   };
-  const [, container = ""] = /:7000(\/health[^']*)'/.exec(read("Dockerfile")) ?? assert.fail();
+  const [, container = ""] = /:7500(\/health[^']*)'/.exec(read("Dockerfile")) ?? assert.fail();
   const pod = read("kubernetes.yaml").matchAll(/httpGet: \{ path: "?([^\s"]+)"?, port: (\w+) \}/g);
   return [
     ["http", container],

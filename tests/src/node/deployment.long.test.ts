@@ -78,14 +78,14 @@ async function losesVolume(
   [lost, ...others]: readonly string[],
   isReady: (name: string) => Promise<boolean>,
 ): Promise<void> {
-  const endpoint = (name: string): string => `${deployment.host(name)}:7002`;
+  const endpoint = (name: string): string => `${deployment.host(name)}:7502`;
   await write(endpoint(others[0]!), "kept");
   await deployment.kill(lost!);
   deployment.loseVolume(lost!);
   deployment.start(lost!);
   await deployment.ready(lost!, () => isReady(lost!));
   // A member serves as soon as it has caught up, which is shortly before the leader gives it its vote back.
-  const http = `${deployment.host(lost!)}:7000`;
+  const http = `${deployment.host(lost!)}:7500`;
   await until(`${lost} votes`, async () => (await rolesAt(http))[lost!]?.etcd === "voter");
   // So far, only the leader is known to count the recovered member as a voter. Make a write and wait for it: a member
   // that has this write also has the earlier log entry with the promotion.
@@ -243,7 +243,7 @@ test("the members of the unit file serve, reload their settings, and stop withou
   );
   const deployment = new Deployment(new Map(members));
   const health = async (name: string): Promise<boolean> => {
-    return (await fetch(`http://${deployment.host(name)}:7000/health`)).ok;
+    return (await fetch(`http://${deployment.host(name)}:7500/health`)).ok;
   };
   try {
     for (const [name] of members) deployment.start(name);

@@ -10,13 +10,13 @@ import { withServers } from "@quorate/testkit/servers";
 type Hosts = Readonly<Record<NodeName, string>>;
 
 /** All members have the same ports, as on separate machines, so a wrong address leads to another member. */
-const CLUSTER = NAMES.map((name) => `${name}=${name}.test:7001`).join(",");
+const CLUSTER = NAMES.map((name) => `${name}=${name}.test:7501`).join(",");
 
 class NamedCluster extends Cluster {
   ips: Hosts = { n1: ownAddress(), n2: ownAddress(), n3: ownAddress() };
 
   override http(name: NodeName): string {
-    return `${this.ips[name]}:7000`;
+    return `${this.ips[name]}:7500`;
   }
 
   /** Makes the name server of all nodes give these addresses. */

@@ -46,9 +46,9 @@ test("a member that cannot resolve the others names the cause in its log, in sta
   withServers(new Cluster({ services: "etcd" }), async (cluster) => {
     await cluster.start("n1", "n2");
     cluster.setNames("n3", { addresses: {} });
-    const misspelt = `n1=m1.test:7001,n2=m2.test:7021,n3=${cluster.peer("n3")}`;
+    const misspelt = `n1=m1.test:7501,n2=m2.test:7521,n3=${cluster.peer("n3")}`;
     cluster.launch("n3", { "--cluster": misspelt });
-    await logs(cluster, "n3", /"level":40.*m1\.test:7001: unknown host: m1\.test does not resolve/);
+    await logs(cluster, "n3", /"level":40.*m1\.test:7501: unknown host: m1\.test does not resolve/);
     const cause = /n3 cannot connect to n2: unknown host: m2\.test does not resolve/;
     await prints(cluster, "status", cause);
     await prints(cluster, "doctor", new RegExp(`${cause.source}\n +remedy: .*name servers on n3`));
@@ -80,7 +80,7 @@ test("a node warns if its host name is a loopback address, or if --cluster lists
       await logs(cluster, "n1", /debian\.test resolves to 127\.\S+ .* listens on loopback/);
       assert.doesNotMatch(cluster.log("n1"), /--cluster lists/);
       await cluster.kill("n1");
-      cluster.launch("n1", { "--cluster": `n1=${ownAddress()}:7001` });
+      cluster.launch("n1", { "--cluster": `n1=${ownAddress()}:7501` });
       await logs(cluster, "n1", /--cluster lists n1 at \S+, but this node listens on /);
     },
   ));

@@ -117,19 +117,19 @@ function copy(t: TestContext, options: NodeOptions) {
 
 test("a node within a program joins a cluster, gets its machines' states, and restarts without join", async (t) => {
   const host = ownAddress();
-  const second = { name: "n2", dataDir: temporaryDirectory(t), flags: { host, portBase: 7020 } };
+  const second = { name: "n2", dataDir: temporaryDirectory(t), flags: { host, portBase: 7520 } };
   const founder = copy(t, {
     name: "n1",
     dataDir: temporaryDirectory(t),
-    flags: { host, portBase: 7000 },
+    flags: { host, portBase: 7500 },
   });
   await founder.node.start();
   await founder.counter.execute(5);
 
-  const joining = copy(t, { ...second, flags: { ...second.flags, join: `${host}:7001` } });
+  const joining = copy(t, { ...second, flags: { ...second.flags, join: `${host}:7501` } });
   const started = joining.node.start();
   await assert.rejects(joining.counter.execute(1), { outcome: "never" });
-  await operate(`${host}:7000`, "members", "add", "n2", "--address", `${host}:7021`);
+  await operate(`${host}:7500`, "members", "add", "n2", "--address", `${host}:7521`);
   await started;
   assert.deepEqual(await until("n2 reads", () => joining.counter.read()), { sum: 5 });
 

@@ -52,12 +52,12 @@ class Instance {
 
   async start(t: TestContext, others: readonly Instance[]): Promise<this> {
     const seeds = [this, ...others].map(({ host }) => host).join();
-    const env = { HOST: this.host, PORT: "7003", MESH_SEEDS: seeds, MESH_SECRET: "secret" };
+    const env = { HOST: this.host, PORT: "7503", MESH_SEEDS: seeds, MESH_SECRET: "secret" };
     this.program = new Program(process.execPath, ["server.mjs"], env, { cwd: installed.directory });
     atEnd(t, () => this.program.killed());
     await this.program.prints(/listening/, COMMAND_MS);
     const auth = { user: this.user, room: "lobby" };
-    this.socket = io(`http://${this.host}:7003`, { auth, transports: ["websocket"] });
+    this.socket = io(`http://${this.host}:7503`, { auth, transports: ["websocket"] });
     atEnd(t, () => this.socket.close());
     this.socket.on("said", ({ user, text }) => this.heard.push(`${user}: ${text}`));
     this.socket.on("users", (users) => (this.users = users));

@@ -43,8 +43,8 @@ class Instances {
     const variables = {
       HOST,
       PORT: `${3000 + number}`,
-      MESH_PORT: `${7000 + number}`,
-      SEEDS: [...this.running.keys(), number].map((each) => `${HOST}:${7000 + each}`).join(),
+      MESH_PORT: `${7500 + number}`,
+      SEEDS: [...this.running.keys(), number].map((each) => `${HOST}:${7500 + each}`).join(),
       LIMIT: `${LIMIT}`,
       WINDOW_MS: `${this.windowMs}`,
     };

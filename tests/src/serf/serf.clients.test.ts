@@ -173,7 +173,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
   test("a serf agent can join the nodes of a cluster, and quorate members shows all", () =>
     withCluster({}, (nodes) =>
       SerfCluster.with(async (agents) => {
-        await agents.start("r", "outside", { flags: [`-retry-join=${nodes.host}:7005`] });
+        await agents.start("r", "outside", { flags: [`-retry-join=${nodes.host}:7505`] });
         const gossip = async (): Promise<string> => {
           const { stdout } = await quorate("members", "--json", `--endpoints=${nodes.http("n1")}`);
           const { members } = JSON.parse(stdout) as {
@@ -195,15 +195,15 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
   test("a killed node returns at another address", () =>
     withCluster({}, async (nodes) => {
       const agentOfN3 = async (): Promise<string | undefined> => {
-        const { stdout } = await run("serf", ["members", `-rpc-addr=${nodes.host}:7006`]);
+        const { stdout } = await run("serf", ["members", `-rpc-addr=${nodes.host}:7506`]);
         return /^n3 +\S+:(\d+ +\w+)/m.exec(stdout)?.[1]?.replace(/ +/, " ");
       };
-      await until("n3 is a member", async () => (await agentOfN3()) === "7045 alive");
+      await until("n3 is a member", async () => (await agentOfN3()) === "7545 alive");
       await nodes.process("n3").killed();
-      nodes.launch("n3", { "--serf-port": "7105" });
+      nodes.launch("n3", { "--serf-port": "7605" });
       // The deadline must be under 30 s, because after that the others would forget the old address anyway.
       const deadlineMs = 20_000;
-      const hasReturned = async (): Promise<boolean> => (await agentOfN3()) === "7105 alive";
+      const hasReturned = async (): Promise<boolean> => (await agentOfN3()) === "7605 alive";
       await until("n3 has returned", hasReturned, deadlineMs);
     }));
 });

@@ -34,7 +34,7 @@ export function addBackup(
       `
 Examples:
   quorate backup /backup/monday
-  quorate backup /backup/monday --endpoints 10.0.0.1:7000,10.0.0.2:7000`,
+  quorate backup /backup/monday --endpoints 10.0.0.1:7500,10.0.0.2:7500`,
     )
     .action(async (file, flags) => onEnd(await (await load()).backup(file, flags, terminal)));
   newCluster(
@@ -57,7 +57,7 @@ ${ABOUT_BUMP}
 Examples:
   quorate restore monday --data-dir /var/lib/quorate
   quorate restore monday --data-dir /var/lib/quorate --bump-revision 1000000000
-  quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001`,
+  quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7501,n2=10.0.0.2:7501`,
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
   addRecover(root, terminal, onEnd);

@@ -24,8 +24,8 @@ Examples:
   quorate chain account 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
   quorate chain validators
   quorate chain key n4.json --password-file n4.password
-  quorate chain stake deposit 1000 --endpoints 127.0.0.1:7080
-  quorate chain vote add 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --endpoints 127.0.0.1:7020`,
+  quorate chain stake deposit 1000 --endpoints 127.0.0.1:7580
+  quorate chain vote add 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --endpoints 127.0.0.1:7520`,
     );
   overHttp(addDefault(chain, "blocks").description("list the last blocks"))
     .option("--count <number>", "number of blocks", "10")

@@ -16,7 +16,7 @@ export function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void 
         "run a caching proxy that serves many clients over few connections to the cell, until Ctrl-C",
       ),
   )
-    .option("--listen <address>", "address to listen on for clients", "127.0.0.1:7100")
+    .option("--listen <address>", "address to listen on for clients", "127.0.0.1:7600")
     .action(async (flags) => onEnd(await (await import("./daemons.ts")).proxy(flags, terminal)));
 }
 

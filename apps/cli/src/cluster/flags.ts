@@ -7,7 +7,7 @@ export function overHttp(command: Command): Command {
   return withTls(
     command
       .option("--endpoints <list>", "HTTP addresses of nodes: host:port,…")
-      .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
+      .option("--port-base <port>", "first port of a cluster on this machine (default: 7500)")
       .option(
         "--data-dir <dir>",
         "data directory of a running quorate etcd or zookeeper, to connect through its local socket",
@@ -39,7 +39,7 @@ export function overClient(
   return withTls(
     command
       .option("--endpoints <list>", `${endpoints} (default: QUORATE_ENDPOINTS)`)
-      .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
+      .option("--port-base <port>", "first port of a cluster on this machine (default: 7500)")
       .option("--user <name>", "user, if the cluster has authentication (NAME:PASSWORD also works)")
       .option("--password-file <file>", "file with the password of --user")
       .option("--json", "print JSON"),

@@ -69,7 +69,7 @@ test("a failing seed gives status 1, and its run can be replayed and shrunk", as
   assert.ok(run !== undefined);
   assert.ok(failed.out.includes(`See:     quorate lab ${run}\n`));
   assert.equal((await viewOf(run)).address, `run/${run}`);
-  const again = await ask("replay", `http://127.0.0.1:7000/#run/${run}`, "--quiet");
+  const again = await ask("replay", `http://127.0.0.1:7500/#run/${run}`, "--quiet");
   assert.equal(again.status, 1);
   assert.match(again.out, /raft-R16 broke/);
   const small = await ask("replay", run, "--shrink", "--brief");
@@ -140,7 +140,7 @@ test("the page is written as files, and the address of a moment can be replayed"
   assert.equal((await ask("lab", "--out", directory)).status, 0);
   assert.match(readFileSync(path.join(directory, "index.html"), "utf8"), /src="main.js"/);
   const run = "raft@1,nodes=5,seed=7,scenario=manual,until=900,do=300.crash.n2";
-  const { status, out } = await ask("replay", "--brief", `http://127.0.0.1:7000/lab/#${run}`);
+  const { status, out } = await ask("replay", "--brief", `http://127.0.0.1:7500/lab/#${run}`);
   assert.equal(status, 0);
   assert.match(out, /crash n2/);
 });

@@ -191,7 +191,7 @@ function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
       "after",
       examples(
         "quorate replay raft@1,nodes=5,seed=7,scenario=swarm",
-        "quorate replay 'http://127.0.0.1:7000/lab/#raft@1,seed=7,scenario=manual,until=900'",
+        "quorate replay 'http://127.0.0.1:7500/lab/#raft@1,seed=7,scenario=manual,until=900'",
         "quorate replay --shrink ./my-protocol.mjs@1,seed=3,scenario=swarm",
         "quorate replay seed-17.trace.json",
         "quorate replay --shrink raft@1,bug=acknowledges-before-durable,seed=1,scenario=crash-unsynced",

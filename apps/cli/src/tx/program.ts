@@ -24,7 +24,7 @@ Examples:
   quorate tx list --participant orders=postgres://app@db1/shop --participant stock=mysql://app@db2/stock
   quorate tx add orders postgres://app@db1:5432/orders --password-env ORDERS_PASSWORD
   quorate tx add billing http://billing:8080/transactions
-  quorate tx add eu quorate://eu1:7000,eu2:7000,eu3:7000/etcd
+  quorate tx add eu quorate://eu1:7500,eu2:7500,eu3:7500/etcd
   quorate tx list
   quorate tx resolve q.k3v9x.mfw3k8zq.7c1e`,
     );

@@ -127,7 +127,7 @@ function nextSteps(
     const endpoints = nodes.map(({ addresses }) => addresses["etcd"] ?? "");
     const prefix = authority === undefined ? "" : "https://";
     const list = endpoints.map((endpoint) => prefix + endpoint).join(",");
-    const where = etcd.endsWith(":7002") ? "" : ` --endpoints ${list}`;
+    const where = etcd.endsWith(":7502") ? "" : ` --endpoints ${list}`;
     lines.push(`Write a key     npx quorate kv put greeting hello${where}${trust}`);
     lines.push(`or with etcdctl etcdctl --endpoints ${list}${trust} put greeting hello`);
   }

@@ -18,7 +18,7 @@ import {
 } from "./present-nodes.ts";
 
 const NAMES = ["n1", "n2", "n3"];
-const FOUNDERS = NAMES.map((name, index) => ({ name, port: 7001 + 20 * index }));
+const FOUNDERS = NAMES.map((name, index) => ({ name, port: 7501 + 20 * index }));
 
 /** Creates the directory of a founder. */
 async function found(dataDir: string, name: string): Promise<void> {
@@ -32,7 +32,7 @@ async function found(dataDir: string, name: string): Promise<void> {
 
 test("nodes that have joined belong to the cluster until they are removed", async (t) => {
   const dataDir = temporaryDirectory(t);
-  const founder = { name: "n1", host: "127.0.0.1", port: 7001 };
+  const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   const join = async (name: string, host: string, port: number): Promise<void> => {
     const directory = path.join(dataDir, name);
     await (await DataDirectory.open({ path: directory, clusterId: "c", nodeId: name })).close();
@@ -40,11 +40,11 @@ test("nodes that have joined belong to the cluster until they are removed", asyn
     const cluster = { clusterToken: "t", founders: [founder], members };
     saveCluster(directory, { ...cluster, services: ["etcd"], consensus: new Map() });
   };
-  await join("n4", "127.0.0.1", 7061);
-  await join("elsewhere", "10.0.0.1", 7001);
+  await join("n4", "127.0.0.1", 7561);
+  await join("elsewhere", "10.0.0.1", 7501);
   fs.mkdirSync(path.join(dataDir, "n1"));
   fs.writeFileSync(path.join(dataDir, "n1.log"), "");
-  assert.deepEqual(await joinedNodes(dataDir), [{ name: "n4", portBase: 7060 }]);
+  assert.deepEqual(await joinedNodes(dataDir), [{ name: "n4", portBase: 7560 }]);
   assert.equal(continuedFounders(dataDir, ["n1", "n4"]), undefined);
   const recovered = { clusterToken: "recovered", founders: [founder], members: [founder] };
   saveCluster(path.join(dataDir, "n1"), { ...recovered, services: [], consensus: new Map() });
@@ -81,7 +81,7 @@ test("the settings must fit the cluster in the directory", async (t) => {
     checkFounders(dataDir, "t", FOUNDERS.slice(0, count), joined);
   await check(3);
   await assert.rejects(check(1), /has a cluster of 3 nodes: use --nodes 3/);
-  const five = ["n1", "n2", "n3", "n4", "n5"].map((name, i) => ({ name, port: 7001 + 20 * i }));
+  const five = ["n1", "n2", "n3", "n4", "n5"].map((name, i) => ({ name, port: 7501 + 20 * i }));
   await assert.rejects(
     checkFounders(dataDir, "t", five, []),
     /has a cluster of 3 nodes: use --nodes 3/,

@@ -12,7 +12,7 @@ import { type MemberReport, type NodeReport, STARTING } from "../status/report-s
 import { join } from "./join.ts";
 import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 
-const self = { name: "n4", host: "127.0.0.1", port: 7061 };
+const self = { name: "n4", host: "127.0.0.1", port: 7561 };
 
 function listed(name: string, peer: string): MemberReport {
   return { name, peer, http: "", services: { etcd: "", serf: "" } };
@@ -44,14 +44,14 @@ class FakeMember {
     accessFlags: [],
     settings: {},
     differences: [],
-    founders: [{ name: "n1", peer: "127.0.0.1:7001" }],
+    founders: [{ name: "n1", peer: "127.0.0.1:7501" }],
     removed: ["old"],
     pid: 1,
     healthy: true,
     reason: "",
     failures: {},
     uptimeMs: 1,
-    members: [listed("n1", "127.0.0.1:7001")],
+    members: [listed("n1", "127.0.0.1:7501")],
     peers: {},
     met: [],
     groups: [],
@@ -66,7 +66,7 @@ class FakeMember {
       handler: async (request, response) => {
         if (request.method === "GET") return void response.end(JSON.stringify(this.report));
         this.received.push(`${request.url} ${await text(request)}`);
-        this.add(listed("n4", "127.0.0.1:7061"));
+        this.add(listed("n4", "127.0.0.1:7561"));
         response.end("{}");
       },
     });
@@ -100,15 +100,15 @@ test("a node waits until it is added, and then has the settings of the cluster",
   const { joining } = member.join("n4", (what) => {
     waits.push(what);
     member.report = { ...member.report, groups: [group("etcd")] };
-    member.add(listed("n4", "127.0.0.1:7061"));
+    member.add(listed("n4", "127.0.0.1:7561"));
   });
   const cluster = await joining;
   assert.equal(waits.length, 1);
   assert.match(
     waits[0]!,
-    /^being added: quorate members add n4 --address 127\.0\.0\.1:7061 --endp/,
+    /^being added: quorate members add n4 --address 127\.0\.0\.1:7561 --endp/,
   );
-  const founder = { name: "n1", host: "127.0.0.1", port: 7001 };
+  const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   assert.deepEqual(cluster, {
     clusterToken: "token",
     founders: [founder],
@@ -132,7 +132,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
 test("a node gets all services and key spaces of the cluster, from a member that has started", async (t) => {
   const member = new FakeMember();
   await member.listen(t);
-  member.add(listed("n4", "127.0.0.1:7061"));
+  member.add(listed("n4", "127.0.0.1:7561"));
   const names = ["etcd", "chubby", "transactions", "keyspace-b", "keyspace-a", "documents"];
   const accessFlags = ["--documents-key-file"];
   const started = { ...member.report, accessFlags, groups: names.map(group) };
@@ -145,7 +145,7 @@ test("a node gets all services and key spaces of the cluster, from a member that
 test("a node takes the place of a member that was added by its address only", async (t) => {
   const member = new FakeMember();
   await member.listen(t);
-  member.add(listed("~ab", "127.0.0.1:8061"), listed("~cd", "localhost:7061"));
+  member.add(listed("~ab", "127.0.0.1:8061"), listed("~cd", "localhost:7561"));
   const cluster = await member.join("n4").joining;
   assert.deepEqual(member.received, ['/members/claim {"name":"n4","unstarted":"~cd"}']);
   assert.deepEqual(
@@ -165,7 +165,7 @@ test("the name of a founder, a removed member or a member with another address i
   member.add(listed("n4", "127.0.0.1:9001"));
   await assert.rejects(
     member.join("n4").joining,
-    /was added at 127\.0\.0\.1:9001, but its peer port is 7061/,
+    /was added at 127\.0\.0\.1:9001, but its peer port is 7561/,
   );
 });
 
@@ -179,5 +179,5 @@ test("a waiting node can be stopped, and asks for an address if it listens on al
   };
   const { joining, stop } = member.join("n4", onWait, "0.0.0.0");
   assert.equal(await joining, undefined);
-  assert.match(wait, / --address HOST:7061 /);
+  assert.match(wait, / --address HOST:7561 /);
 });

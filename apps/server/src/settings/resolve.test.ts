@@ -106,7 +106,7 @@ test("the error for an invalid value contains its source and the allowed values"
 });
 
 test("the error for a malformed cluster contains the invalid part", () => {
-  const message = refusedNode({ cluster: "n1=127.0.0.1:7001,n2" });
+  const message = refusedNode({ cluster: "n1=127.0.0.1:7501,n2" });
   assert.match(
     message,
     /^--cluster is .* but must be a comma-separated list of NAME=HOST:PEERPORT .*; "n2" does not/,
@@ -136,36 +136,36 @@ test("a node without --cluster founds a cluster with one member", () => {
 });
 
 test("a node must be in its cluster, with its own port", () => {
-  const cluster = "n2=127.0.0.1:7021,n3=127.0.0.1:7041";
+  const cluster = "n2=127.0.0.1:7521,n3=127.0.0.1:7541";
   assert.match(
     refusedNode({ cluster }),
     /--name is "n1", but must be one of the members .*: n2, n3/,
   );
   assert.match(
-    refusedNode({ name: "n2", cluster, portBase: "7000" }),
-    /--cluster has port 7021 for n2, but its peer port is 7001: give --peer-port 7021/,
+    refusedNode({ name: "n2", cluster, portBase: "7500" }),
+    /--cluster has port 7521 for n2, but its peer port is 7501: give --peer-port 7521/,
   );
   const { portOf } = nodeSettings({ flags: { ...base, name: "n2", cluster } });
-  assert.deepEqual([portOf(HTTP), portOf(PEER)], [7020, 7021]);
+  assert.deepEqual([portOf(HTTP), portOf(PEER)], [7520, 7521]);
 });
 
 test("a node that has joined keeps the settings of the cluster, whatever its flags are", (t) => {
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-settings-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true }));
-  const flags = { name: "n4", dataDir, portBase: "7060" };
+  const flags = { name: "n4", dataDir, portBase: "7560" };
   const read = (more: object) => nodeSettings({ ...nowhere, flags: { ...flags, ...more } });
-  assert.equal(read({ join: "127.0.0.1:7001,h:7021" }).membership, "joining");
+  assert.equal(read({ join: "127.0.0.1:7501,h:7521" }).membership, "joining");
   assert.match(
     refusal(() => read({ join: "nowhere" })),
     /--join is "nowhere", but must be a comma-separated list of HOST:PEERPORT/,
   );
-  const cluster = "n4=127.0.0.1:7061";
+  const cluster = "n4=127.0.0.1:7561";
   assert.match(
-    refusal(() => read({ join: "h:7001", cluster })),
+    refusal(() => read({ join: "h:7501", cluster })),
     /--cluster is only for the initial members, and this node will join/,
   );
-  const founder = { name: "n1", host: "h", port: 7001 };
-  const self = { name: "n4", host: "far", port: 7061 };
+  const founder = { name: "n1", host: "h", port: 7501 };
+  const self = { name: "n4", host: "far", port: 7561 };
   const consensus = new Map([["etcd", "paxos"]] as const);
   const services = ["etcd"];
   const book = {
@@ -178,7 +178,7 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
   saveCluster(dataDir, book);
   // `--consensus` is ignored on a restart. A group may have switched protocols in the meantime, so the protocol
   // recorded in its data wins.
-  for (const more of [{}, { join: "127.0.0.1:7001" }, { consensus: "etcd=raft" }]) {
+  for (const more of [{}, { join: "127.0.0.1:7501" }, { consensus: "etcd=raft" }]) {
     const settings = read(more);
     assert.equal(settings.membership, "joined");
     assert.deepEqual([settings.founders, settings.cluster], [[founder], [founder, self]]);
@@ -203,7 +203,7 @@ test("the election timeout must be at least three heartbeats", () => {
 });
 
 test("a node that listens beyond this machine needs TLS or --insecure", () => {
-  const cluster = "n1=10.0.0.1:7001,n2=10.0.0.2:7001,n3=10.0.0.3:7001";
+  const cluster = "n1=10.0.0.1:7501,n2=10.0.0.2:7501,n3=10.0.0.3:7501";
   const message = refusedNode({ host: "0.0.0.0", cluster });
   assert.match(
     message,
@@ -218,7 +218,7 @@ test("a node that listens beyond this machine needs TLS or --insecure", () => {
 });
 
 test("a node that listens on all addresses needs one that others can connect to", (t) => {
-  const wanted = /cannot connect to 0\.0\.0\.0: give this node's address by --cluster n1=HOST:7001/;
+  const wanted = /cannot connect to 0\.0\.0\.0: give this node's address by --cluster n1=HOST:7501/;
   assert.match(refusedNode({ host: "0.0.0.0", insecure: true }), wanted);
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-settings-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true }));
@@ -228,9 +228,9 @@ test("a node that listens on all addresses needs one that others can connect to"
   saveCluster(dataDir, { founders, members: founders, ...rest });
   const flags = { dataDir, host: "0.0.0.0", insecure: true };
   assert.match(refusedNode(flags), wanted);
-  const told = { ...base, ...flags, cluster: "n1=10.0.0.1:7001" };
+  const told = { ...base, ...flags, cluster: "n1=10.0.0.1:7501" };
   const { cluster } = nodeSettings({ ...nowhere, flags: told });
-  assert.deepEqual(cluster, [{ name: "n1", host: "10.0.0.1", port: 7001 }]);
+  assert.deepEqual(cluster, [{ name: "n1", host: "10.0.0.1", port: 7501 }]);
 });
 
 test("beyond this machine clients need certificates too, unless a flag opens the port", (t) => {
@@ -277,7 +277,7 @@ test("only engines and services that exist are accepted", () => {
 });
 
 test("a host must not contain a port", () => {
-  assert.match(refusedNode({ host: "127.0.0.1:7000" }), /without a port/);
+  assert.match(refusedNode({ host: "127.0.0.1:7500" }), /without a port/);
 });
 
 test("all services can be selected at once, and each has its own settings", () => {

@@ -115,7 +115,7 @@ function readConfig(path: string): Readonly<Record<string, unknown>> {
     throw new ServerError({ code: "settings", reason: `${path} is not JSON: ${reasonOf(error)}` });
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    const reason = `${path} must be a JSON object with settings, {"portBase": 7000, …}`;
+    const reason = `${path} must be a JSON object with settings, {"portBase": 7500, …}`;
     throw new ServerError({ code: "settings", reason });
   }
   checkNames(value, path);

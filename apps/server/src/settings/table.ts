@@ -106,7 +106,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
     argument: "<port>",
     description: `first port of the node's block: ${layout}; 0 selects free ports`,
     ...wholeNumber("a port number", 0, LAST_PORT_BASE),
-    fallback: 7000,
+    fallback: 7500,
   },
   cluster: {
     argument: "<members>",

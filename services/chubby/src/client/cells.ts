@@ -29,7 +29,7 @@ export class Cells {
    * Combines the clients of several cells.
    * @param cells - A client for each cell, by its name.
    * @example
-   * const cells = new Cells({ eu: new Chubby({ endpoints: ["eu1:7000"] }) });
+   * const cells = new Cells({ eu: new Chubby({ endpoints: ["eu1:7500"] }) });
    */
   constructor(cells: Readonly<Record<string, Chubby>>) {
     const [first] = Object.values(cells);

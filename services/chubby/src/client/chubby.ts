@@ -79,7 +79,7 @@ export class Chubby {
   /**
    * Creates a client, which connects on its first call.
    * @example
-   * const cell = new Chubby({ endpoints: ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"] });
+   * const cell = new Chubby({ endpoints: ["10.0.0.1:7500", "10.0.0.2:7500", "10.0.0.3:7500"] });
    */
   constructor({ onEvent, settings = SESSION_DEFAULTS, patienceMs, ...master }: ChubbyOptions) {
     this.master = new MasterClient(master);

@@ -6,7 +6,7 @@ import { DocumentContent, refusalIn, type Reply, type Send } from "./content.ts"
 import { serviceUrl } from "./service-url.ts";
 
 export interface DocumentClientOptions {
-  /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
+  /** Addresses of nodes, such as `http://10.0.0.1:7500`. If one fails, the next is used. */
   readonly endpoints: readonly string[];
   /**
    * The access token, for a cluster that requires one. If it is a function, it is called for each request. Browsers
@@ -22,7 +22,7 @@ export class DocumentClient extends DocumentContent {
   /**
    * Creates a client for the given nodes.
    * @example
-   * const content = new DocumentClient({ endpoints: ["http://127.0.0.1:7000"] });
+   * const content = new DocumentClient({ endpoints: ["http://127.0.0.1:7500"] });
    */
   constructor(options: DocumentClientOptions) {
     super(overHttp(options));

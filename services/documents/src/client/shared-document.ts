@@ -23,7 +23,7 @@ import type { Replica } from "./replica.ts";
 import type { Storage, StoredCopy } from "./storage.ts";
 
 export interface SharedDocumentOptions {
-  /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
+  /** Addresses of nodes, such as `http://10.0.0.1:7500`. If one fails, the next is used. */
   readonly endpoints: readonly string[];
   readonly name: string;
   /** The local replica: a `Doc` from `@quorate/crdt/document`, or a `Y.Doc` wrapped with `yjsReplica`. */
@@ -84,7 +84,7 @@ export class SharedDocument {
    * Opens the document and starts to connect.
    * @example
    * const doc = yjsReplica(Y, new Y.Doc());
-   * const shared = new SharedDocument({ endpoints: ["http://127.0.0.1:7000"], name: "notes", doc });
+   * const shared = new SharedDocument({ endpoints: ["http://127.0.0.1:7500"], name: "notes", doc });
    */
   constructor(options: SharedDocumentOptions) {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
