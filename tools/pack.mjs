@@ -1,7 +1,10 @@
 /**
  * `npm run pack`: makes one package, `quorate`, of all workspaces, for `npm install ./quorate-VERSION.tgz`. Needs a build.
  *
- *     node tools/pack.mjs [DIRECTORY FOR THE PACKAGE]
+ *     node tools/pack.mjs [--cached] [DIRECTORY FOR THE PACKAGE]
+ *     node tools/pack.mjs --publish [ARGUMENT OF npm publish ...]
+ *
+ * `--cached` is for tests, and reuses the last tarball if no input has changed. `--publish` is `npm run release`.
  *
  * The entry points are the `exports` of package/package.json. The package has each module once for servers and at most once
  * for browsers: see the files in `pack/`, and decision 0050.
@@ -21,16 +24,18 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { writeBrowserCode } from "./pack/browser-code.mjs";
+import { cachedTarball } from "./pack/cache.mjs";
 import { licences } from "./pack/licences.mjs";
 import { writeServerCode } from "./pack/server-code.mjs";
 import { writeTypeFiles } from "./pack/type-files.mjs";
 import { workspaces } from "./workspaces.mjs";
 
-const OUTPUT = path.resolve(process.argv[2] ?? ".");
+const [mode, ...rest] = process.argv[2]?.startsWith("--")
+  ? process.argv.slice(2)
+  : ["--fresh", ...process.argv.slice(2)];
+const OUTPUT = path.resolve(rest[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-/** The staging directory. Each run has its own, because a test may run this script at the same time. */
-const STAGE = mkdtempSync(path.join(tmpdir(), "quorate-pack-"));
 /**
  * The packages that are not bundled. They become optional peer dependencies, at the versions that the workspaces use.
  */
@@ -49,31 +54,79 @@ const entries = Object.entries(manifest.exports).flatMap(([subpath, files]) => {
   return { subpath, name, source, types, code, isPortable: PORTABLE.test(name) };
 });
 const peers = optionalPeers();
+const TARBALL = `${manifest.name}-${manifest.version}.tgz`;
 
-const inputs = [
-  ...(await writeServerCode(`${STAGE}/dist`, entries, Object.keys(peers), manifest.version)),
-  ...(await writeBrowserCode(`${STAGE}/dist/site`, entries)),
-];
-writeTypeFiles(`${STAGE}/types`, entries, Object.keys(peers));
-writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
-copyFileSync("LICENSE", `${STAGE}/LICENSE`);
-// Ship the kernel's contract, which anyone who writes a process, a transport or a storage needs.
-copyFileSync("kernel/PROTOCOL.md", `${STAGE}/PROTOCOL.md`);
-// Ship the files that the deployment guide installs. The container files are left out, because they build an image from
-// a checkout.
-for (const file of ["node.json", "quorate.service", "alerts.yaml", "kubernetes.yaml"]) {
-  cpSync(`deploy/${file}`, `${STAGE}/deploy/${file}`);
+if (mode === "--publish") await publish(rest);
+else {
+  mkdirSync(OUTPUT, { recursive: true });
+  if (mode === "--fresh") await pack(OUTPUT);
+  else if (mode === "--cached") {
+    copyFileSync(await cachedTarball(pack, repositoryFields()), path.join(OUTPUT, TARBALL));
+  } else throw new Error(`there is no option ${mode}, only --cached and --publish`);
+  console.log(TARBALL);
 }
-copyFileSync("client/README.md", `${STAGE}/README.md`);
-writeFileSync(`${STAGE}/package.json`, `${JSON.stringify(packedManifest(), undefined, 2)}\n`);
-mkdirSync(OUTPUT, { recursive: true });
-const { status } = spawnSync("npm", ["pack", "--loglevel=error", "--pack-destination", OUTPUT], {
-  cwd: STAGE,
-  stdio: "inherit",
-  shell: process.platform === "win32",
-});
-rmSync(STAGE, { recursive: true });
-process.exit(status ?? 1);
+
+/** Writes the tarball into the directory `output`. */
+function pack(output) {
+  const flags = ["--loglevel=error", "--pack-destination", path.resolve(output)];
+  return runNpmOnPackage(["pack", ...flags], "ignore");
+}
+
+/** Publishes the package. In a workflow that a tag has started, the tag must name the package's version. */
+function publish(flags) {
+  const { GITHUB_REF_TYPE: type, GITHUB_REF_NAME: tag } = process.env;
+  if (type === "tag" && tag !== `v${manifest.version}`) {
+    throw new Error(`the tag is ${tag}, but package/package.json has version ${manifest.version}`);
+  }
+  return runNpmOnPackage(["publish", ...flags], "inherit");
+}
+
+/** Assembles the package in a temporary directory, and runs npm there. */
+async function runNpmOnPackage(args, stdout) {
+  const stage = mkdtempSync(path.join(tmpdir(), "quorate-pack-"));
+  try {
+    await assemble(stage);
+    const { status } = spawnSync("npm", args, {
+      cwd: stage,
+      stdio: ["inherit", stdout, "inherit"],
+      shell: process.platform === "win32",
+    });
+    if (status !== 0) throw new Error(`npm ${args[0]} has failed`);
+  } finally {
+    rmSync(stage, { recursive: true });
+  }
+}
+
+async function assemble(stage) {
+  const inputs = [
+    ...(await writeServerCode(`${stage}/dist`, entries, Object.keys(peers), manifest.version)),
+    ...(await writeBrowserCode(`${stage}/dist/site`, entries)),
+  ];
+  writeTypeFiles(`${stage}/types`, entries, Object.keys(peers));
+  writeFileSync(`${stage}/THIRD-PARTY-LICENSES`, licences(inputs));
+  copyFileSync("LICENSE", `${stage}/LICENSE`);
+  // Ship the kernel's contract, which anyone who writes a process, a transport or a storage needs.
+  copyFileSync("kernel/PROTOCOL.md", `${stage}/PROTOCOL.md`);
+  // A tarball of npm cannot hold symbolic links, so they are replaced by their targets.
+  cpSync("deploy", `${stage}/deploy`, { recursive: true, dereference: true });
+  copyFileSync("client/README.md", `${stage}/README.md`);
+  writeFileSync(`${stage}/package.json`, `${JSON.stringify(packedManifest(), undefined, 2)}\n`);
+}
+
+/**
+ * Returns the manifest's links to the repository. Only a GitHub workflow knows where the repository is, so a package
+ * that is made elsewhere has none.
+ */
+function repositoryFields() {
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
+  if (!server || !repository) return {};
+  const url = `${server}/${repository}`;
+  return {
+    repository: { type: "git", url: `git+${url}.git` },
+    homepage: `${url}#readme`,
+    bugs: { url: `${url}/issues` },
+  };
+}
 
 function readManifest(directory) {
   return JSON.parse(readFileSync(`${directory}/package.json`, "utf8"));
@@ -106,6 +159,7 @@ function packedManifest() {
     description,
     license,
     engines,
+    ...repositoryFields(),
     type: "commonjs",
     bin: { quorate: "dist/quorate.js" },
     exports: { ...Object.fromEntries(exported), "./package.json": "./package.json" },

@@ -37,6 +37,7 @@ declare -A recipes=(
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
+  [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7" # For bench/.
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"

@@ -18,7 +18,7 @@ export class InstalledPackage {
   /** Packs the current build and installs it offline, which leaves out `lmdb`. */
   async install(): Promise<void> {
     const packer = path.join(ROOT, "tools/pack.mjs");
-    const packed = await run("node", [packer, this.directory], "", COMMAND_MS);
+    const packed = await run("node", [packer, "--cached", this.directory], "", COMMAND_MS);
     assert.equal(packed.status, 0, packed.stderr);
     this.write("package.json", "{}");
     await this.succeeds(
