@@ -2,11 +2,9 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { pipeline } from "node:stream/promises";
 
 import { parseAddress } from "@quorate/net";
 import {
-  checkBackup,
   hasNodeData,
   readKnownMembers,
   recover as recoverMember,
@@ -21,7 +19,6 @@ import {
   HTTP,
   nodeTable,
   PEER,
-  reasonOf,
   resolveSettings,
   ServerError,
   type Setting,
@@ -34,6 +31,7 @@ import { operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { type Checked, toFile, toStandardOutput } from "./destinations.ts";
 import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
 import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
@@ -42,48 +40,46 @@ export interface BackupFlags extends ClusterFlags {
   readonly omitDamaged?: boolean;
 }
 
-/** Downloads a backup to `<file>.part`, and renames it to `file` only once it is verified and on disk. */
+/**
+ * Saves a backup to `file`, or to standard output if `file` is "-".
+ * @throws CliError, ServerError
+ */
 export async function backup(
   file: string,
   flags: BackupFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { serializable = false, omitDamaged = false, json = false } = flags;
-  const aside = `${file}.part`;
-  const progress = progressOn(terminal);
-  // A backup contains all data, so only its owner may read it.
-  const save = async (response: AsyncIterable<Buffer>): Promise<void> => {
-    const out = fs.createWriteStream(aside, { mode: 0o600, flush: true });
-    async function* counted(): AsyncGenerator<Buffer, void> {
-      for await (const bytes of response) {
-        progress("received", out.bytesWritten);
-        yield bytes;
-      }
-    }
-    await pipeline(counted, out).catch((error: unknown) => {
-      const reason = `${file} was not written, since the backup is incomplete (${reasonOf(error)}): try again, or name another member with --endpoints`;
-      throw new CliError({ code: "passing", reason });
-    });
-  };
-  try {
-    await operate(
-      endpointsOf(flags, HTTP),
-      "/backup",
-      { serializable, omitDamaged },
-      (endpoint, path, body, options) => download(endpoint, path, body, options, save),
-    );
-    const { cluster, groups } = await checkBackup(aside, progress);
-    fs.renameSync(aside, file);
-    const text = [
-      `${file}: saved by ${cluster.node}`,
-      ...groups.map(described),
-      ...(cluster.services.includes("ethereum") ? ["Not saved: the Ethereum chain."] : []),
-    ].join("\n");
-    terminal.write(`${json ? JSON.stringify({ file, cluster, groups }) : text}\n`);
-    return EXIT.fine;
-  } finally {
-    fs.rmSync(aside, { force: true });
+  const isPiped = file === "-";
+  if (isPiped && terminal.interactive) {
+    const reason =
+      "a backup is binary data, and standard output is a terminal: redirect it, as in quorate backup - > monday. Run kubectl exec, docker and ssh without -t";
+    throw new CliError({ code: "usage", reason });
   }
+  const progress = progressOn(terminal);
+  let checked: Checked | undefined;
+  const save = async (response: AsyncIterable<Buffer>): Promise<void> => {
+    checked = await (isPiped
+      ? toStandardOutput(response, progress)
+      : toFile(response, file, progress));
+  };
+  await operate(
+    endpointsOf(flags, HTTP),
+    "/backup",
+    { serializable, omitDamaged },
+    (endpoint, path, body, options) => download(endpoint, path, body, options, save),
+  );
+  // `operate` returns only after `save` has succeeded.
+  const { cluster, groups } = checked!;
+  const text = [
+    `${isPiped ? "standard output" : file}: saved by ${cluster.node}`,
+    ...groups.map(described),
+    ...(cluster.services.includes("ethereum") ? ["Not saved: the Ethereum chain."] : []),
+  ].join("\n");
+  const summary = json ? JSON.stringify({ file, cluster, groups }) : text;
+  if (isPiped) terminal.warn(summary);
+  else terminal.write(`${summary}\n`);
+  return EXIT.fine;
 }
 
 const bumpSetting: Setting<number> = {
@@ -106,7 +102,8 @@ export interface RestoreFlags extends NewClusterFlags {
 }
 
 /**
- * Prepares the data directory of one member of a new cluster from a backup file.
+ * Prepares the data directory of one member of a new cluster from a backup file, or from standard input if `file` is
+ * "-".
  * @throws ServerError, StorageError
  */
 export async function restore(
@@ -134,7 +131,8 @@ export async function restore(
   // `quorate etcd` keeps its data in the subdirectory `member`. If this command creates that subdirectory, it gives it
   // the same owner as the parent directory.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
-  const options = { file, dataDir, name, founders, clusterToken: token, bumpRevision };
+  const source = file === "-" ? standardInput() : file;
+  const options = { file: source, dataDir, name, founders, clusterToken: token, bumpRevision };
   const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
     checkRestore(saved, flags),
   );
@@ -156,6 +154,17 @@ export async function restore(
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;
+}
+
+/**
+ * Returns standard input as the source of a restore.
+ * @throws CliError if it is a terminal, where the command would wait for someone to type a backup.
+ */
+function standardInput(): RestoreOptions["file"] {
+  if (!process.stdin.isTTY) return { name: "standard input", bytes: process.stdin };
+  const reason =
+    "standard input is a terminal: redirect a backup into it, as in quorate restore - --data-dir DIR < monday. Run kubectl exec and docker with -i, but without -t";
+  throw new CliError({ code: "usage", reason });
 }
 
 /**

@@ -32,8 +32,12 @@ export function addBackup(
     .addHelpText(
       "after",
       `
+If <file> is -, the backup goes to standard output and the summary to standard error.
+It is complete only if the exit status is 0, so use "set -o pipefail" in scripts.
+
 Examples:
   quorate backup /backup/monday
+  quorate backup - | gzip > monday.gz
   quorate backup /backup/monday --endpoints 10.0.0.1:7500,10.0.0.2:7500`,
     )
     .action(async (file, flags) => onEnd(await (await load()).backup(file, flags, terminal)));
@@ -50,12 +54,14 @@ Examples:
       "after",
       `
 Run it for each member, with the same file, --cluster and --bump-revision, then start the members with quorate serve.
+If <file> is -, the backup is read from standard input.
 It refuses while the old cluster is running; pass --force to create a separate cluster next to it.
 If the old members use TLS, pass --cacert, --cert and --key so that it can check them.
 ${ABOUT_BUMP}
 
 Examples:
   quorate restore monday --data-dir /var/lib/quorate
+  gunzip < monday.gz | quorate restore - --data-dir /var/lib/quorate
   quorate restore monday --data-dir /var/lib/quorate --bump-revision 1000000000
   quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7501,n2=10.0.0.2:7501`,
     )

@@ -15,7 +15,16 @@ import * as v from "valibot";
 import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
 import { type KnownMember, knownMembersSchema } from "../members/known-members.ts";
-import { damaged, type Frame, FRAME, FrameWriter, hasTitle, readFrames } from "./frames.ts";
+import {
+  type BackupStream,
+  damaged,
+  type Frame,
+  FRAME,
+  FrameWriter,
+  hasTitle,
+  readFrames,
+  streamOf,
+} from "./frames.ts";
 
 const engine = v.pipe(
   v.string(),
@@ -128,14 +137,20 @@ export interface Backup {
   readonly groups: AsyncIterable<GroupState>;
 }
 
+/** The path of a backup file, or a stream with the same bytes. */
+export type BackupSource = string | BackupStream;
+
 /**
- * Opens a backup, or a snapshot from another system that one of the services can import.
+ * Opens a backup. A file may also be a snapshot from another system that one of the services can import.
  * @throws ServerError if the file is damaged. This can also happen later, while its groups are read.
  */
-export async function readBackup(file: string): Promise<Backup> {
-  const imported = (await hasTitle(file)) ? undefined : await importBackup(file);
-  if (imported !== undefined) return imported;
-  const frames = readFrames(file);
+export async function readBackup(source: BackupSource): Promise<Backup> {
+  if (typeof source === "string") {
+    const imported = (await hasTitle(source)) ? undefined : await importBackup(source);
+    return imported ?? readBackup(streamOf(source));
+  }
+  const file = source.name;
+  const frames = readFrames(source);
   const first = await frames.next();
   const cluster = v.safeParse(clusterSchema, jsonOf(first.done === true ? undefined : first.value));
   if (!cluster.success) throw damaged(file, "is incomplete");
@@ -211,12 +226,12 @@ export type Progress = (step: string, bytes: number, totalBytes?: number) => voi
 
 /** Reads a backup to its end. @throws ServerError if it is damaged. */
 export async function checkBackup(
-  file: string,
+  source: BackupSource,
   progress?: Progress,
 ): Promise<{ readonly cluster: SavedFrom; readonly groups: readonly SavedGroup[] }> {
-  const { cluster, groups } = await readBackup(file);
+  const { cluster, groups } = await readBackup(source);
   const found: SavedGroup[] = [];
-  const { size } = fs.statSync(file);
+  const size = typeof source === "string" ? fs.statSync(source).size : undefined;
   const reported = reporting(groups, (bytes) => progress?.("checked", bytes, size));
   for await (const { pieces, ...group } of reported) {
     let bytes = 0;

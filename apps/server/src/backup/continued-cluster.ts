@@ -16,12 +16,13 @@ import {
   writeMember,
 } from "@quorate/host";
 import type { Member } from "@quorate/service";
-import { ServerError } from "@quorate/service/settings";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { catalogue, USUAL_SERVICES } from "../catalogue.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { keptOf, readKept, saveKept } from "../settings/kept-settings.ts";
 import {
+  type BackupSource,
   checkBackup,
   type Progress,
   readBackup,
@@ -34,13 +35,14 @@ import {
   freshDirectory,
   isSwapping,
   occupantsOf,
+  receivedFile,
   refuseIncompleteRestore,
   swap,
 } from "./directory-swap.ts";
 import { groupKinds } from "./group-kinds.ts";
 
 export interface RestoreOptions {
-  readonly file: string;
+  readonly file: BackupSource;
   /** The directory to restore into. It must be empty or not exist yet. */
   readonly dataDir: string;
   readonly name: string;
@@ -85,26 +87,47 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   // Restore into a subdirectory, and move the data into place when it is complete. A node refuses to start while the
   // subdirectory exists. So create it before the slow check of the backup, in case the restore is interrupted there.
   const fresh = freshDirectory(dataDir);
-  const { checked, keySpaces, clusterToken } = await planRestore(options, check).catch(
-    (error: unknown) => {
-      fs.rmdirSync(fresh);
-      if (isNew) fs.rmdirSync(dataDir);
-      throw error;
-    },
-  );
+  const copy = receivedFile(dataDir);
+  const source = typeof file === "string" ? file : { ...file, bytes: copying(file.bytes, copy) };
+  const { checked, keySpaces, clusterToken } = await planRestore(
+    { ...options, file: source },
+    check,
+  ).catch((error: unknown) => {
+    fs.rmSync(copy, { force: true });
+    fs.rmdirSync(fresh);
+    if (isNew) fs.rmdirSync(dataDir);
+    throw error;
+  });
   const names = founders.map((founder) => founder.name);
   const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
-  const saved = reporting((await readBackup(file)).groups, (bytes) =>
-    progress?.("written", bytes, total),
-  );
+  const backup = await readBackup(typeof file === "string" ? file : copy);
+  const saved = reporting(backup.groups, (bytes) => progress?.("written", bytes, total));
   const groups = bumpRevisions(saved, keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
+  fs.rmSync(copy, { force: true });
   const { services, accessFlags } = checked.cluster;
   saveKept(fresh, keptOf(checked.groups, accessFlags));
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
   return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
+}
+
+/** Passes a stream through unchanged, and writes a copy to `file`, which only its owner may read. */
+async function* copying(
+  bytes: AsyncIterable<Uint8Array>,
+  file: string,
+): AsyncGenerator<Uint8Array, void> {
+  fs.writeFileSync(file, "", { mode: 0o600 });
+  for await (const chunk of bytes) {
+    try {
+      fs.appendFileSync(file, chunk);
+    } catch (error) {
+      const reason = `cannot write ${file} (${reasonOf(error)}); nothing was restored`;
+      throw new ServerError({ code: "settings", reason }, error);
+    }
+    yield chunk;
+  }
 }
 
 /**

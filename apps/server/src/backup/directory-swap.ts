@@ -20,6 +20,8 @@ const WRITTEN = "recovering";
 const MOVING = "recovered";
 /** Prefix for the name of the subdirectory that keeps the old content. */
 const KEPT = "before-recovery-";
+/** The file in which a restore keeps a backup that arrives as a stream. */
+const RECEIVED = "received-backup";
 const FORMAT = "FORMAT";
 /** The file that a restore or recovery writes last. If this file exists, the new data is complete. */
 const SAVED_LAST = "cluster.json";
@@ -36,7 +38,16 @@ export function hasNodeData(dataDir: string): boolean {
  */
 export function occupantsOf(dataDir: string): readonly string[] {
   if (!fs.existsSync(dataDir)) return [];
-  return contentOf(dataDir).filter((name) => name !== WRITTEN || isSwapping(dataDir));
+  const leftovers = isSwapping(dataDir) ? [RECEIVED] : [RECEIVED, WRITTEN];
+  return contentOf(dataDir).filter((name) => !leftovers.includes(name));
+}
+
+/**
+ * Returns the path at which a restore keeps a copy of a streamed backup, because it reads the backup twice. The copy
+ * lies in the data directory, which may be the only writable place in a container.
+ */
+export function receivedFile(dataDir: string): string {
+  return path.join(dataDir, RECEIVED);
 }
 
 function contentOf(directory: string): readonly string[] {
