@@ -8,6 +8,7 @@ import { Command, InvalidArgumentError, Option } from "commander";
 
 import { addAgentFlags } from "./agent/command.ts";
 import { addBackup } from "./backup/program.ts";
+import { addCerts } from "./certs/program.ts";
 import { addChain } from "./chain/program.ts";
 import { overClient, overHttp } from "./cluster/flags.ts";
 import { addDefault } from "./default-command.ts";
@@ -69,6 +70,7 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addMembers(root, terminal, onEnd);
   addConsensus(root, terminal, onEnd);
   addBackup(root, terminal, onEnd);
+  addCerts(root, terminal, onEnd);
   addKv(root, terminal, onEnd);
   addLocks(root, terminal, onEnd);
   addTx(root, terminal, onEnd);
