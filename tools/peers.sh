@@ -36,6 +36,7 @@ declare -A recipes=(
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
+  [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
@@ -44,11 +45,12 @@ declare -A recipes=(
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
+  [windows]="windows_node_under_wine 22"
   [zookeeper]="zookeeper_from_spark 4.1.2"
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests redis spark)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests redis spark windows)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf
@@ -70,7 +72,7 @@ install_debian_packages() {
   echo "installing Debian's packages"
   [ "$EUID" = 0 ] || sudo=(sudo)
   "${sudo[@]}" apt-get update -qq
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${debian_packages[@]}" >/dev/null
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@" "${debian_packages[@]}" >/dev/null
 }
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
@@ -193,6 +195,15 @@ zookeeper_from_spark() {
   mkdir jars
   mv spark/{zookeeper,netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
   rm -r spark
+}
+
+# Installs Debian's Wine on the system, and here Node's Windows build and a Wine prefix to run it in.
+windows_node_under_wine() {
+  debian_packages=(wine wine64)
+  install_debian_packages --no-install-recommends
+  from_conda --platform win-64 "nodejs=$1"
+  # Node refuses to start on Wine's default version of Windows. The override keeps Wine from downloading .NET and Gecko.
+  WINEPREFIX=$PWD/prefix WINEDEBUG=-all WINEDLLOVERRIDES=mscoree,mshtml= wine winecfg -v win10 9>&-
 }
 
 # Builds an earlier commit of this repository, for the rolling upgrade test.

@@ -6,7 +6,7 @@ export { type ConnectionState } from "./connection-state.ts";
 export { type EveryOptions, type Run } from "./every.ts";
 export { type Entry, type Keys } from "./keys.ts";
 export { type LiveMap, type OnChange } from "./live-map.ts";
-export { type Lock, type LockOptions, type Tried } from "./lock.ts";
+export { type Lock, type LockOptions, processName, type Tried } from "./lock.ts";
 export {
   type CloseOptions,
   connect,

@@ -32,6 +32,7 @@ function locking(openSession: () => Promise<Session>): Locking {
   return {
     service: { hasLockDelay: true, openSession } as unknown as Service,
     stop: new AbortController().signal,
+    defaultValue: "",
   };
 }
 

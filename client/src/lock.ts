@@ -3,6 +3,8 @@
  * previous holder's.
  */
 
+import { hostname } from "node:os";
+
 import { hasCode, QuorateError } from "@quorate/calls";
 
 import { checkKey, type Keys } from "./keys.ts";
@@ -23,7 +25,10 @@ export interface LockOptions {
    * leader's signal.
    */
   readonly signal?: AbortSignal;
-  /** Text that other clients can read from the lock's key, such as the holder's address. Default empty. */
+  /**
+   * Text that other clients can read from the lock's key, such as the holder's address. By default it names this host
+   * and process, as in `web-1 pid 4242`. On Chubby, where the text replaces the file's contents, there is no default.
+   */
   readonly value?: string;
   /**
    * The lock-delay: how many seconds the next holder waits after the lock is lost, so that your work has time to stop.
@@ -90,11 +95,18 @@ export interface Locking {
   readonly service: Service;
   /** Cancels the wait for a lock, or asks running work to stop. A held lock is kept until the work has finished. */
   readonly stop: AbortSignal;
+  /** The value of a lock whose options have none. */
+  readonly defaultValue: string;
 }
 
 const MOST_DELAY_SECONDS = 60;
 /** The holder behind each `Lock`. It is kept here, because users' code receives the `Lock` and must not reach the holder. */
 const holders = new WeakMap<Lock, Holder>();
+
+/** Names this process for people who want to know who holds a lock. */
+export function processName(): string {
+  return `${hostname()} pid ${process.pid}`;
+}
 
 /**
  * Whether a lock is certainly still held. Unlike the lock's signal, this checks the clock, so it is correct even right
@@ -139,7 +151,8 @@ export class Holder {
     options: LockOptions,
     ifFree: boolean = false,
   ): Promise<Holder> {
-    const { ttl = TTL_SECONDS, value = "", delay = 0, shared: isShared = false } = options;
+    const { ttl = TTL_SECONDS, delay = 0, shared: isShared = false } = options;
+    const { value = locking.defaultValue } = options;
     checkKey(name);
     checkTtl(ttl);
     if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {

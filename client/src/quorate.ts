@@ -5,14 +5,22 @@ import { setMaxListeners } from "node:events";
 import { type ClientTls, closed } from "@quorate/calls";
 import type { Dial } from "@quorate/grpc/client";
 
-import { readAddresses } from "./addresses.ts";
+import { type Addresses, readAddresses } from "./addresses.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import { Etcd } from "./etcd/etcd.ts";
 import { every, type EveryOptions, type Run } from "./every.ts";
 import type { Entry, Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { LiveMap, type OnChange } from "./live-map.ts";
-import { Holder, type Lock, type Locking, type LockOptions, type Tried, withLock } from "./lock.ts";
+import {
+  Holder,
+  type Lock,
+  type Locking,
+  type LockOptions,
+  processName,
+  type Tried,
+  withLock,
+} from "./lock.ts";
 import { checkDataKey, isData } from "./queue.ts";
 import {
   discover,
@@ -33,6 +41,7 @@ import type {
 } from "./service.ts";
 import { serviceAt } from "./services.ts";
 import { anyOf, atMost } from "./signals.ts";
+import { Spans } from "./spans.ts";
 import { checkTtl, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
@@ -83,7 +92,8 @@ export function connect(
   options: ConnectOptions = {},
 ): Quorate {
   const { timeoutMs = TIMEOUT_MS } = options;
-  return new Quorate(serviceAt(readAddresses(addresses), { ...options, timeoutMs }), timeoutMs);
+  const cluster = readAddresses(addresses);
+  return new Quorate(serviceAt(cluster, { ...options, timeoutMs }), timeoutMs, cluster);
 }
 
 /**
@@ -103,6 +113,9 @@ export function connectThrough(
 export class Quorate {
   private readonly service: Service;
   private readonly writes: Writes;
+  private readonly spans: Spans;
+  /** Whether this client's locks show its host and process, unless the caller gives another value. */
+  private readonly isNamed: boolean;
   private readonly leases = new Set<Session>();
   private readonly monitor: ConnectionMonitor;
   /** Writes and lock calls that are still in progress. `close` waits for them. */
@@ -111,9 +124,15 @@ export class Quorate {
   private readonly closing = new AbortController();
   private ended: Promise<void> | undefined;
 
-  /** @internal Use {@link connect}. */
-  constructor(service: Service, timeoutMs: number) {
+  /**
+   * @param addresses - Omitted in a simulation, whose course must not depend on this machine or on a tracer.
+   * @internal Use {@link connect}.
+   */
+  constructor(service: Service, timeoutMs: number, addresses?: Addresses) {
     this.timeoutMs = timeoutMs;
+    this.spans = new Spans(addresses);
+    // On Chubby, a lock's value would overwrite the contents of the lock's file.
+    this.isNamed = addresses !== undefined && addresses.protocol !== "chubby";
     setMaxListeners(0, this.closing.signal);
     this.service = service;
     this.writes = new Writes(service);
@@ -128,7 +147,7 @@ export class Quorate {
    * const rate = (await q.get("limits/rate")) ?? "100";
    */
   async get(key: string): Promise<string | undefined> {
-    return (await this.list(key))[0]?.value;
+    return (await this.read("get", key))[0]?.value;
   }
 
   /**
@@ -139,8 +158,8 @@ export class Quorate {
    * @example
    * for (const { key, value } of await q.list({ prefix: "jobs/" })) console.log(key, value);
    */
-  async list(keys: Keys): Promise<readonly Entry[]> {
-    return (await this.service.read(keys)).entries.filter(isData);
+  list(keys: Keys): Promise<readonly Entry[]> {
+    return this.read("list", keys);
   }
 
   /**
@@ -152,7 +171,7 @@ export class Quorate {
    * await q.put("limits/rate", "100");
    */
   put(key: string, value: string | Uint8Array): Promise<number> {
-    return this.track(this.writes.put(key, value));
+    return this.track(this.spans.request("put", () => this.writes.put(key, value)));
   }
 
   /**
@@ -165,7 +184,7 @@ export class Quorate {
    * await q.delete({ prefix: "jobs/" });
    */
   delete(keys: Keys): Promise<number> {
-    return this.track(this.writes.delete(keys));
+    return this.track(this.spans.request("delete", () => this.writes.delete(keys)));
   }
 
   /**
@@ -179,7 +198,7 @@ export class Quorate {
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
   txn<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    return this.track(this.writes.transact(work));
+    return this.track(this.spans.request("txn", () => this.writes.transact(work)));
   }
 
   /**
@@ -199,7 +218,7 @@ export class Quorate {
     const { signal: closing } = this.closing;
     const stop = signal === undefined ? closing : AbortSignal.any([closing, signal]);
     const batches = this.service.watch(keys, { after, signal: stop });
-    const first = await batches.next();
+    const first = await this.spans.request("watch", () => batches.next());
     return changesOf(first.done === true ? [] : first.value.changes, batches);
   }
 
@@ -211,7 +230,9 @@ export class Quorate {
    * limits.get("rate"); // the latest value of limits/rate
    */
   live(prefix: string, onChange: OnChange = () => {}): Promise<LiveMap> {
-    return LiveMap.open(this.service, prefix, onChange, this.closing.signal);
+    return this.spans.request("live", () =>
+      LiveMap.open(this.service, prefix, onChange, this.closing.signal),
+    );
   }
 
   /**
@@ -228,7 +249,7 @@ export class Quorate {
   async lease(ttl: number): Promise<Lease> {
     checkTtl(ttl);
     this.closing.signal.throwIfAborted();
-    const session = await this.service.openSession(ttl);
+    const session = await this.spans.request("lease", () => this.service.openSession(ttl));
     // If `close` was called while the session was being opened, it has missed this session, so end it here.
     if (this.closing.signal.aborted) {
       await session.end();
@@ -239,7 +260,7 @@ export class Quorate {
     // would remain.
     const end = (): void => void session.end().then(() => this.leases.delete(session));
     session.signal.addEventListener("abort", end, { once: true });
-    return leaseOf(session);
+    return leaseOf(session, this.spans);
   }
 
   /**
@@ -258,7 +279,9 @@ export class Quorate {
     work: (lock: Lock) => T | Promise<T>,
     options: LockOptions = {},
   ): Promise<T> {
-    return this.hold(undefined, (locking) => withLock(locking, name, work, options));
+    return this.hold(undefined, (locking) =>
+      this.spans.lock("lock", name, work, (held) => withLock(locking, name, held, options)),
+    );
   }
 
   /**
@@ -272,10 +295,12 @@ export class Quorate {
     work: (lock: Lock) => T | Promise<T>,
     options: LockOptions = {},
   ): Promise<Tried<T>> {
-    return this.hold(undefined, async (locking): Promise<Tried<T>> => {
-      const holder = await Holder.tryAcquire(locking, name, options);
-      return holder ? { isAcquired: true, value: await holder.run(work) } : { isAcquired: false };
-    });
+    return this.hold(undefined, (locking) =>
+      this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
+        const holder = await Holder.tryAcquire(locking, name, options);
+        return holder ? { isAcquired: true, value: await holder.run(held) } : { isAcquired: false };
+      }),
+    );
   }
 
   /**
@@ -300,7 +325,11 @@ export class Quorate {
     work: (permit: Lock) => T | Promise<T>,
     options: SemaphoreOptions = {},
   ): Promise<T> {
-    return this.hold(undefined, (locking) => withPermit(locking, name, permits, work, options));
+    return this.hold(undefined, (locking) =>
+      this.spans.lock("semaphore", name, work, (held) =>
+        withPermit(locking, name, permits, held, options),
+      ),
+    );
   }
 
   /**
@@ -321,7 +350,9 @@ export class Quorate {
     work: (leader: Lock) => T | Promise<T>,
     options: LockOptions = {},
   ): Promise<T> {
-    return this.hold(options.signal, (locking) => lead(locking, name, work, options));
+    return this.hold(options.signal, (locking) =>
+      lead(locking, name, this.spans.term(work), options),
+    );
   }
 
   /**
@@ -343,7 +374,9 @@ export class Quorate {
     work: (run: Run) => unknown,
     options: EveryOptions = {},
   ): Promise<void> {
-    return this.hold(options.signal, (locking) => every(locking, name, periodMs, work, options));
+    return this.hold(options.signal, (locking) =>
+      every(locking, name, periodMs, this.spans.run(work), options),
+    );
   }
 
   /**
@@ -384,7 +417,7 @@ export class Quorate {
    * console.log(election?.holders[0]?.value ?? "no leader");
    */
   locks(names: Keys): Promise<readonly LockStatus[]> {
-    return this.service.locks(names);
+    return this.spans.request("locks", () => this.service.locks(names));
   }
 
   /**
@@ -395,7 +428,7 @@ export class Quorate {
    * for (const { name, urls } of await q.members()) console.log(name, urls);
    */
   members(): Promise<readonly ClusterMember[]> {
-    return this.service.members();
+    return this.spans.request("members", () => this.service.members());
   }
 
   /**
@@ -428,6 +461,11 @@ export class Quorate {
     return this.ended;
   }
 
+  private async read(operation: "get" | "list", keys: Keys): Promise<readonly Entry[]> {
+    const { entries } = await this.spans.request(operation, () => this.service.read(keys));
+    return entries.filter(isData);
+  }
+
   private hold<T>(
     signal: AbortSignal | undefined,
     use: (locking: Locking) => Promise<T>,
@@ -435,7 +473,8 @@ export class Quorate {
     const { signal: stop, detach } = anyOf(this.closing.signal, signal);
     // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
     setMaxListeners(0, stop);
-    return this.track(use({ service: this.service, stop })).finally(detach);
+    const defaultValue = this.isNamed ? processName() : "";
+    return this.track(use({ service: this.service, stop, defaultValue })).finally(detach);
   }
 
   private track<T>(call: Promise<T>): Promise<T> {
@@ -458,7 +497,7 @@ export class Quorate {
   }
 }
 
-function leaseOf(session: Session): Lease {
+function leaseOf(session: Session, spans: Spans): Lease {
   return {
     signal: session.signal,
     get isCertain() {
@@ -466,7 +505,7 @@ function leaseOf(session: Session): Lease {
     },
     async put(key, value) {
       checkDataKey(key);
-      return session.put(key, value);
+      return spans.request("put", () => session.put(key, value));
     },
     end: () => session.end(),
     [Symbol.asyncDispose]: () => session.end(),

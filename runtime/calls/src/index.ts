@@ -9,3 +9,4 @@ export {
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
 export type { ClientTls } from "./tls.ts";
+export { type Attributes, isTracing, markFailed, type Span, traced } from "./tracing.ts";

@@ -90,7 +90,7 @@ function print(
   const rows = locks.map(({ name, isShared, holders, waiting }) => {
     const state = holders.length === 0 ? "delayed" : isShared ? "shared" : "exclusive";
     const names = holders.map(({ id, value }) =>
-      value === "" ? id : `${id} ${JSON.stringify(value.slice(0, 60))}`,
+      value === "" ? id : JSON.stringify(value.slice(0, 100)),
     );
     return [name, state, String(holders[0]?.token ?? ""), names.join(", "), String(waiting)];
   });

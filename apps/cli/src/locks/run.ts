@@ -1,9 +1,7 @@
 /** `quorate lock run` and `quorate elect`: a command that runs only while this process holds a lock. */
 
-import os from "node:os";
-
 import { hasCode, pause, QuorateError } from "@quorate/calls";
-import { connect, type Lock, type LockOptions, type Quorate } from "@quorate/client";
+import { connect, type Lock, type LockOptions, processName, type Quorate } from "@quorate/client";
 
 import type { ClientFlags } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
@@ -68,10 +66,6 @@ export async function elect(
   if (leader === undefined) terminal.warn(`quorate: ${lock.name} has no leader`);
   else terminal.write(`${leader.value}\n`);
   return leader === undefined ? EXIT.failed : EXIT.fine;
-}
-
-function processName(): string {
-  return `${os.hostname()} ${process.pid}`;
 }
 
 class Candidate {

@@ -3,7 +3,7 @@
  * `Commit`. After a conflict or a lost connection there is another attempt.
  */
 
-import { pause } from "@quorate/calls";
+import { markFailed, pause, type Span, traced } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf } from "@quorate/commit/ledger";
 
@@ -103,6 +103,9 @@ export class Run<T> {
   private readonly signal: AbortSignal | undefined;
   /** The `afterCommit` hooks of the attempt that has committed. */
   private hooks: readonly (() => unknown)[] = [];
+  /** The OpenTelemetry span of all attempts together, if the application traces. */
+  private span: Span | undefined;
+  private attempts = 0;
 
   /** @throws Error for invalid options */
   constructor(
@@ -126,7 +129,14 @@ export class Run<T> {
    * Makes attempts until one has an outcome.
    * @throws the last attempt's error
    */
-  async result(): Promise<RunResult<T>> {
+  result(): Promise<RunResult<T>> {
+    return traced("quorate.transaction", {}, (span) => {
+      this.span = span;
+      return this.resultAfterHooks();
+    });
+  }
+
+  private async resultAfterHooks(): Promise<RunResult<T>> {
     const result = await this.countedResult();
     if (this.hooks.length === 0 || result.outcome !== "committed") return result;
     const hookErrors = await callHooks(this.hooks);
@@ -138,8 +148,14 @@ export class Run<T> {
     try {
       const result = await this.retry();
       outcome = result.outcome === "unknown" ? "unknown" : "committed";
+      this.span?.setAttributes({ "quorate.transaction.id": result.tx });
+      if (this.span && outcome === "unknown") markFailed(this.span, "unavailable");
       return result;
     } finally {
+      this.span?.setAttributes({
+        "quorate.transaction.outcome": outcome,
+        "quorate.transaction.attempts": this.attempts,
+      });
       this.counts[outcome]++;
       this.contender.end();
     }
@@ -149,6 +165,7 @@ export class Run<T> {
     const { deadlineMs } = this.plan;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
+      this.attempts++;
       try {
         this.signal?.throwIfAborted();
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
@@ -203,7 +220,7 @@ export class Run<T> {
       readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
       if (standIn !== undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx)).prepare();
-      await coordination.prepare(() => perform(preparing));
+      await inPhase("prepare", tx, () => coordination.prepare(() => perform(preparing)));
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
@@ -218,7 +235,8 @@ export class Run<T> {
     }
     let ending: Ending | undefined;
     try {
-      ending = await perform(progress.commit.decide());
+      const deciding = progress.commit.decide();
+      ending = await inPhase("commit", tx, () => perform(deciding));
       if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
@@ -296,6 +314,18 @@ export class Run<T> {
       progress.awaited ?? this.coordination.participants.names,
     );
   }
+}
+
+/** Runs one phase of the two-phase commit in its own span. */
+function inPhase<T>(
+  phase: "prepare" | "commit",
+  tx: Transaction,
+  step: () => Promise<T>,
+): Promise<T> {
+  return traced(`quorate.transaction.${phase}`, { isRequest: true }, (span) => {
+    span?.setAttributes({ "quorate.transaction.participants": tx.names.join(",") });
+    return step();
+  });
 }
 
 /** @throws TypeError or RangeError for an invalid option */

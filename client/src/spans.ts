@@ -1,0 +1,98 @@
+/**
+ * The client's OpenTelemetry spans, which docs/guides/tracing.md lists. Their attributes name the operation and the
+ * lock, but never a key or a value, because either may hold a secret such as a session token.
+ */
+
+import { type Attributes, isTracing, type Span, traced } from "@quorate/calls";
+import { parseAddress } from "@quorate/net";
+
+import type { Addresses } from "./addresses.ts";
+import type { Run } from "./every.ts";
+import type { Lock } from "./lock.ts";
+
+type Work<Held, T> = (held: Held) => T | Promise<T>;
+
+export class Spans {
+  /** The attributes that describe the cluster, or undefined if this client creates no spans. */
+  private readonly cluster: Attributes | undefined;
+
+  /** @param addresses - The cluster's addresses. A simulated client passes none, because its time is not real. */
+  constructor(addresses?: Addresses) {
+    this.cluster = addresses && attributesOf(addresses);
+  }
+
+  /** Traces one call to the cluster, including its retries on other nodes. */
+  request<T>(operation: string, call: () => Promise<T>): Promise<T> {
+    if (!this.isOn) return call();
+    const attributes = { ...this.cluster, "db.operation.name": operation };
+    return traced(`quorate.${operation}`, { isRequest: true, attributes }, call);
+  }
+
+  /**
+   * Traces a call that waits for a lock, runs `work` and releases the lock. The span's `acquired` event separates the
+   * wait from the work.
+   * @param call - Makes the call. It receives the function to run under the lock.
+   */
+  lock<T, Result>(
+    operation: string,
+    name: string,
+    work: Work<Lock, T>,
+    call: (work: Work<Lock, T>) => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.isOn) return call(work);
+    const attributes = { "quorate.lock.name": name, "quorate.lock.acquired": false };
+    return traced(`quorate.${operation}`, { attributes }, (span) =>
+      call((lock) => {
+        span?.addEvent("acquired");
+        return work(this.held(lock, span));
+      }),
+    );
+  }
+
+  /** Wraps a leader's work, so that each term of office is a span. The wait for an election is not traced. */
+  term<T>(work: Work<Lock, T>): Work<Lock, T> {
+    return (lock) =>
+      this.isOn
+        ? traced("quorate.lead", {}, async (span) => work(this.held(lock, span)))
+        : work(lock);
+  }
+
+  /** Wraps a scheduled job. Each run starts a new trace, because one trace for all runs would grow without end. */
+  run(work: Work<Run, unknown>): Work<Run, unknown> {
+    return (run) => {
+      if (!this.isOn) return work(run);
+      const attributes = { "quorate.job.due": run.due, "quorate.job.missed": run.missed };
+      return traced("quorate.every", { isRoot: true, attributes }, async (span) =>
+        work(this.held(run, span)),
+      );
+    };
+  }
+
+  private get isOn(): boolean {
+    return this.cluster !== undefined && isTracing();
+  }
+
+  /** Records a held lock in its span, and returns a lock whose writes are traced. */
+  private held<Held extends Lock>(lock: Held, span: Span | undefined): Held {
+    span?.setAttributes({
+      "quorate.lock.name": lock.name,
+      "quorate.lock.acquired": true,
+      "quorate.lock.token": lock.token,
+    });
+    const writes: Pick<Lock, "put" | "delete" | "txn"> = {
+      put: (key, value) => this.request("put", () => lock.put(key, value)),
+      delete: (keys) => this.request("delete", () => lock.delete(keys)),
+      txn: (work) => this.request("txn", () => lock.txn(work)),
+    };
+    return { ...lock, ...writes };
+  }
+}
+
+function attributesOf({ protocol, endpoints }: Addresses): Attributes {
+  // A call may go to any of the endpoints, so we can name the server only if there is just one.
+  const server = endpoints.length === 1 ? parseAddress(endpoints[0]!) : undefined;
+  return {
+    "db.system.name": protocol,
+    ...(server && { "server.address": server.host, "server.port": server.port }),
+  };
+}

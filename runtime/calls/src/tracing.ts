@@ -1,0 +1,91 @@
+/**
+ * Creates OpenTelemetry spans if the application has set up tracing. See docs/guides/tracing.md.
+ *
+ * We do not import `@opentelemetry/api`, because a bundler would fail on the import if the package is missing, and
+ * every other application would pay for loading it. Instead we read the global registry through which all copies of
+ * version 1 of that package share the application's tracer provider. Without a provider, tracing costs one property
+ * lookup per call.
+ */
+
+import { QuorateError } from "./errors.ts";
+
+export type Attributes = Readonly<Record<string, string | number | boolean | undefined>>;
+
+/** The part of OpenTelemetry's `Span` that we use. */
+export interface Span {
+  setAttributes(attributes: Attributes): unknown;
+  addEvent(name: string): unknown;
+  setStatus(status: { readonly code: number }): unknown;
+  recordException(error: Error | string): unknown;
+  end(): void;
+}
+
+export interface SpanOptions {
+  /** Whether the span stands for a request to a server. Otherwise it stands for work within this process. */
+  readonly isRequest?: boolean;
+  /** Whether the span starts a new trace, even if another span is active. */
+  readonly isRoot?: boolean;
+  readonly attributes?: Attributes;
+}
+
+interface Tracer {
+  startActiveSpan<T>(
+    name: string,
+    options: { readonly kind: number; readonly root: boolean; readonly attributes: Attributes },
+    work: (span: Span) => T,
+  ): T;
+}
+
+const REGISTRY = Symbol.for("opentelemetry.js.api.1");
+
+/** The global object with OpenTelemetry's registry, which exists once the application has registered something. */
+const globals: object & {
+  readonly [REGISTRY]?: { readonly trace?: { getTracer(name: string): Tracer } };
+} = globalThis;
+
+/** Values of OpenTelemetry's `SpanKind` and `SpanStatusCode`. */
+const KIND = { internal: 0, client: 2 };
+const STATUS_ERROR = 2;
+
+/** Whether the application has registered a tracer provider. It may do so at any time, so do not keep the answer. */
+export function isTracing(): boolean {
+  return globals[REGISTRY]?.trace !== undefined;
+}
+
+/**
+ * Runs `work` in a new span, which is the parent of all spans that `work` creates. The span ends when `work` settles,
+ * and records its error. If the application does not trace, `work` is called directly and without a span.
+ */
+export function traced<T>(
+  name: string,
+  options: SpanOptions,
+  work: (span?: Span) => Promise<T>,
+): Promise<T> {
+  const tracer = globals[REGISTRY]?.trace?.getTracer("quorate");
+  if (tracer === undefined) return work();
+  const { isRequest = false, isRoot: root = false, attributes = {} } = options;
+  const kind = isRequest ? KIND.client : KIND.internal;
+  return tracer.startActiveSpan(name, { kind, root, attributes }, async (span) => {
+    try {
+      return await work(span);
+    } catch (error) {
+      span.recordException(error instanceof Error ? error : "a value that is no Error was thrown");
+      if (error instanceof QuorateError) {
+        span.setAttributes({ "quorate.outcome": error.outcome });
+        markFailed(span, error.code);
+      } else markFailed(span, error instanceof Error ? error.name : "_OTHER");
+      throw error;
+    } finally {
+      span.end();
+    }
+  });
+}
+
+/**
+ * Gives a span the status `ERROR`.
+ * @param type - The kind of error. Dashboards group by it, so it must come from a small set.
+ */
+export function markFailed(span: Span, type: string): void {
+  span.setAttributes({ "error.type": type });
+  span.setStatus({ code: STATUS_ERROR });
+}
