@@ -33,8 +33,6 @@ export type CliFault =
   /** The command has already printed why it failed. */
   | { readonly code: "reported" };
 
-const ABSENT = ': is the cluster running? See "quorate up"';
-
 /** The only error class of this package. Its message is the line that is printed. */
 export class CliError extends Error {
   override readonly name = "CliError";
@@ -54,7 +52,7 @@ export class CliError extends Error {
 function describe(fault: CliFault): string {
   switch (fault.code) {
     case "unreachable":
-      return `no answer from ${fault.endpoints.join(", ")} (${fault.reason})${fault.absent ? ABSENT : ""}`;
+      return `no answer from ${fault.endpoints.join(", ")} (${fault.reason})${fault.absent ? adviceOnAbsence(fault.endpoints) : ""}`;
     case "refused":
       return `${fault.endpoint}: ${fault.reason}`;
     case "reported":
@@ -63,4 +61,10 @@ function describe(fault: CliFault): string {
     case "usage":
       return fault.reason;
   }
+}
+
+function adviceOnAbsence([first = ""]: readonly string[]): string {
+  return first.startsWith("unix:")
+    ? ": --data-dir reaches only a running quorate etcd or quorate zookeeper; for other nodes use --endpoints"
+    : ': is the cluster running? See "quorate up"';
 }

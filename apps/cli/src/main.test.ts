@@ -46,7 +46,10 @@ test("a misspelled subcommand is an unknown command, also if there is a default 
   assert.match(await wrong("chain validatosr"), /^unknown command .* mean validators\?/);
   assert.match(await wrong("zookeeper improt d --auth a:b"), /^unknown command .* mean import\?/);
   assert.match(await wrong("zookeeper export d --auth a:b --admin h:8080"), /use http:\/\/HOST/);
-  assert.match(await wrong("members xyzzy"), /^unknown command 'xyzzy'$/);
+  assert.match(
+    await wrong("members xyzzy"),
+    /^unknown command 'xyzzy' \(the commands are list, add, /,
+  );
   assert.match(await wrong("members list n4"), /^too many arguments for 'list'/);
   assert.match(await wrong("members --jsn"), /^unknown option '--jsn'/);
   assert.match(await wrong("zookeeper zoo.cfg --auth"), /^unknown option '--auth'/);

@@ -6,9 +6,10 @@
 import { QuorateError } from "@quorate/calls";
 import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
-import { CommanderError } from "commander";
+import { type Command, CommanderError } from "commander";
 
 import { type CliError, EXIT, type ExitStatus } from "./errors.ts";
+import { explain } from "./mistakes.ts";
 import { program } from "./program.ts";
 import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
 
@@ -29,14 +30,15 @@ export async function main(
   argv: readonly string[],
   terminal: Terminal = systemTerminal(),
 ): Promise<number> {
+  let root: Command | undefined;
   try {
     let status: ExitStatus = EXIT.fine;
     const args = argv[0] === "agent" ? canonicalFlags(argv) : withoutOwnFlags(argv);
-    await program(args[0], terminal, (ended) => (status = ended)).parseAsync(args, {
-      from: "user",
-    });
+    root = program(args[0], terminal, (ended) => (status = ended));
+    await root.parseAsync(args, { from: "user" });
     return status;
   } catch (error) {
+    if (error instanceof CommanderError && root) return concludeParsing(error, root, terminal);
     return conclude(error, terminal);
   }
 }
@@ -44,6 +46,8 @@ export async function main(
 /** Inserts `--` after `quorate etcd`, so that our parser passes every flag through to etcd's flag parser. */
 function withoutOwnFlags(argv: readonly string[]): readonly string[] {
   if (argv[0] === "help" && argv[1] === "etcd") return ["etcd", "--", "--help"];
+  // The parser's own `help` reads only one word, and would describe `kv` when asked about `kv put`.
+  if (argv[0] === "help" && argv.length > 2) return [...argv.slice(1), "--help"];
   return argv[0] === "etcd" ? ["etcd", "--", ...argv.slice(1)] : argv;
 }
 
@@ -56,7 +60,6 @@ export function onOutputError(error: NodeJS.ErrnoException): never {
 }
 
 function conclude(error: unknown, terminal: Terminal): ExitStatus {
-  if (error instanceof CommanderError) return concludeParsing(error, terminal);
   if (isCliError(error)) {
     if (error.fault.code !== "reported") terminal.warn(`quorate: ${reasonOf(error)}`);
     return error.status;
@@ -100,13 +103,10 @@ function isFileError(error: unknown): error is NodeJS.ErrnoException & { path: s
 /**
  * Converts a parser error into an exit status. The parser also throws after `--help` and `--version`, with status 0.
  */
-function concludeParsing(error: CommanderError, terminal: Terminal): ExitStatus {
+function concludeParsing(error: CommanderError, root: Command, terminal: Terminal): ExitStatus {
   if (error.exitCode === 0) return EXIT.fine;
   // A command is missing, so the help was printed.
   if (error.code === "commander.help") return EXIT.usage;
-  const line = reasonOf(error)
-    .replace(/^error: /, "")
-    .replace(/\(Did you mean (.*)\?\)$/, "(did you mean $1?)");
-  terminal.warn(`quorate: ${line}; see --help`);
+  terminal.warn(`quorate: ${explain(error, root)}; see --help`);
   return EXIT.usage;
 }

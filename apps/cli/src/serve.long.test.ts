@@ -176,7 +176,12 @@ test("each port can be set, and the error names one that is in use", async (t) =
   });
   for (const { status, stderr } of await Promise.all(attempts)) {
     assert.equal(status, EXIT.passing);
-    assert.equal(stderr, `quorate: cannot listen on 127.0.0.1:${port}: the port is in use\n`);
+    assert.match(
+      stderr,
+      new RegExp(
+        `^quorate: cannot listen on 127.0.0.1:${port}: the port is in use: .*--port-base\n$`,
+      ),
+    );
   }
 });
 
@@ -197,7 +202,7 @@ test("a node starts again without --join after its first start failed", async (t
   const flags = ["serve", "--name", "n2", "--data-dir", dataDir, "--port-base", "0"];
   const joining = ["--join", `http://127.0.0.1:${port}`, "--etcd-port", `${port}`];
   const failed = await run([...flags, ...joining]);
-  assert.match(failed.stderr, /the port is in use\n$/);
+  assert.match(failed.stderr, /the port is in use: .*\n$/);
   assert.equal(failed.status, EXIT.passing);
   await new Running(t, flags).line((line) => line.startsWith("n2 serves"));
 });

@@ -44,7 +44,10 @@ export function serve(
   { config: file, ...flags }: ServeFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal);
+  return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal, {
+    portAdvice:
+      "stop the program that uses it, such as a cluster that is already running, or choose other ports with --port-base",
+  });
 }
 
 /**
@@ -65,7 +68,8 @@ export async function serveWith(
     await runNode(read, parent, terminal, hooks);
     return EXIT.fine;
   } catch (error) {
-    const reason = reasonOf(error);
+    const isInUse = error instanceof ListenError && error.inUse;
+    const reason = reasonOf(error) + (isInUse && hooks.portAdvice ? `: ${hooks.portAdvice}` : "");
     const isRemoved = error instanceof ServerError && error.data.code === "removed";
     const recoverable = isRecoverable(error);
     await parent.send(
@@ -81,6 +85,8 @@ export async function serveWith(
 
 interface NodeHooks {
   readonly logger?: Logger;
+  /** What to tell the user if a port is in use. It depends on the command, because each has its own flags for ports. */
+  readonly portAdvice?: string;
   /** Called once the node's ports are open. */
   readonly onServing?: () => void;
   /** Called once the leaders of the node's consensus groups have confirmed that it can serve clients. */

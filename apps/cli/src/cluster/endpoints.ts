@@ -56,7 +56,7 @@ export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
   const endpoints = raw.map((endpoint) =>
-    endpoint.replace(/^(https?|chubby):\/\//, "").replace(/\/$/, ""),
+    endpoint.replace(/^(https?|etcd|chubby):\/\//, "").replace(/\/$/, ""),
   );
   for (const endpoint of endpoints) {
     if (parseAddress(endpoint) !== undefined) continue;

@@ -2,11 +2,14 @@
 
 import type { Command } from "commander";
 
+import { withPort } from "./either-port.ts";
+import type { ClusterFlags } from "./endpoints.ts";
+
 /** Adds the flags of commands that use the nodes' HTTP ports. */
 export function overHttp(command: Command): Command {
   return withTls(
-    command
-      .option("--endpoints <list>", "HTTP addresses of nodes: host:port,…")
+    takingEitherPort(command, "http")
+      .option("--endpoints <list>", "addresses of nodes: host:port,… (default: QUORATE_ENDPOINTS)")
       .option("--port-base <port>", "first port of a cluster on this machine (default: 7500)")
       .option(
         "--data-dir <dir>",
@@ -34,14 +37,33 @@ export function withTls(command: Command): Command {
 /** Adds the flags of commands that connect through the client library. */
 export function overClient(
   command: Command,
-  endpoints: string = "etcd addresses of nodes: host:port,…",
+  endpoints: string = "addresses of nodes: host:port,…",
 ): Command {
   return withTls(
-    command
+    takingEitherPort(command, "etcd")
       .option("--endpoints <list>", `${endpoints} (default: QUORATE_ENDPOINTS)`)
       .option("--port-base <port>", "first port of a cluster on this machine (default: 7500)")
       .option("--user <name>", "user, if the cluster has authentication (NAME:PASSWORD also works)")
       .option("--password-file <file>", "file with the password of --user")
       .option("--json", "print JSON"),
   );
+}
+
+/** Makes a command correct `--endpoints` before it runs, if they name other ports of the nodes than the one it needs. */
+function takingEitherPort(command: Command, wanted: "http" | "etcd"): Command {
+  return command.hook("preAction", async () => {
+    const flags = command.opts<ClusterFlags>();
+    const list = flags.endpoints ?? defaultEndpoints(flags);
+    if (list) command.setOptionValue("endpoints", await withPort(wanted, list, flags));
+  });
+}
+
+/**
+ * Returns QUORATE_ENDPOINTS, unless the flags name a cluster in another way. A ZooKeeper address is left to the commands
+ * that can use one, which read the variable themselves.
+ */
+function defaultEndpoints({ dataDir, portBase }: ClusterFlags): string | undefined {
+  const list = process.env["QUORATE_ENDPOINTS"];
+  const isOverridden = dataDir !== undefined || portBase !== undefined;
+  return isOverridden || list?.includes("zookeeper://") === true ? undefined : list;
 }

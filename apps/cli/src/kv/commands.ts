@@ -57,6 +57,12 @@ export async function get(key: string, flags: GetFlags, terminal: Terminal): Pro
   else {
     const line = keysOnly ? keyLine : prefix === true ? pairLine : valueLine;
     for (const kv of response.kvs) terminal.write(line(kv));
+    if (response.kvs.length === 0 && prefix !== true && /[*/]$/.test(key)) {
+      const start = JSON.stringify(key.replace(/\*$/, ""));
+      terminal.warn(
+        `quorate: no key is named ${key}; for several keys, run quorate kv get ${start} --prefix`,
+      );
+    }
   }
   return EXIT.fine;
 }

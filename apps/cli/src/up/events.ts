@@ -89,17 +89,18 @@ function summary(
   const scheme = authority === undefined ? "http" : "https";
   const first = nodes[0]!.addresses;
   const services = Object.keys(first).filter((name) => name !== "http" && name !== "peer");
-  const role = leaders.size === 0 ? [] : ["ROLE"];
+  const role = leaders.size === 0 ? [] : ["LEADER OF"];
   const columns = ["NODE", "PID", "HTTP", ...services.map((name) => name.toUpperCase()), ...role];
   const rows = nodes.map(({ name, pid, addresses }) => {
-    const isLeader = [...leaders.values()].includes(name);
+    // Each service elects its own leader, so several nodes can lead at once.
+    const led = [...leaders].flatMap(([group, leader]) => (leader === name ? [group] : []));
     return [
       name,
       String(pid),
       `${scheme}://${addresses["http"] ?? ""}`,
       ...services.map((service) => addresses[service] ?? ""),
       ...role.map(() => {
-        return isLeader ? ({ text: "leader", colour: "green" } as const) : "follower";
+        return led.length > 0 ? ({ text: led.join(", "), colour: "green" } as const) : "-";
       }),
     ];
   });

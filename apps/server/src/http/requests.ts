@@ -36,7 +36,11 @@ export type OperationResult =
   /** The node did not answer. If `sent` is true, it may still have received and executed the request. */
   | (NoAnswer & { readonly sent: boolean });
 
-const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not a Quorate node", absent: false };
+const FOREIGN: NoAnswer = {
+  type: "noAnswer",
+  reason: "not the HTTP port of a Quorate node",
+  absent: false,
+};
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });
