@@ -97,7 +97,9 @@ export async function bundle() {
 
 function plugin({ onLoad, onResolve }, included, isEager) {
   const isIncluded = (module, directory) =>
-    included.test(module.startsWith(".") ? path.resolve(directory, module) : module);
+    included.test(
+      module.startsWith(".") ? path.resolve(directory, module).replaceAll(path.sep, "/") : module,
+    );
   onResolve({ filter: /^(\.|@quorate\/)/ }, ({ kind, path: module, resolveDir }) => {
     if (kind !== "dynamic-import" || isIncluded(module, resolveDir)) return undefined;
     const file = path.resolve(resolveDir, module);
@@ -147,6 +149,8 @@ function withOwnUrl(text, file) {
  * without those flags.
  */
 async function saveCode() {
+  // A process saves its cache when it exits, and on Windows we could only kill it. The bundles work without a cache.
+  if (process.platform === "win32") return;
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-bundle-"));
   const flags = ["--nodes", "1", "--port-base", "0", "--json"];
   const cluster = spawn(

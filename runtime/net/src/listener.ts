@@ -3,9 +3,9 @@
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
-import path from "node:path";
 
 import { type Address, formatAddress, type ServerUrl, socketPath } from "./address.ts";
+import { systemPath } from "./local-sockets.ts";
 
 /**
  * Length of the listen backlog. The system may lower it to its own limit. It is large because all clients of a failed
@@ -21,6 +21,11 @@ export interface Listener extends Address {
   readonly encryption?: "none" | "optional" | "required";
 }
 
+const REASONS: Readonly<Partial<Record<string, string>>> = {
+  EADDRINUSE: "the port is in use",
+  EADDRNOTAVAIL: "this machine has no such address",
+};
+
 /** The error for an address on which a port cannot listen. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
@@ -30,20 +35,12 @@ export class ListenError extends Error {
 
   constructor(address: Address, cause: NodeJS.ErrnoException) {
     const inUse = cause.code === "EADDRINUSE";
-    const reason = inUse ? "the port is in use" : cause.message;
+    const reason = REASONS[cause.code ?? ""] ?? cause.message;
     super(`cannot listen on ${formatAddress(address)}: ${reason}`, { cause });
     this.address = address;
     this.inUse = inUse;
   }
 }
-
-/** The longest path of a Unix socket that all systems accept. Node cuts longer ones without an error. */
-const PATH_BYTES = 103;
-/**
- * If a Unix socket's path is too long, the socket is reached through an open descriptor of its directory, via
- * `/proc/self/fd`. This map keeps those descriptors open, keyed by device and inode.
- */
-const directories = new Map<string, number>();
 
 /**
  * Converts URLs to listeners, one for each address. An address that is listed both with and without TLS accepts both.
@@ -64,7 +61,7 @@ export function listenersAt(urls: readonly ServerUrl[]): readonly Listener[] {
 /** Converts an address to the options that `listen` and `connect` of `node:net` take. */
 export function netOptions({ host, port }: Address): Address | { readonly path: string } {
   const file = socketPath({ host });
-  return file === undefined ? { host, port } : { path: shortened(file) };
+  return file === undefined ? { host, port } : { path: systemPath(file) };
 }
 
 /**
@@ -86,23 +83,9 @@ export async function bind(server: net.Server, address: Address): Promise<Addres
   return { host: address.host, port: typeof bound === "string" ? address.port : bound!.port };
 }
 
-/**
- * Returns a path to the same Unix socket that is short enough for the system.
- * @throws Error from the file system, or if this system offers no shorter path.
- */
-function shortened(file: string): string {
-  if (Buffer.byteLength(file) <= PATH_BYTES) return file;
-  const directory = path.dirname(file);
-  const found = fs.statSync(directory, { throwIfNoEntry: false });
-  // Leave it to `listen` or `connect` to report the missing directory.
-  if (found === undefined) return file;
-  if (process.platform !== "linux") throw new Error(`${file} has more than ${PATH_BYTES} bytes`);
-  const id = `${found.dev}:${found.ino}`;
-  if (!directories.has(id)) directories.set(id, fs.openSync(directory, "r"));
-  return `/proc/self/fd/${directories.get(id)}/${path.basename(file)}`;
-}
-
 async function removeStale(file: string): Promise<void> {
+  // A named pipe disappears with its process.
+  if (process.platform === "win32") return;
   if (fs.lstatSync(file, { throwIfNoEntry: false })?.isSocket() !== true) return;
   const probe = net.connect(file);
   await once(probe, "connect").catch((error: NodeJS.ErrnoException) => {

@@ -71,7 +71,8 @@ function link(wal: string, target: string, hasLog: boolean): void {
     syncDirectorySync(path.dirname(target));
     // A link that is left here leads nowhere, because the operator has moved the log to `target`.
     fs.rmSync(wal, { force: true });
-    fs.symlinkSync(target, wal);
+    // Windows allows only administrators to create symbolic links, but anyone to create a junction. Other systems ignore the type.
+    fs.symlinkSync(target, wal, "junction");
     syncDirectorySync(path.dirname(wal));
   }
   fs.rmSync(moved, { recursive: true, force: true });

@@ -39,7 +39,8 @@ export async function convertRestored(
     const wal = path.join(member, "wal");
     if (logDir !== undefined && !fs.existsSync(wal)) {
       remove(wal);
-      fs.symlinkSync(path.resolve(logDir), wal);
+      // On Windows, a junction needs no administrator, unlike a symbolic link.
+      fs.symlinkSync(path.resolve(logDir), wal, "junction");
     }
     const progress = progressOn(terminal);
     await restore({

@@ -15,6 +15,7 @@ import path from "node:path";
 import { pause } from "@quorate/calls";
 
 import { MARK_DESCRIPTOR, type ProcessRow, processTable } from "./process-table.ts";
+import { killTree } from "./windows.ts";
 
 const LEAST_POLL_MS = 10;
 const MOST_POLL_MS = 320;
@@ -77,6 +78,11 @@ export class Descendants {
   }
 
   signal(name: NodeJS.Signals): void {
+    if (process.platform === "win32") {
+      // Windows can only kill. On Ctrl-C we leave the processes alone, because the console has told all of them.
+      if (name !== "SIGINT" && this.child !== undefined) killTree(this.child);
+      return;
+    }
     const rows = this.find();
     // If no process was found, the system may have no process table, so signal the child directly.
     if (rows.length === 0) this.child?.kill(name);

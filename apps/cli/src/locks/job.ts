@@ -11,6 +11,7 @@ import { EXIT } from "../errors.ts";
 import { Descendants, newMark, withMark } from "./descendants.ts";
 import { type Inherited, underNohup } from "./inherited.ts";
 import { startWatchdog } from "./watchdog.ts";
+import { spawnOnWindows } from "./windows.ts";
 
 export interface JobOptions {
   /** Extra environment variables for the command. */
@@ -55,13 +56,19 @@ export class Job {
     let status: number;
     try {
       this.child = withMark(this.mark, env, inherited.descriptors, (options) =>
-        spawn(file, args, options),
+        process.platform === "win32"
+          ? spawnOnWindows(file, args, options)
+          : spawn(file, args, options),
       );
       watchdog.watch(this.processes.add(this.child));
       const [code, signal] = (await once(this.child, "exit")) as [number | null, NodeJS.Signals];
       status = code ?? 128 + os.constants.signals[signal];
     } catch (error) {
-      report(`cannot run ${file}: ${(error as Error).message}`);
+      // The cast is safe because `spawn` fails only with errors.
+      const { code, message } = error as NodeJS.ErrnoException;
+      report(
+        `cannot run ${file}: ${code === "ENOENT" ? "there is no such program; check its name and the PATH" : message}`,
+      );
       status = EXIT.noProgram;
     }
     this.child = undefined;

@@ -24,6 +24,7 @@ export interface ProcessRow {
 export const MARK_DESCRIPTOR = 19;
 
 export function processTable(mark: string): readonly ProcessRow[] {
+  if (process.platform === "win32") return [];
   if (!fs.existsSync("/proc/self/stat")) return fromPs(mark);
   return fs
     .readdirSync("/proc")

@@ -77,7 +77,8 @@ export class HttpPorts {
     const { settings, operations } = this.options;
     const port = this.create({ operations: () => operations().map(opened), areViewsOpen: true });
     const address = await port.listen(operatorSocket(settings.dataDir));
-    fs.chmodSync(socketPath(address)!, 0o600);
+    // On Windows the socket is a named pipe, to which only its owner and administrators may write by default.
+    if (process.platform !== "win32") fs.chmodSync(socketPath(address)!, 0o600);
     return address;
   }
 

@@ -131,7 +131,9 @@ export class EventHandlers {
 /** Returns the output of a shell command. @throws Error if it fails. */
 function runScript(command: string, self: Member, event: AgentEvent): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const child = spawn("/bin/sh", ["-c", command], {
+    const child = spawn(command, {
+      // As in Serf, the shell is `/bin/sh`, or `cmd.exe` on Windows.
+      shell: true,
       env: { ...process.env, ...environment(self, event) },
       stdio: "pipe",
     });

@@ -61,8 +61,9 @@ export class SnapshotFile implements SharedLog {
     this.file = fs.openSync(path, "a+", MODE);
     const bytes = fs.readFileSync(path);
     const end = bytes.lastIndexOf(NEWLINE) + 1;
-    // Cut off an incomplete last line, so that the next line is not appended to it.
-    if (end < bytes.length) fs.ftruncateSync(this.file, end);
+    // Cut off an incomplete last line, so that the next line is not appended to it. This goes by the path, because
+    // Windows cannot truncate a file through a descriptor that was opened for appending.
+    if (end < bytes.length) fs.truncateSync(path, end);
     this.recovered = this.parse(bytes.subarray(0, end).toString("utf8"));
   }
 
@@ -100,9 +101,14 @@ export class SnapshotFile implements SharedLog {
     // Drop the unwritten lines, because the checkpoint's records replace them too.
     this.lines = [];
     this.attempt("rewrite", () => {
-      replaceFile(this.path, Buffer.concat([...records]), MODE);
+      // Close the file first, because Windows cannot replace a file that is open.
       if (this.file !== undefined) fs.closeSync(this.file);
-      this.file = fs.openSync(this.path, "a", MODE);
+      this.file = undefined;
+      try {
+        replaceFile(this.path, Buffer.concat([...records]), MODE);
+      } finally {
+        this.file = fs.openSync(this.path, "a", MODE);
+      }
     });
   }
 
