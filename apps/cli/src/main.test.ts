@@ -46,7 +46,10 @@ test("a misspelled subcommand is an unknown command, also if there is a default 
   assert.match(await wrong("chain validatosr"), /^unknown command .* mean validators\?/);
   assert.match(await wrong("zookeeper improt d --auth a:b"), /^unknown command .* mean import\?/);
   assert.match(await wrong("zookeeper export d --auth a:b --admin h:8080"), /use http:\/\/HOST/);
-  assert.match(await wrong("members xyzzy"), /^unknown command 'xyzzy'$/);
+  assert.match(
+    await wrong("members xyzzy"),
+    /^unknown command 'xyzzy' \(the commands are list, add, /,
+  );
   assert.match(await wrong("members list n4"), /^too many arguments for 'list'/);
   assert.match(await wrong("members --jsn"), /^unknown option '--jsn'/);
   assert.match(await wrong("zookeeper zoo.cfg --auth"), /^unknown option '--auth'/);
@@ -85,7 +88,7 @@ test("a rejected request gives one line without a stack, and status 2 if a setti
 test("the command exits with these statuses", async () => {
   const usage = await run(["nonsense"]);
   assert.deepEqual([usage.status, usage.stdout], [2, ""]);
-  const both = ["--join", "127.0.0.1:7001", "--cluster", "n1=127.0.0.1:7001"];
+  const both = ["--join", "127.0.0.1:7501", "--cluster", "n1=127.0.0.1:7501"];
   const join = await run(["serve", "--name", "n1", "--data-dir", "d", ...both]);
   assert.equal(join.status, 1);
   assert.match(join.stderr, /^quorate: --cluster is only for the initial members, [^\n]+\n$/);
