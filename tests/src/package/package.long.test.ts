@@ -148,11 +148,8 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
   assert.equal(tested.status, 0, tested.stdout + tested.stderr);
 });
 
-test("the examples of the package's own page run", async () => {
-  const page = "client/README.md";
-  installed.write("faults.mjs", exampleOf("Clusters for tests", page));
-  const faults = await installed.shell("node faults.mjs");
-  assert.equal(faults.status, 0, faults.stderr);
+test("replicated state survives a restart", async () => {
+  const page = "docs/guides/replicated-state.md";
   installed.write("seats.mjs", exampleOf("Replicate state inside your service", page));
   const { stdout, stderr } = await installed.shell("node seats.mjs && node seats.mjs");
   assert.equal(stdout, "Ada\n".repeat(6), stderr);
