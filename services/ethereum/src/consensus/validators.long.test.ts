@@ -1,40 +1,59 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
+import type { EngineVocabulary, Vote } from "@quorate/blockchain";
 import { until } from "@quorate/testkit/wait";
 
-import { alice } from "../clients/node.fixture.ts";
 import { addressOf } from "./identity.ts";
-import { keyOf, type Running, startNetwork, transfer, CHAIN_MS } from "./network.fixture.ts";
+import { keyOf, type Running, startNetwork, CHAIN_MS } from "./network.fixture.ts";
 import { networkChain } from "./network-node.ts";
 
 const ETHER = 10n ** 18n;
 /** The new validator stakes as much as each initial one, so that its turn to propose comes soon. */
 const STAKE = 100_000n * ETHER;
 
-test("an account becomes a validator, is jailed, returns, and is punished for two votes", async (t) => {
+async function summaryAt({ chain }: Running, address: string) {
+  const validators = await chain.inspection!.validators();
+  return validators.find((each) => each.address === address);
+}
+
+async function becomes(node: Running, address: string, status: string): Promise<void> {
+  const hasStatus = async () => (await summaryAt(node, address))?.status === status;
+  await until(`${address} is ${status}`, hasStatus, CHAIN_MS);
+}
+
+/** The protected methods through which the consensus engine signs and sends its votes. */
+interface Voting {
+  broadcast(ctx: unknown, message: EngineVocabulary["Message"]): void;
+  signedVote(vote: Omit<Vote, "voter" | "signature">): Vote;
+}
+
+/**
+ * Makes a validator send a contradicting vote in the same message as each of its votes. A second node with the same key
+ * would not do: it mostly votes for the same block, and a vote that arrives after the decision is ignored.
+ */
+function voteTwice(t: TestContext, { chain }: Running): void {
+  // The cast is safe because this chain's engine is a `ProofOfStake`.
+  const engine = chain.engine as unknown as Voting;
+  const broadcast = engine.broadcast.bind(engine);
+  t.mock.method(engine, "broadcast", (ctx: unknown, message: EngineVocabulary["Message"]) => {
+    if (message.type !== "votes") return broadcast(ctx, message);
+    const others = message.votes.map((vote) => engine.signedVote({ ...vote, hash: "other" }));
+    broadcast(ctx, { ...message, votes: [...message.votes, ...others] });
+  });
+}
+
+test("an account becomes a validator, and is punished for two votes", async (t) => {
   const key = keyOf("n5");
   const address = addressOf(key);
-  const balance = (STAKE + ETHER).toString();
-  const alloc = { [address]: { balance }, [alice.address]: { balance } };
+  const alloc = { [address]: { balance: (STAKE + ETHER).toString() } };
   const chain = networkChain(31_337, JSON.stringify({ alloc }));
-  const network = await startNetwork(t, { kind: "proof-of-stake", chain, downtimeBlocks: 8 });
+  const network = await startNetwork(t, { kind: "proof-of-stake", chain });
   const founder = network.running.get("n1")!;
-  const summary = async (node: Running) => {
-    const validators = await node.chain.inspection!.validators();
-    return validators.find((each) => each.address === address);
-  };
-  const becomes = (status: string, node = founder) => {
-    return until(
-      `${address} is ${status}`,
-      async () => (await summary(node))?.status === status,
-      CHAIN_MS,
-    );
-  };
 
   const fifth = await network.start("n5", key);
   assert.ok(await fifth.chain.inspection!.stake("deposit", STAKE));
-  await becomes("active");
+  await becomes(founder, address, "active");
   await until(
     "the newcomer has proposed a block",
     async () => {
@@ -44,33 +63,25 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
     CHAIN_MS,
   );
 
-  await fifth.stop();
-  await becomes("jailed");
-  await network.start("n5", key);
-  await becomes("active");
-
-  // Provoke a double vote by starting a second node with the same key. The two have different transactions, so they
-  // propose different blocks, and each votes for its own.
-  const twin = await network.start("n6", key);
-  let nonce = 0;
-  await until(
-    "there is evidence",
-    async () => {
-      for (let i = 0; i < 20; i++) await transfer(twin.url, nonce++);
-      return (await summary(founder))?.status === "expelled";
-    },
-    CHAIN_MS,
-  );
-  for (const node of network.running.values()) await becomes("expelled", node);
+  // With one of five validators down, no block is decided without the newcomer's votes. So they cannot come too late.
+  await network.running.get("n4")!.stop();
+  voteTwice(t, fifth);
+  for (const node of network.running.values()) await becomes(node, address, "expelled");
   const expected = { address, power: 0, stake: "0", status: "expelled", releasedAt: 0 };
-  assert.deepEqual(await summary(founder), expected);
-  const { height } = (await founder.chain.inspection!.blocks(1))[0]!;
-  await until(
-    "the chain goes on",
-    async () => {
-      return (await founder.chain.inspection!.blocks(1))[0]!.height > height + 3;
-    },
-    CHAIN_MS,
-  );
+  assert.deepEqual(await summaryAt(founder, address), expected);
+  const height = founder.chain.stats()["height"]!;
+  const goesOn = () => Promise.resolve(founder.chain.stats()["height"]! > height + 3);
+  await until("the chain goes on", goesOn, CHAIN_MS);
+  assert.deepEqual(network.problems, []);
+});
+
+test("an absent validator is jailed, and returns when its node runs again", async (t) => {
+  const network = await startNetwork(t, { kind: "proof-of-stake", downtimeBlocks: 8 });
+  // Stop it at once. Every block then needs the three others, so none of them can be jailed for late votes.
+  await network.running.get("n4")!.stop();
+  const [founder, address] = [network.running.get("n1")!, addressOf(keyOf("n4"))];
+  await becomes(founder, address, "jailed");
+  await network.start("n4");
+  await becomes(founder, address, "active");
   assert.deepEqual(network.problems, []);
 });
