@@ -18,18 +18,17 @@ import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
 import { loadFastHashing } from "./execution/hashing.ts";
 import { Machine, type MachineOptions } from "./execution/machine.ts";
-import { type HardforkName, Rules } from "./execution/rules.ts";
+import { Rules } from "./execution/rules.ts";
 import { StateView } from "./execution/state-view.ts";
 import type { Hex } from "./execution/transactions.ts";
+import type { ExecutionParameters } from "./genesis/parameters.ts";
 import { TransactionPool } from "./pool/pool.ts";
 import { BlockStore } from "./storage/block-store.ts";
 import { type HistoryOptions, StateHistory } from "./storage/state-history.ts";
 import type { Store } from "./storage/store.ts";
 import { TrieNodes } from "./storage/trie-nodes.ts";
 
-export interface ChainSettings {
-  readonly chainId: number;
-  readonly hardfork: HardforkName;
+export interface ChainSettings extends ExecutionParameters {
   readonly genesis: Genesis;
   /** Whether a transaction may come from any account, even a contract, without a valid signature. */
   readonly impersonation?: boolean;
@@ -98,9 +97,8 @@ export class ExecutionClient {
     },
   ) {
     const { rules, chain, store, nodes, machine } = parts;
-    const { chainId, hardfork } = settings;
     this.rules = rules;
-    this.callRules = new Rules({ chainId, hardfork, anyGasLimit: true });
+    this.callRules = new Rules({ ...settings, transactionGasLimit: Number.MAX_SAFE_INTEGER });
     this.chain = chain;
     this.onMessage = settings.onMessage;
     this.store = store;
@@ -162,7 +160,7 @@ export class ExecutionClient {
 
   /** The next block's base fee. */
   get baseFee(): bigint {
-    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head);
+    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);
   }
 
   /** The next block's gas limit. */

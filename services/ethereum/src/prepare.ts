@@ -15,18 +15,23 @@ import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { readKeystore } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
+import { type ChainPlan, chainPlanOf } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
-import { chainKindOf, type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
+import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 
 export function prepare(
   host: ThreadHost,
-  settings: EthereumSettings,
+  given: EthereumSettings,
 ): ThreadService | Promise<ThreadService> {
-  const kind = chainKindOf(settings, host.founders.length);
+  const plan = chainPlanOf(given, host.founders.length);
+  const { kind, validators } = plan;
+  const settings = { ...given, validators };
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
-  return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
+  return kind === "dev"
+    ? prepareDevelopment(host, settings, plan)
+    : prepareNetwork(host, settings, plan, kind);
 }
 
 function followingFault(
@@ -45,13 +50,16 @@ function followingFault(
 
 function prepareDevelopment(
   { node, logger, tls, listenAt }: ThreadHost,
-  { chainId, ethereumOrigins: origins }: EthereumSettings,
+  { ethereumOrigins: origins }: EthereumSettings,
+  { rules, timing, genesis }: ChainPlan,
 ): ThreadService {
   let chain: DevelopmentNode | undefined;
   return {
     listen: async () => {
       chain = await DevelopmentNode.create({
-        chainId,
+        ...rules,
+        timing,
+        genesis,
         origins,
         tls,
         warnings: node.warnings,
@@ -70,6 +78,7 @@ function prepareDevelopment(
 async function prepareNetwork(
   host: ThreadHost,
   settings: EthereumSettings,
+  plan: ChainPlan,
   kind: EngineKind,
 ): Promise<ThreadService> {
   const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
@@ -89,7 +98,8 @@ async function prepareNetwork(
     ids: [group.id, group.id + 1],
     dataDir: path.join(dataDir, "ethereum"),
     kind,
-    chain: genesisOf(settings),
+    chain: networkChain(plan),
+    timing: plan.timing,
     stateHistory: historyOf(settings),
     validators: isDerived
       ? names.map((name) => addressOf(derivedKey(clusterToken, name)))
@@ -124,20 +134,6 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
   if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
   const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
-}
-
-/**
- * Returns the chain's settings, using the genesis file if there is one.
- * @throws ServerError if the file cannot be read or is invalid.
- */
-function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeof networkChain> {
-  if (genesisFile === "") return networkChain(chainId);
-  try {
-    return networkChain(chainId, readFileSync(genesisFile, "utf8"));
-  } catch (error) {
-    const reason = `--genesis-file: ${genesisFile} cannot be used: ${reasonOf(error)}`;
-    throw new ServerError({ code: "settings", reason }, error);
-  }
 }
 
 /**

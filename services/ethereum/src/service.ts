@@ -1,6 +1,7 @@
 import type { Service } from "@quorate/service";
 
-import { type EthereumSettings, fixedSettings, settings } from "./settings.ts";
+import { fixedSettings } from "./genesis/chain-plan.ts";
+import { type EthereumSettings, settings } from "./settings.ts";
 
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {

@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-
 import {
   file,
   oneOf,
@@ -10,13 +8,25 @@ import {
   wholeNumber,
 } from "@quorate/service/settings";
 
+import { RANGES } from "./genesis/parameters.ts";
+
 /** The protocols that produce the blocks of an Ethereum chain. `dev`: a single node without consensus. */
 const CHAINS = ["dev", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
 
 export interface EthereumSettings {
   /** The kind of chain. If it is empty, {@link chainKindOf} picks a default. */
   readonly chain: "" | (typeof CHAINS)[number];
-  readonly chainId: number;
+  /** This setting and the following ones are "" if they were not given. The genesis file or a default then decides. */
+  readonly chainId: number | "";
+  readonly hardfork: "prague" | "osaka" | "";
+  /** The least time between two blocks, in seconds. */
+  readonly blockPeriod: number | "";
+  /** The time between two blocks while no transaction is waiting, in seconds. */
+  readonly emptyBlockPeriod: number | "";
+  readonly blockGasLimit: number | "";
+  readonly transactionGasLimit: number | "";
+  readonly codeSizeLimit: number | "";
+  readonly freeGas: boolean;
   readonly ethereumOrigins: "*" | readonly string[];
   /**
    * The addresses of the initial validators. If the list is empty, they are derived from the names of the cluster's
@@ -43,10 +53,51 @@ export const settings: SettingTable<EthereumSettings> = {
   },
   chainId: {
     argument: "<number>",
-    description: "id of the Ethereum chain, which wallets show and signatures contain",
-    ...wholeNumber("a whole number", 1, 2 ** 32),
-    fallback: 31_337,
+    description:
+      "id of the Ethereum chain, which wallets show and signatures contain (default: 31337)",
+    ...wholeNumber("a whole number", ...RANGES.chainId),
+    fallback: "",
   },
+  hardfork: {
+    argument: "<name>",
+    description: "Ethereum hardfork whose rules apply from the first block on (default: osaka)",
+    ...oneOf(["prague", "osaka"]),
+    fallback: "",
+  },
+  blockPeriod: {
+    argument: "<seconds>",
+    description:
+      "least time between two Ethereum blocks (default: 1; with --chain dev, a block for each transaction)",
+    ...wholeNumber("a whole number of seconds", ...RANGES.seconds),
+    fallback: "",
+  },
+  emptyBlockPeriod: {
+    argument: "<seconds>",
+    description: "time between two Ethereum blocks while no transaction is waiting",
+    ...wholeNumber("a whole number of seconds", ...RANGES.seconds),
+    fallback: "",
+  },
+  blockGasLimit: {
+    argument: "<gas>",
+    description: "most gas in one Ethereum block (default: 30000000)",
+    ...wholeNumber("a whole number", ...RANGES.gas),
+    fallback: "",
+  },
+  transactionGasLimit: {
+    argument: "<gas>",
+    description: "most gas in one Ethereum transaction (default: 16777216, as in EIP-7825)",
+    ...wholeNumber("a whole number", ...RANGES.gas),
+    fallback: "",
+  },
+  codeSizeLimit: {
+    argument: "<bytes>",
+    description: "size of the largest Ethereum contract (default: 24576, as in EIP-170)",
+    ...wholeNumber("a whole number of bytes", ...RANGES.codeSize),
+    fallback: "",
+  },
+  freeGas: toggle(
+    "keep Ethereum's base fee at 0, so that accounts need no ether to send transactions",
+  ),
   ethereumOrigins: {
     argument: "<list>",
     description:
@@ -80,7 +131,7 @@ export const settings: SettingTable<EthereumSettings> = {
   },
   acceptFollowers: toggle("exchange blocks and transactions with followers at the Ethereum port"),
   genesisFile: file(
-    "genesis file in go-ethereum's format, with the initial accounts of a chain with validators",
+    "genesis file in the format of go-ethereum or Besu, with the Ethereum chain's parameters and initial accounts",
   ),
   stateHistory: {
     argument: "<blocks>",
@@ -112,25 +163,6 @@ export function chainKindOf(
 ): (typeof CHAINS)[number] {
   if (chain !== "") return chain;
   return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
-}
-
-/** Returns the settings that determine the genesis block, and so cannot change once the chain exists. */
-export function fixedSettings(
-  given: EthereumSettings,
-  founderCount: number,
-): Readonly<Record<string, string>> {
-  const chain = {
-    "--chain": chainKindOf(given, founderCount),
-    "--chain-id": String(given.chainId),
-    "--validators": given.validators.join(","),
-  };
-  try {
-    const genesis = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
-    return { ...chain, "--genesis-file": genesis.replaceAll(/\s/g, "") };
-  } catch {
-    // Ignore an unreadable genesis file here. The service reports it when it starts.
-    return chain;
-  }
 }
 
 /** A chain that has had no block for this long counts as stalled. Validators normally make one every few seconds. */

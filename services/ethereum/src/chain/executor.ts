@@ -27,6 +27,7 @@ import {
   maximumCost,
   tipOf,
 } from "../execution/transactions.ts";
+import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
 
@@ -76,12 +77,6 @@ export type Verdict =
   | { readonly type: "valid"; readonly block: ExecutedBlock }
   | { readonly type: "invalid"; readonly reason: string };
 
-/**
- * The floor for the base fee. EIP-1559 cannot lower a fee of 7 wei any further, because the decrease rounds to zero.
- * The floor keeps the fee from ever being 0. Clients would then send legacy transactions, which cannot carry their
- * authorizations.
- */
-const LOWEST_BASE_FEE = 7n;
 /**
  * The maximum size of a block (EIP-7934): the beacon chain's limit of 10 MiB, less 2 MiB for a beacon block's other
  * parts.
@@ -252,7 +247,8 @@ export function encodePayload({ block }: ExecutedBlock): Uint8Array {
   return RLP.encode([header, transactions]);
 }
 
-export function nextBaseFee({ block: { header } }: ExecutedBlock): bigint {
+export function nextBaseFee({ block: { header } }: ExecutedBlock, rules: Rules): bigint {
+  if (rules.freeGas) return 0n;
   const fee = header.calcNextBaseFee();
   return fee < LOWEST_BASE_FEE ? LOWEST_BASE_FEE : fee;
 }
@@ -268,7 +264,7 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
     mixHash: proposal.random,
     extraData: new Uint8Array(0),
     gasLimit: proposal.gasLimit ?? header.gasLimit,
-    baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent),
+    baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent, rules),
     excessBlobGas: header.calcNextExcessBlobGas(rules),
   };
 }

@@ -21,6 +21,8 @@ import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
+import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
+import type { BlockTiming } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
@@ -28,7 +30,6 @@ import { summariesOf, type ValidatorSummary } from "../staking/validator-summary
 import { LevelStore } from "../storage/level-store.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
 import { createEngine, type EngineKind } from "./engines.ts";
-import { readGenesis } from "./genesis-file.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -47,6 +48,8 @@ export interface NetworkOptions {
   readonly dataDir: string;
   readonly kind: EngineKind;
   readonly chain: ChainSettings;
+  /** When the engine creates blocks. It must be the same on every node. */
+  readonly timing?: BlockTiming;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   /** The addresses of the initial validators. They must be the same on every node. */
@@ -71,22 +74,13 @@ export interface NetworkOptions {
 }
 
 /**
- * Returns the settings of a new chain, which are the same on every node with the same chain id. By default the
- * development accounts are funded. Their keys are public, so the ether on such a chain has no value.
- * @param genesisFile - The contents of a genesis file, to start with other accounts.
+ * Returns the settings of a new chain. Unless a genesis file lists other accounts, the development accounts are funded.
+ * Their keys are public, so the ether on such a chain has no value.
  */
-export function networkChain(chainId: number, genesisFile?: string): ChainSettings {
-  const usual = {
-    accounts: new Map([
-      ...fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys()),
-      CREATEX_DEPLOYER,
-    ]),
-    timestamp: BEGIN,
-    gasLimit: 30_000_000n,
-    baseFeePerGas: 1_000_000_000n,
-  };
-  const genesis = genesisFile === undefined ? usual : readGenesis(genesisFile, usual);
-  return { chainId, hardfork: "osaka", genesis };
+export function networkChain(plan: Pick<ChainPlan, "rules" | "genesis">): ChainSettings {
+  const funded = fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys());
+  const usual = { accounts: new Map([...funded, CREATEX_DEPLOYER]), timestamp: BEGIN };
+  return { ...plan.rules, genesis: genesisOf(plan, usual) };
 }
 
 /**
@@ -145,7 +139,7 @@ export class NetworkNode {
       validators,
       downtimeBlocks,
       signer,
-      first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain) },
+      first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
     });
     this.engine = engine;
     this.genesis = genesisHash;
@@ -433,17 +427,17 @@ async function openExecution(
  */
 function flagsOf({ kind, chain, validators }: NetworkOptions): string {
   const flags = `--chain ${kind} --chain-id ${chain.chainId} --validators ${validators.join(",")}`;
-  return `${flags}, and the same --genesis-file if there is one`;
+  return `${flags}, and the same --genesis-file and chain parameters, if there are any`;
 }
 
 /**
- * Serializes the chain's rules and initial accounts. The result goes into the engine's genesis block, so that chains
+ * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
  * with different settings get different hashes.
  */
-function fingerprintOf({ chainId, hardfork, genesis }: ChainSettings): Uint8Array {
+function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
   const text = JSON.stringify(
-    { chainId, hardfork, ...genesis, accounts },
+    { ...rules, ...timing, ...genesis, accounts },
     (_key, value: unknown) => {
       return typeof value === "bigint" ? value.toString() : value;
     },

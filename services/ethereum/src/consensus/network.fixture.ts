@@ -72,7 +72,7 @@ export class Network {
           node,
           ids: [group.id, group.id + 1],
           dataDir: path.join(dataDir, "ethereum"),
-          chain: networkChain(31_337),
+          chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
           stateHistory: 8,
           validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
           origins: [],

@@ -9,8 +9,10 @@
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 
-import { hashOf, type Hex } from "../execution/transactions.ts";
+import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
+import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
+import { Rejection } from "../pool/rejection.ts";
 
 /**
  * Maximum number of transactions that one call of `sendAgain` resends. The limit applies separately to our own clients'
@@ -36,9 +38,14 @@ export class OwnTransactions {
 
   /**
    * Adds a client's transaction to the pool, and sends it to the other nodes.
-   * @throws Rejection if the pool refuses it.
+   * @throws Rejection if the pool refuses it, or if its fee is so low that no block could ever include it.
    */
   async add(tx: TypedTransaction): Promise<Hex> {
+    if (!this.client.rules.freeGas && feeCapOf(tx) < LOWEST_BASE_FEE) {
+      throw new Rejection(
+        `transaction underpriced: the base fee is never below ${LOWEST_BASE_FEE} wei, because this chain was not founded with --free-gas`,
+      );
+    }
     const hash = await this.client.pool.add(tx);
     this.waiting.add(hash);
     this.send(tx.serialize());

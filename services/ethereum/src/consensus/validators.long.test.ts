@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import type { EngineVocabulary, Vote } from "@quorate/blockchain";
 import { until } from "@quorate/testkit/wait";
 
+import { readGenesisFile } from "../genesis/genesis-file.ts";
 import { addressOf } from "./identity.ts";
 import { keyOf, type Running, startNetwork, CHAIN_MS } from "./network.fixture.ts";
 import { networkChain } from "./network-node.ts";
@@ -47,7 +48,8 @@ test("an account becomes a validator, and is punished for two votes", async (t) 
   const key = keyOf("n5");
   const address = addressOf(key);
   const alloc = { [address]: { balance: (STAKE + ETHER).toString() } };
-  const chain = networkChain(31_337, JSON.stringify({ alloc }));
+  const { genesis } = readGenesisFile(JSON.stringify({ alloc }));
+  const chain = networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis });
   const network = await startNetwork(t, { kind: "proof-of-stake", chain });
   const founder = network.running.get("n1")!;
 

@@ -14,6 +14,7 @@ import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import type { Proposal } from "../chain/executor.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
+import type { BlockTiming } from "../genesis/parameters.ts";
 import { UNPAYABLE } from "../pool/drop.ts";
 import { Rejection } from "../pool/rejection.ts";
 import { invalidParams } from "../rpc/errors.ts";
@@ -125,14 +126,35 @@ export class DevelopmentChain {
     });
   }
 
-  /** Starts mining blocks at an interval, or stops doing so if `interval` is undefined. */
-  mineEvery(interval: Interval | undefined): void {
+  /**
+   * Applies the block periods that the chain was started with. A block period turns automine off. Without one, the chain
+   * checks every second whether an empty block is due.
+   */
+  keepTime({ blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty }: BlockTiming): void {
+    if (period === undefined && empty === undefined) return;
+    this.automine = period === undefined;
+    const ms = 1000 * (period ?? 1);
+    let { head } = this.client.chain;
+    let idleMs = 0;
+    this.mineEvery([ms, ms], () => {
+      idleMs = head === this.client.chain.head ? idleMs + ms : ms;
+      head = this.client.chain.head;
+      const isWaiting = period !== undefined && this.client.candidates().length > 0;
+      return isWaiting || idleMs >= 1000 * (empty ?? 0);
+    });
+  }
+
+  /**
+   * Starts mining blocks at an interval, or stops doing so if `interval` is undefined.
+   * @param isWanted - Decides at the end of each interval whether to mine a block.
+   */
+  mineEvery(interval: Interval | undefined, isWanted: () => boolean = () => true): void {
     clearTimeout(this.timer);
     this.interval = interval;
     if (interval === undefined) return;
     const onDue = (): void => {
-      this.mineEvery(interval);
-      this.mine().catch(this.onError);
+      this.mineEvery(interval, isWanted);
+      if (isWanted()) this.mine().catch(this.onError);
     };
     this.timer = setTimeout(onDue, randomInt(interval[0], interval[1] + 1));
   }

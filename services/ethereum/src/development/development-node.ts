@@ -11,10 +11,14 @@ import type { Registry } from "prom-client";
 import { numberOf } from "../chain/executed-block.ts";
 import { type ChainInspection, inspectionOf } from "../consensus/inspection.ts";
 import { ExecutionClient } from "../execution-client.ts";
-import type { Genesis } from "../execution/genesis-state.ts";
-import type { HardforkName } from "../execution/rules.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
+import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
+import {
+  type BlockTiming,
+  DEFAULT_CHAIN_ID,
+  type ExecutionParameters,
+} from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { settings } from "../settings.ts";
 import { MemoryStore } from "../storage/store.ts";
@@ -25,11 +29,12 @@ import { developmentMethods } from "./methods.ts";
 import { REQUEST_BYTES } from "./saved-state.ts";
 import { Wallet } from "./wallet.ts";
 
-export interface DevelopmentOptions {
-  /** The chain id. Default: 31337, as on other development chains. */
-  readonly chainId?: number;
-  /** The hardfork whose rules apply. Default: `osaka`. */
-  readonly hardfork?: HardforkName;
+/** The chain id is 31337 by default, as on other development chains, and the hardfork is Osaka. */
+export interface DevelopmentOptions extends Partial<ExecutionParameters> {
+  /** Mines blocks at an interval. By default, each transaction gets its own block and there are no empty ones. */
+  readonly timing?: BlockTiming;
+  /** The contents of block 0. Its accounts come in addition to the funded ones. */
+  readonly genesis?: ChainPlan["genesis"];
   /** Private keys of the funded accounts. Default: those of Hardhat and Foundry. */
   readonly keys?: readonly Hex[];
   /** The origins of the web pages that may use the node. Default: all. */
@@ -45,8 +50,6 @@ export interface DevelopmentOptions {
 }
 
 const DEFAULTS = defaultsOf(settings);
-const GAS_LIMIT = 30_000_000n;
-const GWEI = 1_000_000_000n;
 /**
  * The client version starts with "anvil" because Hardhat's test helpers refuse any node that is not named like
  * Hardhat's or Foundry's.
@@ -67,6 +70,7 @@ export class DevelopmentNode {
     const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
+    this.chain.keepTime(options.timing ?? {});
     const node: RpcNode = {
       client,
       send: (tx) => this.chain.send(tx),
@@ -93,16 +97,15 @@ export class DevelopmentNode {
    * const { port } = await node.listen({ host: "127.0.0.1", port: 8545 });
    */
   static async create(options: DevelopmentOptions = {}): Promise<DevelopmentNode> {
-    const { chainId = DEFAULTS.chainId, hardfork = "osaka", keys = DEVELOPMENT_KEYS } = options;
+    const { chainId = DEFAULT_CHAIN_ID, hardfork = "osaka", keys = DEVELOPMENT_KEYS } = options;
     const wallet = new Wallet(keysByAddress(keys));
-    const genesis: Genesis = {
-      accounts: fundedAccounts(wallet.addresses),
-      timestamp: Math.floor(Date.now() / 1000) - 1,
-      gasLimit: GAS_LIMIT,
-      baseFeePerGas: GWEI,
-    };
+    const { freeGas, codeSizeLimit, transactionGasLimit, genesis: given = {} } = options;
+    const rules = { chainId, hardfork, freeGas, codeSizeLimit, transactionGasLimit };
+    const accounts = new Map([...fundedAccounts(wallet.addresses), ...(given.accounts ?? [])]);
+    const usual = { accounts, timestamp: Math.floor(Date.now() / 1000) - 1 };
+    const genesis = genesisOf({ rules, genesis: { ...given, accounts } }, usual);
     const log = new ConsoleLog(options.onLog ?? console.log);
-    const settings = { chainId, hardfork, genesis, impersonation: true, onMessage: log.onMessage };
+    const settings = { ...rules, genesis, impersonation: true, onMessage: log.onMessage };
     const client = await ExecutionClient.open(new MemoryStore(), settings);
     return new DevelopmentNode(client, wallet, log, options);
   }

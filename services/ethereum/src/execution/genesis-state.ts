@@ -16,4 +16,12 @@ export interface Genesis {
   readonly timestamp: number;
   readonly gasLimit: bigint;
   readonly baseFeePerGas: bigint;
+  /** Further header fields from a genesis file. They affect only the hash of block 0. */
+  readonly header?: {
+    readonly coinbase?: Hex;
+    readonly difficulty?: bigint;
+    readonly extraData?: Hex;
+    readonly mixHash?: Hex;
+    readonly nonce?: Hex;
+  };
 }

@@ -76,7 +76,8 @@ export async function createGenesis(
   const stateRoot = await stateManager.getStateRoot();
   const { timestamp, gasLimit, baseFeePerGas } = genesis;
   const options = { common: rules };
-  const header = createBlockHeader({ stateRoot, timestamp, gasLimit, baseFeePerGas }, options);
+  const fields = { ...genesis.header, stateRoot, timestamp, gasLimit, baseFeePerGas };
+  const header = createBlockHeader(fields, options);
   const block = new Block(header, [], [], [], options);
   return { hash: bytesToHex(header.hash()), block, receipts: [], offenders: [], stateRoot };
 }

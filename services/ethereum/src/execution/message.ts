@@ -95,7 +95,13 @@ export function blockFor(message: Message, block: Block, common: Rules): Block {
 
 /** Returns a block without transactions, whose header is the given block's with `changes` applied. */
 export function emptyBlock({ header }: Block, changes: HeaderData, common: Rules): Block {
-  const data = { ...valuesArrayToHeaderData(header.raw()), ...changes };
+  // A genesis file may give block 0 values that the header of a later block must not have.
+  const reset = header.isGenesis() && {
+    difficulty: 0n,
+    nonce: new Uint8Array(8),
+    extraData: new Uint8Array(0),
+  };
+  const data = { ...valuesArrayToHeaderData(header.raw()), ...reset, ...changes };
   const options = { common };
   return new Block(createBlockHeader(data, options), [], [], [], options);
 }

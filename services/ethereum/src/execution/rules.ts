@@ -20,6 +20,7 @@ import { paramsEVM } from "@ethereumjs/evm";
 import { paramsTx } from "@ethereumjs/tx";
 import { paramsVM } from "@ethereumjs/vm";
 
+import type { ExecutionParameters } from "../genesis/parameters.ts";
 import { blobProofs } from "./blob-proofs.ts";
 import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
@@ -31,13 +32,6 @@ import { fastestRecovery } from "./signatures.ts";
  */
 export type HardforkName = "prague" | "osaka";
 
-export interface RulesOptions {
-  readonly chainId: number;
-  readonly hardfork: HardforkName;
-  /** Removes the gas cap per transaction (EIP-7825). This is for calls, which never go into a block. */
-  readonly anyGasLimit?: boolean;
-}
-
 const customCrypto: CustomCrypto = {
   ecrecover: fastestRecovery(),
   keccak256,
@@ -45,6 +39,8 @@ const customCrypto: CustomCrypto = {
 };
 
 export class Rules extends Common {
+  /** Whether the base fee stays at 0. */
+  readonly freeGas: boolean;
   private readonly isComplete: boolean = false;
   // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
   // `super`.
@@ -54,11 +50,20 @@ export class Rules extends Common {
   /** The names of all hardforks up to and including this chain's. */
   private readonly passed: ReadonlySet<string> | undefined;
 
-  constructor({ chainId, hardfork, anyGasLimit = false }: RulesOptions) {
+  constructor(parameters: ExecutionParameters) {
+    const { chainId, hardfork, codeSizeLimit, transactionGasLimit } = parameters;
     super({ chain: chainOf(chainId, hardfork), hardfork, customCrypto });
     for (const params of [paramsBlock, paramsTx, paramsEVM, paramsVM]) this.updateParams(params);
-    if (anyGasLimit) {
-      this.updateParams({ 7825: { maxTransactionGasLimit: Number.MAX_SAFE_INTEGER } });
+    this.freeGas = parameters.freeGas ?? false;
+    if (transactionGasLimit !== undefined) {
+      this.updateParams({ 7825: { maxTransactionGasLimit: transactionGasLimit } });
+    }
+    if (codeSizeLimit !== undefined) {
+      // The library files EIP-170's limit under the number of its hardfork, Spurious Dragon (EIP-607).
+      this.updateParams({
+        607: { maxCodeSize: codeSizeLimit },
+        3860: { maxInitCodeSize: 2 * codeSizeLimit },
+      });
     }
     const names = Object.keys(this._paramsCache);
     this.parameters = new Map(names.map((name) => [name, super.param(name)]));

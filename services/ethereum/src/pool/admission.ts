@@ -7,8 +7,11 @@ import type { Rules } from "../execution/rules.ts";
 import { decodeTransaction, feeCapOf, maximumCost, tipCapOf } from "../execution/transactions.ts";
 import { Rejection } from "./rejection.ts";
 
-/** The maximum size of an encoded transaction. */
+/** The maximum size of an encoded transaction. A chain that allows larger contracts raises it, up to `LARGEST_BYTES`. */
 const TRANSACTION_BYTES = 128 << 10;
+const LARGEST_BYTES = 1 << 20;
+/** Room for the fields that a deployment has besides its creation code. */
+const FIELD_BYTES = 1024;
 /** How far a transaction's nonce may be ahead of its sender's account nonce. */
 const NONCES_AHEAD = 1024n;
 
@@ -18,9 +21,10 @@ const NONCES_AHEAD = 1024n;
  * @throws Rejection if it is too large or malformed.
  */
 export function readTransaction(bytes: Uint8Array, rules: Rules): TypedTransaction {
-  if (bytes.length > TRANSACTION_BYTES) {
-    const limit = `limit ${TRANSACTION_BYTES}`;
-    throw new Rejection(`oversized data: transaction size ${bytes.length}, ${limit}`);
+  const deployment = Number(rules.param("maxInitCodeSize")) + FIELD_BYTES;
+  const limit = Math.max(TRANSACTION_BYTES, Math.min(deployment, LARGEST_BYTES));
+  if (bytes.length > limit) {
+    throw new Rejection(`oversized data: transaction size ${bytes.length}, limit ${limit}`);
   }
   if (bytes.length === 0) throw new Rejection("typed transaction too short");
   try {

@@ -3,8 +3,9 @@
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [
     /^trace_/,
-    "use debug_traceTransaction, debug_traceBlockByNumber or debug_traceCall with the callTracer",
+    "use debug_traceTransaction, debug_traceBlockByNumber or debug_traceCall with the callTracer or prestateTracer",
   ],
+  [/^(ots|erigon)_/, "Otterscan needs anvil or Erigon"],
   [/^(anvil|hardhat)_reorg$/, "with --chain dev, use anvil_rollback and then mine other blocks"],
   [/^(anvil|hardhat)_setChainId$/, "start the node with --chain-id"],
   [/^(anvil|hardhat)_setMinGasPrice$/, "with --chain dev, use anvil_setNextBlockBaseFeePerGas"],

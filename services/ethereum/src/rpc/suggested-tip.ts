@@ -1,6 +1,6 @@
 /**
  * Suggests the tip that a transaction should offer. It is 1 gwei, or more while the pool holds more transactions than
- * fit into a block.
+ * fit into a block. Where gas is free it is always 0, because senders may have no ether at all.
  */
 
 import { tipOf } from "../execution/transactions.ts";
@@ -16,6 +16,7 @@ const tips = new WeakMap<ExecutedBlock, bigint>();
 
 export function suggestedTip(client: ExecutionClient): bigint {
   const { chain, pool } = client;
+  if (client.rules.freeGas) return 0n;
   if (pool.size <= FEW) return GWEI;
   const tip = tips.get(chain.head) ?? tipForNextBlock(client);
   tips.set(chain.head, tip);

@@ -19,8 +19,11 @@ export function traceMethods({ client }: RpcNode): Methods {
   const blockTraces = async (params: readonly unknown[]) => {
     const block = await findBlock(client, required(params, 0));
     if (block === undefined) throw refused(`block ${String(params[0])} not found`);
-    if (block.block.isGenesis()) throw refused("genesis is not traceable");
-    const traces = await traceBlock(client, block, readTraceOptions(params[1]));
+    const options = readTraceOptions(params[1]);
+    // A block without transactions needs no replay. That includes block 0, which go-ethereum refuses to trace although
+    // indexers start there.
+    if (block.block.transactions.length === 0) return [];
+    const traces = await traceBlock(client, block, options);
     return block.block.transactions.map((tx, i) => ({ txHash: hashOf(tx), result: traces[i] }));
   };
   return {

@@ -56,7 +56,15 @@ function readTracer(given: Fields): TraceOptions["start"] {
       return (vm) => traceCalls(vm, chosen);
     }
     case "prestateTracer": {
-      const chosen = config(["diffMode", "disableCode", "disableStorage"]);
+      // Subsquid sends `onlyTopCall: false` to this tracer, too. That asks for the whole transaction, as it is traced anyway.
+      const { onlyTopCall, ...chosen } = config([
+        "diffMode",
+        "disableCode",
+        "disableStorage",
+        "onlyTopCall",
+      ]);
+      if (onlyTopCall === true)
+        throw invalidParams("onlyTopCall is only supported by the callTracer");
       return (vm) => tracePrestate(vm, chosen);
     }
     case "": {

@@ -76,7 +76,7 @@ export class Simulation {
       timestamp,
       coinbase: before.coinbase,
       gasLimit: before.gasLimit,
-      baseFeePerGas: validation ? nextBaseFee(parent) : 0n,
+      baseFeePerGas: validation ? nextBaseFee(parent, rules) : 0n,
       ...header,
     });
     const results: SimulatedCall[] = [];

@@ -1,0 +1,175 @@
+/** Reads the `config` object of a genesis file: the chain's id, its hardfork, its limits and its consensus protocol. */
+
+import { type BlockTiming, RANGES } from "./parameters.ts";
+import type { Section } from "./section.ts";
+
+export interface ChainConfig {
+  readonly chainId: number | undefined;
+  /** The latest hardfork that the file names, if it is one that this node can run. */
+  readonly hardfork: "prague" | "osaka" | undefined;
+  /** The key of the latest hardfork that the file names, such as `londonBlock`. */
+  readonly lastFork: string | undefined;
+  readonly freeGas: boolean | undefined;
+  readonly codeSizeLimit: number | undefined;
+  /** The kind of chain that the file's consensus section maps to. */
+  readonly kind: (typeof ENGINES)[keyof typeof ENGINES] | undefined;
+  readonly timing: BlockTiming;
+}
+
+const ENGINES = {
+  clique: "proof-of-authority",
+  qbft: "proof-of-stake",
+  ibft2: "proof-of-stake",
+} as const;
+
+/** The keys that schedule a hardfork, oldest first. */
+const FORKS = [
+  "homesteadBlock",
+  "daoForkBlock",
+  "eip150Block",
+  "eip155Block",
+  "eip158Block",
+  "byzantiumBlock",
+  "constantinopleBlock",
+  "constantinopleFixBlock",
+  "petersburgBlock",
+  "istanbulBlock",
+  "muirGlacierBlock",
+  "berlinBlock",
+  "londonBlock",
+  "arrowGlacierBlock",
+  "grayGlacierBlock",
+  "mergeNetsplitBlock",
+  "shanghaiTime",
+  "cancunTime",
+  "pragueTime",
+  "osakaTime",
+];
+
+/** Ethereum's own blob limits, which are the only ones that this node runs. */
+const BLOB_SCHEDULE = {
+  cancun: { target: 3, max: 6, baseFeeUpdateFraction: 3_338_477 },
+  prague: { target: 6, max: 9, baseFeeUpdateFraction: 5_007_716 },
+  osaka: { target: 6, max: 9, baseFeeUpdateFraction: 5_007_716 },
+};
+
+/** Keys that are accepted only with the value that describes what this node does anyway. */
+const FIXED: readonly (readonly [key: string, value: number | boolean | string, reason: string])[] =
+  [
+    ["terminalTotalDifficulty", 0, "the chain has no mining phase before a merge"],
+    ["terminalTotalDifficultyPassed", true, "the chain has no mining phase before a merge"],
+    ["depositContractAddress", 0, "no beacon chain reads deposits"],
+    [
+      "withdrawalRequestContractAddress",
+      "0x00000961ef480eb55e80d19ad83579a64c007002",
+      "EIP-7002 says so",
+    ],
+    [
+      "consolidationRequestContractAddress",
+      "0x0000bbddc7ce488642fb579f8b00f3a590007251",
+      "EIP-7251 says so",
+    ],
+    ["fixedBaseFee", false, "the base fee either follows EIP-1559 or is 0 (zeroBaseFee)"],
+    ["evmStackSize", 1024, "the EVM has no other stack size"],
+    ["ecCurve", "secp256k1", "accounts use no other curve"],
+  ];
+
+/** @param timestamp - The time of block 0. A hardfork that is scheduled no later than this applies from the start. */
+export function readConfig(config: Section, timestamp: number): ChainConfig {
+  const lastFork = readForks(config, timestamp);
+  const result = {
+    chainId: config.number("chainId", ...RANGES.chainId),
+    hardfork: lastFork === "osakaTime" ? "osaka" : lastFork === "pragueTime" ? "prague" : undefined,
+    lastFork,
+    freeGas: config.flag("zeroBaseFee"),
+    codeSizeLimit: config.number("contractSizeLimit", ...RANGES.codeSize),
+    ...readEngine(config),
+  } as const;
+  for (const [key, value, reason] of FIXED) config.only(key, value, reason);
+  checkBlobSchedule(config.section("blobSchedule"));
+  // These two keys describe events in the history of Ethereum's main network. They mean nothing at block 0.
+  config.flag("daoForkSupport");
+  config.bytes("eip150Hash", 32);
+  config.never("ethash", "remove it, and pass --chain proof-of-work if you want mining");
+  config.never("transitions", "a chain keeps the parameters with which it began");
+  config.never("discovery", "nodes find each other through --join or --follow");
+  config.never("maxCodeSizeConfig", "use contractSizeLimit, in bytes");
+  config.end();
+  return result;
+}
+
+/** Checks that every hardfork applies from block 0, and returns the key of the latest one. */
+function readForks(config: Section, timestamp: number): string | undefined {
+  let last;
+  for (const key of FORKS) {
+    const start = config.bigint(key);
+    if (start === undefined) continue;
+    last = key;
+    if (start <= (key.endsWith("Time") ? timestamp : 0)) continue;
+    config.refuse(key, "must be 0, because a chain runs one hardfork from its first block on");
+  }
+  return last;
+}
+
+function checkBlobSchedule(schedule: Section | undefined): void {
+  for (const [fork, limits] of Object.entries(BLOB_SCHEDULE)) {
+    const given = schedule?.section(fork);
+    for (const [key, value] of Object.entries(limits)) {
+      given?.only(key, value, "the blob limits are those of Ethereum");
+    }
+    given?.end();
+  }
+  schedule?.end();
+}
+
+function readEngine(config: Section): Pick<ChainConfig, "kind" | "timing"> {
+  let found: Pick<ChainConfig, "kind" | "timing"> = { kind: undefined, timing: {} };
+  for (const [name, kind] of Object.entries(ENGINES)) {
+    const section = config.section(name);
+    if (section === undefined) continue;
+    if (found.kind !== undefined) config.refuse(name, "is a second consensus protocol: keep one");
+    found = { kind, timing: name === "clique" ? readClique(section) : readBft(section) };
+    section.end();
+  }
+  return found;
+}
+
+/** Reads Clique's settings, for which go-ethereum and Besu have different names. */
+function readClique(section: Section): BlockTiming {
+  section.only(
+    "createemptyblocks",
+    true,
+    "an idle chain still has blocks: see --empty-block-period",
+  );
+  return {
+    blockPeriodSeconds:
+      section.number("period", ...RANGES.seconds) ??
+      section.number("blockperiodseconds", ...RANGES.seconds),
+    epochBlocks: readEpoch(section),
+  };
+}
+
+function readBft(section: Section): BlockTiming {
+  section.only("blockreward", 0, "validators earn only tips");
+  section.only("policy", 0, "validators always take turns");
+  for (const key of ["ceil2Nby3Block", "testQBFTBlock"])
+    section.only(key, 0, "the protocol never changes");
+  section.never("miningbeneficiary", "a block's tips go to its proposer");
+  section.never("validatorcontractaddress", "validators are chosen with quorate chain vote");
+  const blockPeriodSeconds = section.number("blockperiodseconds", ...RANGES.seconds);
+  const [, longest] = RANGES.seconds;
+  const empty =
+    section.number("emptyblockperiodseconds", 0, longest) ??
+    section.number("xemptyblockperiodseconds", 0, longest);
+  return {
+    blockPeriodSeconds,
+    // In Besu, 0 means that empty blocks come as often as other blocks.
+    emptyBlockPeriodSeconds: empty === 0 ? (blockPeriodSeconds ?? 1) : empty,
+    requestTimeoutSeconds: section.number("requesttimeoutseconds", ...RANGES.seconds),
+    epochBlocks: readEpoch(section),
+  };
+}
+
+function readEpoch(section: Section): number | undefined {
+  return section.number("epoch", 2, 2 ** 32) ?? section.number("epochlength", 2, 2 ** 32);
+}

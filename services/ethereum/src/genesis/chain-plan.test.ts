@@ -1,0 +1,179 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, test } from "node:test";
+
+import { defaultsOf } from "@quorate/service/settings";
+import { pad, toRlp } from "viem";
+
+import { type EthereumSettings, settings } from "../settings.ts";
+import { chainPlanOf, fixedSettings } from "./chain-plan.ts";
+
+const directory = mkdtempSync(path.join(tmpdir(), "quorate-genesis-"));
+after(() => rmSync(directory, { recursive: true }));
+
+function given(file: object, flags: Partial<EthereumSettings> = {}): EthereumSettings {
+  const genesisFile = path.join(directory, "genesis.json");
+  writeFileSync(genesisFile, JSON.stringify(file));
+  return { ...defaultsOf(settings), genesisFile, ...flags };
+}
+
+const planOf = (file: object, flags?: Partial<EthereumSettings>) =>
+  chainPlanOf(given(file, flags), 1);
+const VALIDATORS = [
+  pad("0x94", { size: 20 }),
+  pad("0xc0", { size: 20 }),
+  pad("0x01", { size: 20 }),
+];
+const [ACCOUNT = "0x"] = VALIDATORS;
+
+test("a QBFT file of Besu sets the chain's rules, timing, validators and accounts", () => {
+  const qbft = {
+    blockperiodseconds: 2,
+    emptyBlockPeriodSeconds: 60,
+    requesttimeoutseconds: 4,
+    epochlength: 30_000,
+  };
+  const forks = { constantinoplefixblock: 0, londonBlock: 0, pragueTime: 0 };
+  const extraData = toRlp([pad("0x"), VALIDATORS, [], "0x", []]);
+  const account = {
+    balance: "1000",
+    nonce: "0x1",
+    code: "0x00",
+    storage: { "0x01": "0x02" },
+    comment: "ours",
+  };
+  const plan = planOf({
+    config: { chainId: 1337, zeroBaseFee: true, contractSizeLimit: 2_147_483_647, qbft, ...forks },
+    nonce: "0x0",
+    timestamp: "0x10",
+    gasLimit: "0x1fffffffffffff",
+    difficulty: "0x1",
+    number: "0x0",
+    parentHash: pad("0x"),
+    baseFeePerGas: null,
+    extraData,
+    alloc: { [ACCOUNT.slice(2)]: account },
+  });
+  const storage = { [pad("0x01")]: pad("0x02") };
+  assert.deepEqual(plan, {
+    kind: "proof-of-stake",
+    validators: VALIDATORS,
+    rules: {
+      chainId: 1337,
+      hardfork: "prague",
+      freeGas: true,
+      codeSizeLimit: 2_147_483_647,
+      transactionGasLimit: undefined,
+    },
+    timing: {
+      blockPeriodSeconds: 2,
+      emptyBlockPeriodSeconds: 60,
+      requestTimeoutSeconds: 4,
+      epochBlocks: 30_000,
+    },
+    genesis: {
+      accounts: new Map([[ACCOUNT, { balance: 1000n, nonce: 1n, code: "0x00", storage }]]),
+      timestamp: 16,
+      gasLimit: 2n ** 53n - 1n,
+      baseFeePerGas: undefined,
+      header: { difficulty: 1n, extraData, nonce: "0x0000000000000000" },
+    },
+  });
+});
+
+test("a Clique file of go-ethereum founds a chain by proof of authority", () => {
+  const extradata = `0x${"00".repeat(32)}${VALIDATORS.map((each) => each.slice(2)).join("")}${"00".repeat(65)}`;
+  const file = { config: { berlinBlock: 0, clique: { period: 5, epoch: 100 } }, extradata };
+  const { kind, validators, timing, rules } = planOf(file, { hardfork: "osaka" });
+  assert.deepEqual([kind, validators, rules.hardfork], ["proof-of-authority", VALIDATORS, "osaka"]);
+  assert.deepEqual([timing.blockPeriodSeconds, timing.epochBlocks], [5, 100]);
+  assert.equal(planOf(file, { hardfork: "osaka", chain: "dev" }).kind, "dev");
+});
+
+test("the validators of extraData are found for every length of their list", () => {
+  for (let count = 1; count <= 20; count++) {
+    const validators = Array.from({ length: count }, (_, i) => pad(`0x${10 + i}`, { size: 20 }));
+    const extraData = toRlp([pad("0x"), validators, "0x", "0x00000000", []]);
+    assert.deepEqual(planOf({ config: { ibft2: {} }, extraData }).validators, validators);
+  }
+});
+
+test("a key that cannot be honoured is refused by its name", () => {
+  const cases: readonly (readonly [object, RegExp])[] = [
+    [{ config: { chainID: 1, chainId: 2 } }, /config\.chainId appears twice/],
+    [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*osakaTime/],
+    [{ config: { londonBlock: 5, osakaTime: 0 } }, /config\.londonBlock must be 0/],
+    [{ config: { osakaTime: 9 }, timestamp: 8 }, /config\.osakaTime must be 0/],
+    [
+      { config: { bpo1Time: 0, isQuorum: true } },
+      /config\.bpo1Time is not .*config\.isQuorum is not/,
+    ],
+    [{ config: { ethash: {} } }, /config\.ethash .*proof-of-work/],
+    [{ config: { clique: {}, qbft: {} } }, /config\.qbft is a second/],
+    [{ config: { clique: { period: 0 } } }, /config\.clique\.period is 0/],
+    [{ config: { qbft: { blockreward: "5" } } }, /config\.qbft\.blockreward must be 0/],
+    [{ config: { qbft: { blockperiod: 1 } } }, /config\.qbft\.blockperiod is not supported/],
+    [{ config: { qbft: { blockperiodseconds: 5, emptyblockperiodseconds: 2 } } }, /not be shorter/],
+    [{ config: { qbft: {} }, extraData: `0x${"00".repeat(97)}` }, /extraData must be Besu's/],
+    [{ config: { blobSchedule: { prague: { max: 12 } } } }, /blobSchedule\.prague\.max must be 9/],
+    [{ config: { zeroBaseFee: true }, baseFeePerGas: 7 }, /must be 0 because gas is free/],
+    [{ baseFeePerGas: "0x0" }, /at least 7.*zeroBaseFee/],
+    [{ number: "0x5" }, /number must be 0/],
+    [{ allocs: {} }, /allocs is not supported/],
+    [{ alloc: { aa: {} } }, /alloc\.aa is not an address/],
+    [{ alloc: { [ACCOUNT]: { balance: 1e21 } } }, /\.balance must be a whole number/],
+    [{ alloc: { [ACCOUNT]: { wei: "1" } } }, /\.wei is not supported/],
+    [{ alloc: { [ACCOUNT]: { storage: { slot: "0x1" } } } }, /storage\.slot is not a slot/],
+  ];
+  for (const [file, reason] of cases) assert.throws(() => planOf(file), reason);
+});
+
+test("a flag may repeat the genesis file, but not contradict it", () => {
+  const extraData = toRlp([pad("0x"), VALIDATORS, [], "0x", []]);
+  const config = {
+    chainId: 1337,
+    osakaTime: 0,
+    zeroBaseFee: false,
+    qbft: { blockperiodseconds: 2 },
+  };
+  const file = { config, extraData };
+  planOf(file, { chainId: 1337, blockPeriod: 2, validators: VALIDATORS.toReversed() });
+  const cases: readonly (readonly [Partial<EthereumSettings>, RegExp])[] = [
+    [{ chainId: 31_337 }, /--chain-id is 31337, but .*config\.chainId says 1337/],
+    [{ chain: "proof-of-authority" }, /--chain is/],
+    [{ blockPeriod: 1 }, /--block-period is 1/],
+    [{ freeGas: true }, /--free-gas is/],
+    [{ hardfork: "prague" }, /--hardfork is/],
+    [{ validators: [ACCOUNT] }, /--validators is/],
+  ];
+  for (const [flags, reason] of cases) assert.throws(() => planOf(file, flags), reason);
+});
+
+test("flags that would have no effect are refused", () => {
+  assert.throws(() => planOf({}, { chain: "proof-of-work", blockPeriod: 2 }), /random times/);
+  assert.throws(
+    () => planOf({}, { hardfork: "prague", transactionGasLimit: 50_000 }),
+    /needs the hardfork osaka/,
+  );
+});
+
+test("members compare every parameter of the chain", () => {
+  const usual = fixedSettings(given({}), 3);
+  const changes: readonly Partial<EthereumSettings>[] = [
+    { chainId: 5 },
+    { hardfork: "prague" },
+    { freeGas: true },
+    { codeSizeLimit: 50_000 },
+    { transactionGasLimit: 50_000 },
+    { blockGasLimit: 50_000 },
+    { blockPeriod: 2 },
+    { emptyBlockPeriod: 2 },
+  ];
+  for (const flags of changes) {
+    const fixed = fixedSettings(given({}, flags), 3);
+    assert.equal(Object.keys(usual).filter((name) => usual[name] !== fixed[name]).length, 1);
+    assert.deepEqual(Object.keys(fixed), Object.keys(usual));
+  }
+});

@@ -1,0 +1,196 @@
+/**
+ * Merges a node's flags with its genesis file into one description of the chain. Either may set a parameter. If both
+ * do, they must agree, because neither should override the other in silence.
+ */
+
+import { readFileSync } from "node:fs";
+
+import { reasonOf, ServerError } from "@quorate/service/settings";
+
+import type { Genesis } from "../execution/genesis-state.ts";
+import { chainKindOf, type EthereumSettings } from "../settings.ts";
+import { type GenesisFile, readGenesisFile } from "./genesis-file.ts";
+import {
+  type BlockTiming,
+  DEFAULT_CHAIN_ID,
+  type ExecutionParameters,
+  LOWEST_BASE_FEE,
+} from "./parameters.ts";
+
+export interface ChainPlan {
+  readonly kind: ReturnType<typeof chainKindOf>;
+  /** The initial validators. If the list is empty, they are derived from the names of the cluster's founders. */
+  readonly validators: readonly string[];
+  readonly rules: ExecutionParameters;
+  readonly timing: BlockTiming;
+  /** The parts of block 0 that differ from the defaults. */
+  readonly genesis: GenesisFile["genesis"];
+}
+
+/** @throws ServerError if the genesis file cannot be used, or if two settings contradict each other. */
+export function chainPlanOf(given: EthereumSettings, founderCount: number): ChainPlan {
+  const file = fileOf(given.genesisFile);
+  // A development chain may use a network's file, so that tests run under the network's rules without its validators.
+  const isDevelopment = given.chain === "dev";
+  const chain = isDevelopment ? "dev" : agreed("--chain", given.chain, "config", file.kind);
+  const validators = validatorsOf(given, file);
+  const gasLimit = given.blockGasLimit === "" ? "" : BigInt(given.blockGasLimit);
+  const plan = {
+    kind: chainKindOf({ chain: chain ?? "", validators }, founderCount),
+    validators,
+    rules: rulesOf(given, file),
+    timing: timingOf(given, file),
+    genesis: {
+      ...file.genesis,
+      gasLimit: agreed("--block-gas-limit", gasLimit, "gasLimit", file.genesis.gasLimit),
+    },
+  };
+  checkBaseFee(plan);
+  checkTiming(plan);
+  return plan;
+}
+
+/** Completes block 0 with the defaults that do not depend on the kind of chain, and with those in `usual`. */
+export function genesisOf(
+  { rules, genesis }: Pick<ChainPlan, "rules" | "genesis">,
+  usual: Pick<Genesis, "accounts" | "timestamp">,
+): Genesis {
+  return {
+    accounts: genesis.accounts ?? usual.accounts,
+    timestamp: genesis.timestamp ?? usual.timestamp,
+    gasLimit: genesis.gasLimit ?? 30_000_000n,
+    baseFeePerGas: genesis.baseFeePerGas ?? (rules.freeGas === true ? 0n : 1_000_000_000n),
+    header: genesis.header ?? {},
+  };
+}
+
+/**
+ * Returns the settings that define the chain, by their flags. Members compare them when they connect, and the data
+ * directory keeps them, because they cannot change once the chain exists.
+ */
+export function fixedSettings(
+  given: EthereumSettings,
+  founderCount: number,
+): Readonly<Record<string, string>> {
+  try {
+    const { kind, validators, rules, timing, genesis } = chainPlanOf(given, founderCount);
+    const text = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
+    return {
+      "--chain": kind,
+      "--chain-id": String(rules.chainId),
+      "--validators": validators.join(","),
+      "--hardfork": rules.hardfork,
+      "--free-gas": String(rules.freeGas ?? false),
+      "--code-size-limit": String(rules.codeSizeLimit ?? ""),
+      "--transaction-gas-limit": String(rules.transactionGasLimit ?? ""),
+      "--block-gas-limit": String(genesis.gasLimit ?? ""),
+      "--block-period": String(timing.blockPeriodSeconds ?? ""),
+      "--empty-block-period": String(timing.emptyBlockPeriodSeconds ?? ""),
+      "--genesis-file": text.replaceAll(/\s/g, ""),
+    };
+  } catch {
+    // Settings that cannot be used define no chain. The service reports the reason when it starts.
+    return {};
+  }
+}
+
+function fileOf(path: string): GenesisFile {
+  try {
+    return readGenesisFile(path === "" ? "{}" : readFileSync(path, "utf8"));
+  } catch (error) {
+    const reason = `--genesis-file: ${path} cannot be used: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
+}
+
+function validatorsOf({ validators }: EthereumSettings, file: GenesisFile): readonly string[] {
+  const inFile = file.validators?.toSorted().join();
+  agreed("--validators", validators.toSorted().join(), "extraData", inFile);
+  return file.validators ?? validators;
+}
+
+function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameters {
+  const hardfork = agreed("--hardfork", given.hardfork, "config", file.hardfork);
+  if (hardfork === undefined && file.lastFork !== undefined) {
+    refuse(
+      `the genesis file's last hardfork is config.${file.lastFork}, but this node runs only Prague and Osaka: ` +
+        'add "osakaTime": 0 to config, or pass --hardfork',
+    );
+  }
+  if (hardfork === "prague" && given.transactionGasLimit !== "") {
+    refuse(
+      "--transaction-gas-limit needs the hardfork osaka: under prague, only --block-gas-limit applies",
+    );
+  }
+  const { chainId, codeSizeLimit, transactionGasLimit } = given;
+  return {
+    chainId: agreed("--chain-id", chainId, "config.chainId", file.chainId) ?? DEFAULT_CHAIN_ID,
+    hardfork: hardfork ?? "osaka",
+    freeGas: agreed("--free-gas", given.freeGas || "", "config.zeroBaseFee", file.freeGas) ?? false,
+    codeSizeLimit: agreed(
+      "--code-size-limit",
+      codeSizeLimit,
+      "config.contractSizeLimit",
+      file.codeSizeLimit,
+    ),
+    transactionGasLimit: transactionGasLimit === "" ? undefined : transactionGasLimit,
+  };
+}
+
+function timingOf(given: EthereumSettings, { timing }: GenesisFile): BlockTiming {
+  const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
+  return {
+    blockPeriodSeconds: agreed("--block-period", given.blockPeriod, "config", period),
+    emptyBlockPeriodSeconds: agreed(
+      "--empty-block-period",
+      given.emptyBlockPeriod,
+      "config",
+      empty,
+    ),
+    requestTimeoutSeconds: timing.requestTimeoutSeconds,
+    epochBlocks: timing.epochBlocks,
+  };
+}
+
+function checkBaseFee({ rules: { freeGas }, genesis: { baseFeePerGas: fee } }: ChainPlan): void {
+  if (fee === undefined) return;
+  const given = `the genesis file's baseFeePerGas is ${fee}`;
+  if (freeGas === true && fee !== 0n) refuse(`${given}, but must be 0 because gas is free`);
+  if (freeGas !== true && fee < LOWEST_BASE_FEE) {
+    refuse(
+      `${given}, but must be at least ${LOWEST_BASE_FEE}; for free gas, set config.zeroBaseFee or pass --free-gas`,
+    );
+  }
+}
+
+function checkTiming({ kind, timing }: ChainPlan): void {
+  const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
+  if (kind === "proof-of-work" && (period ?? empty) !== undefined) {
+    refuse(
+      "proof of work finds blocks at random times: remove --block-period and --empty-block-period",
+    );
+  }
+  if (period !== undefined && empty !== undefined && empty < period) {
+    refuse(
+      `the empty block period (${empty} s) must not be shorter than the block period (${period} s)`,
+    );
+  }
+}
+
+/** Returns the value that a flag or the genesis file gives a parameter. A flag that was not passed is "". */
+function agreed<T extends string | number | bigint | boolean>(
+  flag: string,
+  passed: T | "",
+  key: string,
+  inFile: T | undefined,
+): T | undefined {
+  if (passed === "") return inFile;
+  if (inFile === undefined || inFile === passed) return passed;
+  return refuse(
+    `${flag} is ${passed}, but the genesis file's ${key} says ${inFile}: remove the flag, or change the file`,
+  );
+}
+
+function refuse(reason: string): never {
+  throw new ServerError({ code: "settings", reason });
+}

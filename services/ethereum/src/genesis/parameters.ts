@@ -1,0 +1,46 @@
+/** The parameters of a chain that a genesis file or a flag can set. A parameter that is undefined has its default. */
+
+import type { HardforkName } from "../execution/rules.ts";
+
+/** When the consensus engine creates blocks. */
+export interface BlockTiming {
+  /** The least time between two blocks. */
+  readonly blockPeriodSeconds?: number | undefined;
+  /** The time between two blocks while no transaction is waiting. */
+  readonly emptyBlockPeriodSeconds?: number | undefined;
+  /** How long validators wait for a block's first proposal before they turn to the next proposer. */
+  readonly requestTimeoutSeconds?: number | undefined;
+  /** Votes on validators that have not reached a majority are discarded every so many blocks. */
+  readonly epochBlocks?: number | undefined;
+}
+
+/** How blocks are executed. */
+export interface ExecutionParameters {
+  readonly chainId: number;
+  readonly hardfork: HardforkName;
+  /** Keeps the base fee at 0, so that an account needs no ether to send transactions. */
+  readonly freeGas?: boolean | undefined;
+  /** The largest contract in bytes (EIP-170). Its creation code may be twice as large (EIP-3860). Default: 24,576. */
+  readonly codeSizeLimit?: number | undefined;
+  /** The most gas that one transaction may have under Osaka (EIP-7825). Default: 2^24. */
+  readonly transactionGasLimit?: number | undefined;
+}
+
+/** The lowest and the highest value of each numeric parameter, for flags and genesis files alike. */
+export const RANGES: Readonly<
+  Record<"chainId" | "seconds" | "codeSize" | "gas", readonly [number, number]>
+> = {
+  chainId: [1, Number.MAX_SAFE_INTEGER],
+  seconds: [1, 86_400],
+  codeSize: [1, 2 ** 31 - 1],
+  gas: [21_000, Number.MAX_SAFE_INTEGER],
+};
+
+/** The chain id of Hardhat and anvil, which their tools expect of a local chain. */
+export const DEFAULT_CHAIN_ID = 31_337;
+
+/**
+ * The floor for the base fee, unless gas is free. EIP-1559 cannot lower a fee of 7 wei any further, because the
+ * decrease rounds to zero. At a fee of 0, ethers sends legacy transactions, which cannot carry their authorizations.
+ */
+export const LOWEST_BASE_FEE = 7n;
