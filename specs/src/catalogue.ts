@@ -3,6 +3,7 @@
 import type { Subject } from "@quorate/lab";
 
 import { proofOfAuthority } from "./blockchain/authority.ts";
+import { bft } from "./blockchain/bft.ts";
 import { proofOfStake } from "./blockchain/stake.ts";
 import { proofOfWork } from "./blockchain/work.ts";
 import { vectorClocks } from "./clocks/subject.ts";
@@ -30,6 +31,7 @@ export const catalogue: readonly Subject[] = [
   proofOfAuthority,
   proofOfStake,
   proofOfWork,
+  bft,
   gossip,
   vectorClocks,
   crdt,

@@ -78,6 +78,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   /** The nodes that have asked for old blocks, which the execution layer is still reading from its archive. */
   private readonly reading: Set<NodeId> = new Set();
 
+  /** The last height for which the execution layer or a peer has asked for a block. */
+  private wanted = 0;
+
   /** Number of log records written since the last checkpoint. */
   private written = 0;
 
@@ -159,6 +162,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
         this.neighbours = new Map(nodes.map((node) => [node, this.neighbours.get(node)]));
         return "done";
       }
+      case "wanted":
+        this.wake(ctx, request.height);
+        return "done";
       case "verdict":
         this.onVerdict(ctx, request);
         return "done";
@@ -268,14 +274,43 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. The
-   * wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new block's
+   * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
+   * an idle chain, that period is `emptyPeriodS`.
+   *
+   * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new block's
    * timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
   protected untilNext(ctx: Ctx, periodS: number): number {
-    const periodMs = periodS * 1000;
+    const { emptyPeriodS = periodS } = this.config;
+    const periodMs = (this.isBlockWanted ? periodS : Math.max(periodS, emptyPeriodS)) * 1000;
     const waitMs = this.tree.head.block.timestamp * 1000 + periodMs - this.unixMs(ctx)!;
     return Math.max(0, Math.min(periodMs, waitMs), waitMs - this.config.maxAheadMs);
+  }
+
+  private get isBlockWanted(): boolean {
+    return this.wanted === this.head.height + 1 || this.hasNews();
+  }
+
+  /** Whether the engine itself has something for the next block, such as a vote on a validator. */
+  protected hasNews(): boolean {
+    return false;
+  }
+
+  /** Ends the long wait of an idle chain, because somebody has something for the block of this height. */
+  protected wake(ctx: Ctx, height: number): void {
+    if (this.config.emptyPeriodS === undefined) return;
+    if (height !== this.head.height + 1 || height === this.wanted) return;
+    this.wanted = height;
+    this.schedule(ctx);
+  }
+
+  /**
+   * Tells the peers that this node is waiting for a block. They may not know: a transaction can get lost on its way to
+   * them, and they never hear of an operator's vote (blockchain-L1).
+   */
+  private wakePeers(ctx: Ctx): void {
+    if (this.config.emptyPeriodS === undefined || !this.isBlockWanted) return;
+    for (const peer of this.peers) ctx.send(peer, { type: "wanted", height: this.head.height + 1 });
   }
 
   /**
@@ -317,6 +352,10 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
         return;
       case "status":
         return this.onStatus(ctx, from, message.head);
+      case "wanted":
+        // Anybody can be a neighbour, so only peers may make an idle chain grow.
+        if (this.peers.includes(from)) this.wake(ctx, message.height);
+        return;
       case "fetch":
         return this.onFetch(ctx, from, message.from);
       case "blocks":
@@ -384,6 +423,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "status": {
         const others = [...this.neighbours].filter(([, hash]) => hash !== this.head.hash);
         this.sendStatus(ctx, [...this.peers, ...others.map(([node]) => node)]);
+        this.wakePeers(ctx);
         return ctx.setTimer("status", this.config.statusMs, this.config.statusMs);
       }
       case "fetch":

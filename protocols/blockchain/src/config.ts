@@ -32,6 +32,13 @@ export interface ChainConfig {
   readonly finalityDepth: number;
 
   /**
+   * Time between two blocks while no validator has anything to put into one, in seconds. A high value saves disk space
+   * on an idle chain. If you set it, the execution layer must send `wanted` when it has transactions. By default, empty
+   * blocks come as often as others. Proof of work ignores the setting.
+   */
+  readonly emptyPeriodS?: number;
+
+  /**
    * How far a block's timestamp may be ahead of this node's clock. A block that is further ahead is ignored until the
    * clock catches up.
    */

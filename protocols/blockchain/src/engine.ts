@@ -110,7 +110,8 @@ export type EngineRequest =
     }
   /**
    * The answer to `validate`. Under proof of stake, `updates` lists the new voting power of each validator that the
-   * payload changes; 0 removes a validator. The changes take effect two blocks later.
+   * payload changes; 0 removes a validator. The changes take effect two blocks later, and only for accounts that the
+   * validators have admitted (see `vote`).
    */
   | {
       readonly type: "verdict";
@@ -129,8 +130,13 @@ export type EngineRequest =
    */
   | { readonly type: "propose" }
   /**
-   * Proof of authority: makes this signer vote to add or remove the candidate. It keeps voting until the change has
-   * happened or the node restarts.
+   * Tells the engine that there are transactions for the block of this height, so that it does not wait out
+   * `emptyPeriodS`. The request is ignored unless that block is the next one, so repeat it after each `head`.
+   */
+  | { readonly type: "wanted"; readonly height: number }
+  /**
+   * Makes this validator vote to add or remove the candidate. It keeps voting until the change has happened or the node
+   * restarts. Proof of work refuses the request.
    */
   | { readonly type: "vote"; readonly candidate: Address; readonly authorize: boolean };
 

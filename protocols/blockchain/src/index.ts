@@ -11,6 +11,7 @@ export type {
   EngineResponse,
   EngineVocabulary,
 } from "./engine.ts";
+export type { Ballot } from "./ballots.ts";
 export type { Block, BlockId, Header, Proof } from "./block.ts";
 export type { Validator } from "./seals.ts";
 export type { Address, Crypto, Hash, Signature, Signer } from "./crypto.ts";
@@ -22,6 +23,7 @@ export { ChainGossip } from "./gossip/chain-gossip.ts";
 export { gossipCodec, type GossipVocabulary } from "./gossip/messages.ts";
 export { type First, hashOf, stateHashOf } from "./hashing.ts";
 export {
+  admissionInvariants,
   authorityInvariants,
   chainInvariants,
   type ObservedChain,

@@ -9,7 +9,8 @@ import type { Address, Hash } from "./crypto.ts";
 import type { Message } from "./messages.ts";
 import { idText } from "./format.ts";
 import type { Rules } from "./rules.ts";
-import { hasCorrect } from "./stake/validators.ts";
+import { hasCorrect, totalPower } from "./stake/validators.ts";
+import type { StakeState } from "./state.ts";
 import type { VoteBook } from "./stake/vote-book.ts";
 
 /** What the invariants see of any engine. */
@@ -24,6 +25,11 @@ export interface ObservedVotes {
   readonly height: number;
   readonly votes: VoteBook;
   readonly validators: readonly Validator[];
+}
+
+/** What the invariant about the validator set sees. */
+interface ObservedAdmission {
+  readonly tree: BlockTree<StakeState>;
 }
 
 /**
@@ -188,6 +194,53 @@ class LocksAreKept implements Invariant<ObservedVotes> {
   }
 }
 
+/**
+ * Follows the final blocks with a tally of its own, and compares each change of the admitted accounts with it. It also
+ * checks that only admitted accounts have power.
+ */
+class MajoritiesAdmit implements Invariant<ObservedAdmission> {
+  readonly name = "stake-R5";
+  readonly sentence =
+    "an account begins or ceases to be a validator only if more than half of the power has voted for that";
+  /** The state after the last block that was checked. */
+  private last: StakeState | undefined;
+  /** For each candidate, the validators whose latest vote asks to change its admission. */
+  private readonly supporters: Map<Address, Set<Address>> = new Map();
+
+  check(_node: NodeId, { tree }: ObservedAdmission): string | undefined {
+    const { block, state } = tree.head;
+    const before = (this.last ??= state);
+    // Each height is checked once, on the first correct node that reaches it.
+    if (state.height <= before.height || block.seal.type !== "stake") return undefined;
+    if (state.height > before.height + 1) return `no correct node had block ${before.height + 1}`;
+    this.last = state;
+    const { vote } = block.seal;
+    if (vote !== undefined) {
+      const voters = this.supporters.get(vote.candidate) ?? new Set();
+      if (vote.authorize === before.admitted.includes(vote.candidate))
+        voters.delete(block.proposer);
+      else this.supporters.set(vote.candidate, voters.add(block.proposer));
+    }
+    const outsider = state.validators.find(({ address }) => !state.admitted.includes(address));
+    if (outsider !== undefined) return `${outsider.address} has power, but is not admitted`;
+    return this.unsupportedChange(before, state);
+  }
+
+  private unsupportedChange(before: StakeState, after: StakeState): string | undefined {
+    for (const account of new Set([...before.admitted, ...after.admitted])) {
+      const isSame = before.admitted.includes(account) === after.admitted.includes(account);
+      if (isSame || after.expelled.includes(account)) continue;
+      const voters = this.supporters.get(account) ?? new Set();
+      this.supporters.delete(account);
+      const agreeing = before.validators.filter(({ address }) => voters.has(address));
+      if (2 * totalPower(agreeing) > totalPower(before.validators)) continue;
+      const change = after.admitted.includes(account) ? "admits" : "removes";
+      return `block ${after.height} ${change} ${account} by the votes of ${agreeing.length} of ${before.validators.length} validators`;
+    }
+    return undefined;
+  }
+}
+
 function ownVotes(node: NodeId, message: Message): readonly Vote[] {
   return message.type === "votes" ? message.votes.filter(({ voter }) => voter === node) : [];
 }
@@ -200,6 +253,11 @@ export function chainInvariants(): readonly Invariant<ObservedChain>[] {
 /** Creates the additional invariants of proof of authority. They keep state, so create new ones for each run. */
 export function authorityInvariants(): readonly Invariant<ObservedChain>[] {
   return [new OneBlockOnEachParent()];
+}
+
+/** Creates the invariants about changes of the validator set. They keep state, so create new ones for each run. */
+export function admissionInvariants(): readonly Invariant<ObservedAdmission>[] {
+  return [new MajoritiesAdmit()];
 }
 
 /** Creates the additional invariants of proof of stake. They keep state, so create new ones for each run. */

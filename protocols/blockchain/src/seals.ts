@@ -31,6 +31,8 @@ export interface StakeSeal {
   readonly evidence: readonly Equivocation[];
   /** The validators that did not sign the parent block, as far as this block's proposer knows. */
   readonly absent: readonly Address[];
+  /** The proposer's vote to admit or remove a validator, if it casts one. */
+  readonly vote: SignerVote | undefined;
 }
 
 /** The header fields of proof of work. */

@@ -1,6 +1,6 @@
 /** The state of each engine after a block. */
 
-import type { SignerVote } from "./seals.ts";
+import type { Ballot } from "./ballots.ts";
 import type { Address } from "./crypto.ts";
 import type { Seat } from "./stake/validators.ts";
 
@@ -20,15 +20,18 @@ export interface AuthorityState {
   readonly ballots: readonly Ballot[];
 }
 
-export interface Ballot extends SignerVote {
-  readonly voter: Address;
-}
-
 export interface StakeState {
   readonly type: "stake";
   readonly height: number;
   /** The validators that decide on the next block, sorted by address. */
   readonly validators: readonly Seat[];
+  /**
+   * The accounts that may validate: the founders and those that were voted in, less those that were removed. With
+   * stakes, some of them may have no power, because they are jailed or have deposited nothing.
+   */
+  readonly admitted: readonly Address[];
+  /** This epoch's votes to admit or remove an account that have not yet reached a majority. */
+  readonly ballots: readonly Ballot[];
   /** Validators that were removed for voting twice. They can never rejoin. */
   readonly expelled: readonly Address[];
   /** Former validators that can still be punished for their last votes. */

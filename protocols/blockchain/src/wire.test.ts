@@ -19,7 +19,13 @@ const VALIDATORS = [{ address: "a", power: 5 }];
 const SEALS: readonly Seal[] = [
   { type: "authority", vote: undefined, signers: ["a", "b"] },
   { type: "authority", vote: { candidate: "c", authorize: true }, signers: [] },
-  { type: "stake", updates: VALIDATORS, evidence: [{ first: VOTE, second: VOTE }], absent: ["b"] },
+  {
+    type: "stake",
+    updates: VALIDATORS,
+    evidence: [{ first: VOTE, second: VOTE }],
+    absent: ["b"],
+    vote: { candidate: "c", authorize: true },
+  },
   { type: "work", bits: 0x1d00ffff, nonce: 2 ** 50 },
 ];
 
@@ -36,6 +42,8 @@ const STATES: readonly ConsensusState[] = [
     type: "stake",
     height: 3,
     validators: [{ address: "a", power: 5, priority: -7, missed: 1 }],
+    admitted: ["a", "b"],
+    ballots: [{ voter: "a", candidate: "b", authorize: false }],
     expelled: ["x"],
     departed: [{ address: "y", height: 2 }],
   },
@@ -48,6 +56,7 @@ const BLOCKS = SEALS.map((seal): Block => Object.assign({}, FIRST, { seal, proof
 const PROPOSAL = { height: 7, round: 2, block: BLOCKS[2]!, validRound: -1, signature: "s" };
 
 const MESSAGES: readonly Message[] = [
+  { type: "wanted", height: 8 },
   ...BLOCKS.map((block): Message => ({ type: "block", block })),
   { type: "status", head: { hash: "h", height: 7 } },
   { type: "fetch", from: 7 },

@@ -19,7 +19,8 @@ import {
   union,
 } from "@quorate/kernel";
 
-import type { AuthorityState, ConsensusState, Departure } from "./state.ts";
+import type { Ballot } from "./ballots.ts";
+import type { ConsensusState, Departure } from "./state.ts";
 import type { Block, BlockId, Proof, Signed } from "./block.ts";
 import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
@@ -32,6 +33,7 @@ const NUMBER = uintBelow(2 ** 48);
 const POWER = uintBelow(2 ** 40);
 
 const SIGNER_VOTE = { candidate: text, authorize: bool };
+const BALLOTS = list(struct<Ballot>({ voter: text, ...SIGNER_VOTE }));
 
 const VALIDATORS = list(struct<Validator>({ address: text, power: POWER }));
 
@@ -52,6 +54,7 @@ export const sealCodec: Codec<Seal> = union<Seal>({
       updates: VALIDATORS,
       evidence: list(struct<Equivocation>({ first: VOTE, second: VOTE })),
       absent: list(text),
+      vote: option(struct<SignerVote>(SIGNER_VOTE)),
     },
   ],
   work: [3, { bits: NUMBER, nonce: uint }],
@@ -91,7 +94,7 @@ export const stateCodec: Codec<ConsensusState> = union<ConsensusState>({
       timestamp: NUMBER,
       signers: list(text),
       recent: list(text),
-      ballots: list(struct<AuthorityState["ballots"][number]>({ voter: text, ...SIGNER_VOTE })),
+      ballots: BALLOTS,
     },
   ],
   stake: [
@@ -101,6 +104,8 @@ export const stateCodec: Codec<ConsensusState> = union<ConsensusState>({
       validators: list(
         struct<Seat>({ address: text, power: POWER, priority: int, missed: NUMBER }),
       ),
+      admitted: list(text),
+      ballots: BALLOTS,
       expelled: list(text),
       departed: list(struct<Departure>({ address: text, height: NUMBER })),
     },
@@ -123,6 +128,7 @@ export const messageCodec: Codec<Message> = union<Message>({
   blocks: [4, { blocks: list(blockCodec), height: NUMBER }],
   proposal: [5, { proposal: PROPOSAL }],
   votes: [6, { height: NUMBER, votes: list(VOTE) }],
+  wanted: [7, { height: NUMBER }],
 });
 
 export const recordCodec: Codec<Record> = union<Record>({

@@ -1,5 +1,6 @@
 /** The operator API of an Ethereum chain, which the `quorate chain` command calls. */
 
+import type { Validator } from "@quorate/blockchain";
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
@@ -70,15 +71,21 @@ export function ethereumOperations(
       v.strictObject({ address, authorize: v.boolean() }),
       async (chain, body) => {
         if (await chain.vote(body.address, body.authorize)) {
-          const { length } = await chain.validators();
-          return done({ votesNeeded: Math.floor(length / 2) + 1 });
+          return done({ votesNeeded: votesNeeded(await chain.validators()) });
         }
         return refused(
           409,
           "refused",
-          "this node is not a validator, or its chain does not use proof of authority",
+          "this node is not a validator, or the account was expelled for a double vote; proof of work has no votes",
         );
       },
     ),
   ];
+}
+
+/** Returns the smallest number of validators that have more than half of the voting power. */
+function votesNeeded(validators: readonly Validator[]): number {
+  const powers = validators.map(({ power }) => power).toSorted((a, b) => b - a);
+  let missing = powers.reduce((sum, power) => sum + power, 0) / 2;
+  return 1 + powers.findIndex((power) => (missing -= power) < 0);
 }

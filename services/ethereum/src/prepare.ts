@@ -14,6 +14,7 @@ import type { EngineKind } from "./consensus/engines.ts";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { readKeystore } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
+import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
 import { type ChainPlan, chainPlanOf } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
@@ -41,8 +42,8 @@ function followingFault(
   if (follow.length > 0 && validators.length === 0) {
     return "--follow needs the --validators of the chain: a node with --accept-followers logs them at its start";
   }
-  if (follow.length > 0 && kind === "proof-of-stake" && validatorKeyFile !== "") {
-    return "a proof-of-stake validator must be a member: give --join instead of --follow, or no --validator-key-file";
+  if (follow.length > 0 && isByzantine(kind) && validatorKeyFile !== "") {
+    return `a ${kind} validator must be a member: give --join instead of --follow, or no --validator-key-file`;
   }
   if (kind !== "dev" || (follow.length === 0 && !acceptFollowers)) return undefined;
   return "a development chain cannot have followers: choose another --chain";
@@ -119,8 +120,10 @@ async function prepareNetwork(
     close: (graceMs) => chain.close(graceMs),
     stats: () => chain.stats(),
     stall: () => {
-      const { secondsSinceBlock: seconds = 0 } = chain.stats();
-      return seconds > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
+      return secondsOverdue > STALLED_SECONDS
+        ? `ethereum has had no new block for ${seconds} s`
+        : "";
     },
     operations: ethereumOperations(() => chain.inspection),
   };

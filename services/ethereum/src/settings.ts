@@ -11,7 +11,7 @@ import {
 import { RANGES } from "./genesis/parameters.ts";
 
 /** The protocols that produce the blocks of an Ethereum chain. `dev`: a single node without consensus. */
-const CHAINS = ["dev", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
+const CHAINS = ["dev", "bft", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
 
 export interface EthereumSettings {
   /** The kind of chain. If it is empty, {@link chainKindOf} picks a default. */
@@ -47,7 +47,7 @@ export const settings: SettingTable<EthereumSettings> = {
   chain: {
     argument: "<kind>",
     description:
-      "kind of the Ethereum chain: dev (for tests; default of a single node), proof-of-authority, proof-of-stake or proof-of-work",
+      "kind of the Ethereum chain: dev (for tests; default of a single node), bft (recommended for a consortium), proof-of-authority, proof-of-stake or proof-of-work",
     ...oneOf(CHAINS),
     fallback: "",
   },
@@ -165,5 +165,5 @@ export function chainKindOf(
   return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
 }
 
-/** A chain that has had no block for this long counts as stalled. Validators normally make one every few seconds. */
+/** A chain counts as stalled if its next block has been due for this long. */
 export const STALLED_SECONDS = 60;

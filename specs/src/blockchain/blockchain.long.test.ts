@@ -5,10 +5,11 @@ import { decodeRun, encodeRun, play, runOfSeed, type Subject } from "@quorate/la
 
 import { testInvariants, testPlantedBugs } from "../trials.fixture.ts";
 import { proofOfAuthority } from "./authority.ts";
+import { bft } from "./bft.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
-for (const subject of [proofOfAuthority, proofOfStake, proofOfWork]) {
+for (const subject of [proofOfAuthority, proofOfStake, proofOfWork, bft]) {
   testInvariants(subject, 40);
   testPlantedBugs(subject, { "ignores-locks": 9 });
 }

@@ -1,6 +1,12 @@
 /** Validators that break the protocol on purpose: Byzantine faults. They cannot forge signatures. */
 
-import { type Block, type EngineVocabulary, hashOf, ProofOfStake } from "@quorate/blockchain";
+import {
+  type Block,
+  type EngineVocabulary,
+  hashOf,
+  ProofOfStake,
+  type StakeSeal,
+} from "@quorate/blockchain";
 import type { Context, NodeId } from "@quorate/kernel";
 
 import type { StakeSettings } from "./settings.ts";
@@ -107,6 +113,13 @@ class LyingValidator extends ProofOfStake {
       this.signedVote({ ...vote, hash: ["", vote.hash, "a lie"][ctx.choose(3)]! }),
     );
     return { ...message, votes };
+  }
+}
+
+/** A Byzantine validator that votes for an intruder in every block that it proposes. */
+export class BallotStuffer extends ProofOfStake {
+  protected override nextSeal(): StakeSeal {
+    return { ...super.nextSeal(), vote: { candidate: "intruder", authorize: true } };
   }
 }
 

@@ -48,7 +48,7 @@ export type LedgerRecord =
   | { readonly type: "archive"; readonly executed: Executed };
 
 export type LedgerRequest =
-  | { readonly type: "clock"; readonly unixMs: number }
+  | Extract<EngineRequest, { readonly type: "clock" | "vote" }>
   /** Submits a transaction. The response comes once the transaction is in the chain, or in a final block. */
   | { readonly type: "submit"; readonly transaction: string };
 
@@ -89,6 +89,8 @@ export interface LedgerNodeSettings {
   readonly executionMs?: number;
   /** The Unix time to which the node sets its clock at each start, for runs in which no client sets it. */
   readonly unixMs?: number;
+  /** Whether the node tells the engine when it has transactions, which an engine with `emptyPeriodS` needs. */
+  readonly reportsDemand?: boolean;
 }
 
 export class Ledger<E extends Engine = Engine>
@@ -155,7 +157,7 @@ export class Ledger<E extends Engine = Engine>
   }
 
   onRequest(ctx: Ctx, id: RequestId, request: LedgerRequest): void {
-    if (request.type === "clock") {
+    if (request.type !== "submit") {
       this.next.push(request);
       return this.step(ctx, () => {});
     }
@@ -168,9 +170,16 @@ export class Ledger<E extends Engine = Engine>
 
   /** Adds a transaction to the pool. A miner then mines a payload that contains it. */
   private admit(ctx: Ctx, transaction: string): void {
-    if (!this.keep(transaction) || this.mined === undefined || this.executing.length > 0) return;
+    if (!this.keep(transaction)) return;
+    if (this.place.reportsDemand === true) return this.step(ctx, () => this.reportDemand());
+    if (this.mined === undefined || this.executing.length > 0) return;
     this.next.push({ type: "propose" });
     this.step(ctx, () => {});
+  }
+
+  private reportDemand(): void {
+    if (this.place.reportsDemand !== true || this.pool.size === 0) return;
+    this.next.push({ type: "wanted", height: this.engine.head.height + 1 });
   }
 
   /** Adds a transaction to the pool. Returns false if the pool is full. */
@@ -259,6 +268,7 @@ export class Ledger<E extends Engine = Engine>
     const { included, removed } = this.execution.follow(output);
     for (const transaction of removed) this.keep(transaction);
     for (const transaction of included) this.include(ctx, transaction);
+    this.reportDemand();
     const { height } = output.finalized;
     if (height < this.archived + ARCHIVED_AT_ONCE) return;
     this.archived = height;
@@ -324,8 +334,10 @@ export const ledgerFormat: Format<LedgerVocabulary, Ledger> = {
     record.type === "engine"
       ? chainFormat.record(record.record)
       : `archive block ${record.executed.block.height}`,
-  request: (request) =>
-    request.type === "clock" ? `clock ${request.unixMs}` : `submit ${request.transaction}`,
+  request: (request) => {
+    if (request.type === "vote") return plainText(request);
+    return request.type === "clock" ? `clock ${request.unixMs}` : `submit ${request.transaction}`;
+  },
   response: (response) => response,
   output: (output) => chainFormat.output(output),
   note: (note) => chainFormat.note(note),

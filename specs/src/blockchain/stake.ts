@@ -3,7 +3,7 @@
  * software that signs twice.
  */
 
-import { ProofOfStake, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
+import { ProofOfStake, type StakeConfig, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
 import { ATTACKS, DoubleSigner } from "./faulty-validators.ts";
@@ -11,6 +11,14 @@ import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { stakeBugs } from "./stake-bugs.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
+
+/** Timeouts that are shorter than in production, so that a short run has many rounds. */
+export const ROUND_TIMES: Partial<StakeConfig> = {
+  proposeMs: 1_000,
+  voteMs: 300,
+  growthMs: 200,
+  resendMs: 300,
+};
 
 export const proofOfStake: Subject<
   LedgerVocabulary,
@@ -46,14 +54,7 @@ export const proofOfStake: Subject<
   make(settings, common, nodes, bug, release) {
     const validators = nodes.map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, validators, FIRST);
-    const config = {
-      ...common,
-      genesis,
-      proposeMs: 1_000,
-      voteMs: 300,
-      growthMs: 200,
-      resendMs: 300,
-    };
+    const config = { ...common, ...ROUND_TIMES, genesis };
     if (release > 0) return { genesis, isFaulty: true, engine: new DoubleSigner(config) };
     const isFaulty = nodes.slice(0, settings["faulty"]).includes(common.signer?.address ?? "");
     if (isFaulty) {

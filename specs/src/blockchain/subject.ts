@@ -11,6 +11,7 @@ import {
   fakeCrypto,
   fakeSigner,
   type ObservedChain,
+  type SignerVote,
 } from "@quorate/blockchain";
 import type { Invariant, NodeId } from "@quorate/kernel";
 import type { Bug, Cluster, Mark, Parameters, Settings, Subject } from "@quorate/lab";
@@ -49,6 +50,8 @@ export interface ChainProtocol<E extends Engine> {
     bug: string | undefined,
     release: number,
   ): Made<E>;
+  /** The votes on validators that the operators give their nodes at a time of the run. By default, there are none. */
+  votesAt?(nowMs: number, nodes: readonly NodeId[], settings: Settings): readonly SignerVote[];
   /** Number of nodes that may fail while the others still produce blocks. */
   lost(settings: Settings): number;
 }
@@ -134,7 +137,10 @@ function open<E extends Engine>(
         ...place,
       });
     },
-    workload: (world) => new ChainWorkload(world, [...MARKS, ...(protocol.marks ?? [])]),
+    workload: (world) => {
+      const votes = () => protocol.votesAt?.(world.now, nodes, settings) ?? [];
+      return new ChainWorkload(world, [...MARKS, ...(protocol.marks ?? [])], votes);
+    },
   };
 }
 

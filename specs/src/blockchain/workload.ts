@@ -3,7 +3,7 @@
  * have the same head.
  */
 
-import type { EngineVocabulary, First } from "@quorate/blockchain";
+import type { EngineVocabulary, First, SignerVote } from "@quorate/blockchain";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
@@ -31,8 +31,17 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   /** The types of notes that count as coverage points (marks). */
   private readonly marks: ReadonlySet<string>;
   private readonly clockSet: Map<NodeId, number> = new Map();
+  /** Returns the operators' current votes on validators. Each node gets them whenever its clock is set. */
+  private readonly votes: () => readonly SignerVote[];
+  /** The number of validators after the highest block so far, to notice when it changes. */
+  private newest = { height: -1, validators: 0 };
 
-  constructor(world: RunView<LedgerVocabulary, Ledger>, marks: readonly Mark[]) {
+  constructor(
+    world: RunView<LedgerVocabulary, Ledger>,
+    marks: readonly Mark[],
+    votes: () => readonly SignerVote[] = () => [],
+  ) {
+    this.votes = votes;
     this.world = world;
     this.marks = new Set(marks.map(({ name }) => name));
   }
@@ -50,14 +59,22 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
     const { now } = this.world;
     this.clockSet.set(node, now);
     this.world.request(node, { type: "clock", unixMs: EPOCH_S * 1000 + now });
+    for (const vote of this.votes()) this.world.request(node, { type: "vote", ...vote });
   }
 
   noted(_node: NodeId, { type }: EngineVocabulary["Note"]): void {
     if (this.marks.has(type)) this.world.mark(type);
   }
 
-  output(_node: NodeId, { finalized }: LedgerVocabulary["Output"]): void {
+  output(node: NodeId, { finalized }: LedgerVocabulary["Output"]): void {
     if (finalized.height > 0 && this.marks.has(FINAL.name)) this.world.mark(FINAL.name);
+    const engine = this.world.process(node)?.engine;
+    if (!this.marks.has("admitted") || engine === undefined) return;
+    const { newest } = this;
+    if (engine.head.height <= newest.height) return;
+    this.newest = { height: engine.head.height, validators: engine.validators.length };
+    if (newest.height < 0 || this.newest.validators === newest.validators) return;
+    this.world.mark(this.newest.validators > newest.validators ? "admitted" : "removed");
   }
 
   /** Submits a transaction. If the run gives `words`, they are the coin and the payee of a payment. */

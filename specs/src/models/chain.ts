@@ -63,7 +63,7 @@ class FaultyValidator extends ProofOfStake {
       timestamp,
       proposer: FAULTY,
       stateHash: stateHashOf(crypto, this.tree.head.state),
-      seal: { type: "stake", updates: [], evidence: [], absent: [] },
+      seal: { type: "stake", updates: [], evidence: [], absent: [], vote: undefined },
     };
   }
 

@@ -20,7 +20,13 @@ export function testChain(kind: string, confirmations: number): void {
   void test(`clients use a chain by ${kind} while each validator is killed`, async (t) => {
     const project = new HardhatProject(t);
     const token = await project.compileToken();
-    const options = { names: NAMES, services: "etcd,ethereum", flags: ["--chain", kind] };
+    // The test counts blocks while a node is down, so the chain must grow without transactions too.
+    const flags = [
+      "--chain",
+      kind,
+      ...(kind === "proof-of-work" ? [] : ["--empty-block-period", "1"]),
+    ];
+    const options = { names: NAMES, services: "etcd,ethereum", flags };
     await withCluster(options, async (cluster) => {
       const chain = new ObservedChain(cluster);
       const url = chain.url("n1");

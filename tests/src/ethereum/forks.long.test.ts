@@ -103,7 +103,7 @@ test("by work, both sides grow, and a transaction of the shorter one is removed,
 
 test("by stake, two halves finalize nothing, and a transaction waits until they are healed", async (t) => {
   const [cluster, one, other] = await start(t, "proof-of-stake", 4);
-  await grows(one, 1n);
+  await until("the chain has begun", async () => (await one.getBlockNumber()) > 0n);
   await cluster.cut("n1", "n2");
   const cut = latestTimestamp();
   const hash = await one.sendTransaction({ to: RECIPIENT });

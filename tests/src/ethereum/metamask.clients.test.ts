@@ -61,7 +61,8 @@ test(
     const call = (name: string, ...args: readonly string[]): Promise<unknown> =>
       page.evaluate(`wallet.${name}(...${JSON.stringify(args)})`);
     const names = ["n1", "n2", "n3", "n4"] as const;
-    const flags = ["--chain", "proof-of-stake"];
+    // The test counts blocks while a node is down, so the chain must grow without transactions too.
+    const flags = ["--chain", "proof-of-stake", "--empty-block-period", "1"];
     await withCluster({ names, services: "etcd,ethereum", flags }, async (cluster) => {
       const chain = new ObservedChain(cluster);
       const network = await call("addNetwork", chain.url("n1"));

@@ -108,7 +108,8 @@ export async function validators(flags: ClusterFlags, terminal: Terminal): Promi
   const answer = await ask(flags, "/ethereum/validators", {}, validatorsSchema);
   return print(flags, terminal, answer, () => {
     const rows = answer.validators.map(({ address, power, stake, status = "", releasedAt = 0 }) => {
-      const lock = releasedAt === 0 ? "" : `, stake locked until block ${releasedAt}`;
+      const until = new Date(releasedAt * 1000).toISOString();
+      const lock = releasedAt === 0 ? "" : `, stake locked until ${until}`;
       return [address, String(power), stake === undefined ? "" : ether(stake), status + lock];
     });
     const columns = [

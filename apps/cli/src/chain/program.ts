@@ -67,9 +67,7 @@ Examples:
   overHttp(
     chain
       .command("vote <add|remove> <address>")
-      .description(
-        "proof of authority: make one node vote to add or remove a validator; the change needs a majority",
-      ),
+      .description("make one node vote to add or remove a validator; the change needs a majority"),
   ).action(async (change, address, flags) => {
     onEnd(await (await load()).vote(change, address, flags, terminal));
   });

@@ -65,6 +65,8 @@ interface Chain {
   readonly height: number;
   /** The age of the newest block in seconds. */
   readonly age: number;
+  /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
+  readonly overdue: number;
 }
 
 /**
@@ -81,6 +83,7 @@ function chainOf({ nodes }: Survey): Chain | undefined {
     height: Math.max(...chains.map((stats) => stats["height"] ?? 0)),
     // A development chain does not produce blocks regularly, so it reports no age.
     age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
+    overdue: Math.min(...chains.map((stats) => stats["secondsOverdue"] ?? 0)),
   };
 }
 
@@ -127,7 +130,7 @@ function failuresOf({ nodes }: Survey): readonly string[] {
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;
   if (failuresOf(seen).length > 0) return false;
-  if ((chainOf(seen)?.age ?? 0) > STALLED_SECONDS) return false;
+  if ((chainOf(seen)?.overdue ?? 0) > STALLED_SECONDS) return false;
   if (groups.length === 0) return nodes.every(({ report }) => report?.healthy === true);
   return groups.every(({ name, quorum }) => quorum && alarmsOf(seen, name).size === 0);
 }
@@ -226,9 +229,9 @@ function healthOf({ healthy, reason, failures }: NodeReport, group: GroupReport 
   return { text: "ok", colour: "green" };
 }
 
-function chainVerdict({ height, age }: Chain, paint: Terminal["paint"]): string {
+function chainVerdict({ height, age, overdue }: Chain, paint: Terminal["paint"]): string {
   const block = `the newest block is ${height}`;
-  if (age <= STALLED_SECONDS) return paint("green", `ethereum works: ${block}`);
+  if (overdue <= STALLED_SECONDS) return paint("green", `ethereum works: ${block}`);
   return paint("red", `ethereum has stopped: ${block}, ${duration(age * 1000)} old`);
 }
 

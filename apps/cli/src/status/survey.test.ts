@@ -133,13 +133,14 @@ test("a group with an alarm rejects writes, and keeps its quorum", () => {
 });
 
 test("a chain without new blocks has stopped", () => {
-  const of = (secondsSinceBlock: number): Survey => {
-    const stats = { ethereum: { height: 23, secondsSinceBlock } };
+  const of = (secondsSinceBlock: number, secondsOverdue = secondsSinceBlock): Survey => {
+    const stats = { ethereum: { height: 23, secondsSinceBlock, secondsOverdue } };
     return { nodes: [answered("n1", {}, { groups: [], stats })], groups: [] };
   };
   assert.match(statusText(of(2), painter(false)), /^ethereum works: the newest block is 23$/m);
   assert.match(statusText(of(75), painter(false)), /has stopped: .* is 23, 1 min 15 s old$/m);
   assert.deepEqual([works(of(2)), works(of(75))], [true, false]);
+  assert.equal(works(of(200, 0)), true, "unless it is idle");
 });
 
 test("a node without a replicated service is in the table", () => {

@@ -7,6 +7,7 @@
  * layer is slow to build a block.
  */
 
+import { endsEpoch, isUseful, nextVote, withOwnVote } from "../ballots.ts";
 import type { Entry } from "../block-tree.ts";
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
 import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
@@ -15,7 +16,7 @@ import type { Block } from "../block.ts";
 import type { Address, Crypto, Hash } from "../crypto.ts";
 import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { AuthoritySeal, SignerVote } from "../seals.ts";
-import { AuthorityRules, endsEpoch, isInTurn, isUseful, maySign } from "./rules.ts";
+import { AuthorityRules, isInTurn, maySign } from "./rules.ts";
 import type { AuthorityState } from "../state.ts";
 
 export interface AuthorityConfig extends ChainConfig {
@@ -108,7 +109,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
       case "built":
         return this.onBuilt(ctx, request);
       case "vote":
-        return this.onVote(request);
+        return this.onVote(ctx, request);
       default:
         return "refused";
     }
@@ -175,7 +176,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
       proposer: signer.address,
       payloadHash: crypto.hash(payload),
       stateHash: stateHashOf(crypto, state),
-      seal: this.sealOf(block.height + 1, signer.address),
+      seal: this.sealOf(block.height + 1),
     };
     const own = hashOf(crypto, header);
     const signatures = [{ signer: signer.address, signature: signer.sign(own) }];
@@ -184,24 +185,30 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     return "done";
   }
 
-  private sealOf(height: number, voter: Address): AuthoritySeal {
-    const { signers, ballots } = this.tree.head.state;
+  private sealOf(height: number): AuthoritySeal {
+    const { signers } = this.tree.head.state;
     if (endsEpoch(height, this.config.epochBlocks)) {
       return { type: "authority", vote: undefined, signers };
     }
-    const isCast = ({ candidate, authorize }: SignerVote): boolean =>
-      ballots.some((each) => {
-        return each.voter === voter && each.candidate === candidate && each.authorize === authorize;
-      });
-    const vote = this.votes.find((each) => isUseful(signers, each) && !isCast(each));
-    return { type: "authority", vote, signers: [] };
+    return { type: "authority", vote: this.nextVote(), signers: [] };
   }
 
-  private onVote({ candidate, authorize }: SignerVote): EngineResponse {
+  private nextVote(): SignerVote | undefined {
+    const { signers, ballots } = this.tree.head.state;
+    const address = this.config.signer?.address;
+    if (address === undefined || !signers.includes(address)) return undefined;
+    return nextVote(this.votes, ballots, address, (vote) => isUseful(signers, vote));
+  }
+
+  protected override hasNews(): boolean {
+    return this.nextVote() !== undefined;
+  }
+
+  private onVote(ctx: Ctx, vote: SignerVote): EngineResponse {
     const address = this.config.signer?.address;
     if (address === undefined || !this.tree.head.state.signers.includes(address)) return "refused";
-    const others = this.votes.filter((vote) => vote.candidate !== candidate);
-    this.votes = [...others, { candidate, authorize }];
+    this.votes = withOwnVote(this.votes, vote);
+    this.wake(ctx, this.head.height + 1);
     return "done";
   }
 }

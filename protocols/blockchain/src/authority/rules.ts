@@ -5,11 +5,12 @@
  * consecutive blocks, so a minority of N signers cannot build a long chain.
  */
 
+import { type Ballot, endsEpoch, isUseful, withBallot } from "../ballots.ts";
 import type { Header } from "../block.ts";
 import type { Validator, AuthoritySeal, SignerVote } from "../seals.ts";
 import type { Address, Crypto, Hash } from "../crypto.ts";
 import { equalPower, isSignedByProposer, type Rules } from "../rules.ts";
-import type { AuthorityState, Ballot } from "../state.ts";
+import type { AuthorityState } from "../state.ts";
 
 export interface AuthorityRulesConfig {
   readonly crypto: Crypto;
@@ -64,10 +65,6 @@ export class AuthorityRules implements Rules<AuthorityState> {
   }
 }
 
-export function endsEpoch(height: number, epochBlocks: number): boolean {
-  return height % epochBlocks === 0;
-}
-
 /** Whether it is the signer's turn to propose the block of this height. */
 export function isInTurn({ signers }: AuthorityState, height: number, signer: Address): boolean {
   return signers[height % signers.length] === signer;
@@ -75,18 +72,6 @@ export function isInTurn({ signers }: AuthorityState, height: number, signer: Ad
 
 export function maySign({ signers, recent }: AuthorityState, signer: Address): boolean {
   return signers.includes(signer) && !recent.includes(signer);
-}
-
-/**
- * Whether a vote would change the signer set; only such votes are counted. A vote to remove the last signer never
- * counts, because the chain could not continue.
- */
-export function isUseful(
-  signers: readonly Address[],
-  { candidate, authorize }: SignerVote,
-): boolean {
-  const isLast = signers.length === 1 && signers[0] === candidate;
-  return signers.includes(candidate) !== authorize && !isLast;
 }
 
 /** A signer's vote replaces its earlier one on the same candidate. */
@@ -97,8 +82,7 @@ function withVote(
 ): readonly Ballot[] {
   if (vote === undefined) return ballots;
   const { candidate, authorize } = vote;
-  const others = ballots.filter((each) => each.voter !== voter || each.candidate !== candidate);
-  return isUseful(signers, vote) ? [...others, { voter, candidate, authorize }] : others;
+  return withBallot(ballots, { voter, candidate, authorize }, isUseful(signers, vote));
 }
 
 type Fields = Omit<AuthorityState, "type">;

@@ -3,6 +3,16 @@
 import { CHAIN_DEFAULTS, type ChainConfig } from "../config.ts";
 
 export interface StakeConfig extends ChainConfig {
+  /**
+   * Whether voting power comes from stakes. If false, the validators' votes alone change the validator set, and a new
+   * validator gets the power 1: payloads have no say, and nobody is jailed or slashed. Must be the same on every node.
+   */
+  readonly hasStakes: boolean;
+  /**
+   * Length of an epoch in blocks. The block that ends an epoch discards the open votes on validators. Must be the same
+   * on every node.
+   */
+  readonly epochBlocks: number;
   /** Least time between two blocks, in seconds. */
   readonly periodS: number;
   /**
@@ -40,6 +50,8 @@ export const STAKE_DEFAULTS: Omit<
 > = {
   ...CHAIN_DEFAULTS,
   finalityDepth: 0,
+  hasStakes: true,
+  epochBlocks: 30_000,
   periodS: 1,
   proposeMs: 3_000,
   voteMs: 1_000,

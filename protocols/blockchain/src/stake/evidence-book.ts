@@ -1,10 +1,9 @@
 /** Holds evidence of equivocation (a validator's two conflicting votes) until a block includes it. */
 
-import type { Entry } from "../block-tree.ts";
-import type { Equivocation, StakeSeal } from "../seals.ts";
+import type { Equivocation, Vote } from "../seals.ts";
 import type { Address } from "../crypto.ts";
 import type { StakeState } from "../state.ts";
-import { absentFrom, isPunishable } from "./rules.ts";
+import { isPunishable } from "./rules.ts";
 
 const MOST = 16;
 
@@ -25,15 +24,21 @@ export class EvidenceBook {
   }
 
   /**
-   * Builds the proof-of-stake header fields (the seal) for the block after `parent`. They include the evidence from the
-   * last `evidenceBlocks` heights. Evidence that no future block may include is dropped.
+   * Returns the evidence that the block after `state` may include: that from the last `evidenceBlocks` heights, against
+   * validators that can still be punished.
    */
-  seal(parent: Entry<StakeState>, evidenceBlocks: number): StakeSeal {
-    const { state, updates } = parent;
-    this.all = this.all.filter(({ first }) => {
-      return first.height > state.height - evidenceBlocks && isPunishable(state, first.voter);
+  forBlockAfter(state: StakeState, evidenceBlocks: number): readonly Equivocation[] {
+    return this.all.filter(({ first }) => {
+      return first.height <= state.height && isCurrent(first, state, evidenceBlocks);
     });
-    const evidence = this.all.filter(({ first }) => first.height <= state.height);
-    return { type: "stake", updates, evidence, absent: absentFrom(parent) };
   }
+
+  /** Drops the evidence that no block after `state` may include. */
+  forget(state: StakeState, evidenceBlocks: number): void {
+    this.all = this.all.filter(({ first }) => isCurrent(first, state, evidenceBlocks));
+  }
+}
+
+function isCurrent({ height, voter }: Vote, state: StakeState, evidenceBlocks: number): boolean {
+  return height > state.height - evidenceBlocks && isPunishable(state, voter);
 }

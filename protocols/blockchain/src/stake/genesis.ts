@@ -16,6 +16,12 @@ export function stakeGenesis(
   validators: readonly Validator[],
   first: First,
 ): Block {
-  const seal = { type: "stake", updates: validators, evidence: [], absent: [] } as const;
+  const seal = {
+    type: "stake",
+    updates: validators,
+    evidence: [],
+    absent: [],
+    vote: undefined,
+  } as const;
   return genesisBlock(crypto, seal, first);
 }

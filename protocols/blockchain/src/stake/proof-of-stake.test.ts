@@ -75,7 +75,7 @@ class Validators {
     this.ask(node, { type: "clock", unixMs: this.simulation.now + aheadMs });
   }
 
-  private ask(node: string, request: EngineRequest): void {
+  ask(node: string, request: EngineRequest): void {
     this.simulation.request(node, request, () => {});
   }
 }
@@ -177,4 +177,55 @@ test("a validator that votes twice on its last block is expelled", () => {
   validators.simulation.runFor(10_000);
   const { expelled, departed } = validators.simulation.process("a")!.tree.head.state;
   assert.deepEqual([expelled, departed], [["d"], []]);
+});
+
+/** Starts four validators without stakes, which wait 300 s for an empty block, and lets 10 s pass. */
+function idleChain(): Validators {
+  const config = { hasStakes: false, emptyPeriodS: 300 };
+  const validators = new Validators(["a", "b", "c", "d"], config);
+  validators.simulation.runFor(10_000);
+  return validators;
+}
+
+test("an idle chain makes one block in each long period", () => {
+  const { simulation } = idleChain();
+  simulation.runFor(900_000);
+  assert.equal(simulation.process("a")!.head.height, 3);
+});
+
+test("an idle chain makes a block soon, even if only one validator has a transaction", () => {
+  for (const node of ["a", "b", "c", "d"]) {
+    const validators = idleChain();
+    validators.ask(node, { type: "wanted", height: 1 });
+    validators.simulation.runFor(2_500);
+    assert.equal(validators.simulation.process(node)!.head.height, 1);
+    validators.simulation.runFor(60_000);
+    assert.equal(validators.simulation.process(node)!.head.height, 1, "and is idle again");
+  }
+});
+
+test("an idle chain replaces a dead proposer after the usual timeout", () => {
+  const validators = idleChain();
+  const { simulation } = validators;
+  simulation.crash("a");
+  validators.ask("c", { type: "wanted", height: 1 });
+  simulation.runFor(7_000);
+  const { block } = simulation.process("c")!.tree.head;
+  assert.deepEqual([block.height, block.proof.round], [1, 1]);
+});
+
+test("votes wake an idle chain, and a decided vote does not undo a later decision", () => {
+  const validators = idleChain();
+  const { simulation } = validators;
+  const decide = (voters: readonly string[], authorize: boolean): string => {
+    for (const node of voters) validators.ask(node, { type: "vote", candidate: "d", authorize });
+    simulation.runFor(30_000);
+    return simulation.process("a")!.tree.head.state.admitted.join(" ");
+  };
+  assert.equal(decide(["a", "b", "c"], false), "a b c");
+  assert.equal(decide(["a", "b"], true), "a b c d");
+  const { head, tree } = simulation.process("a")!;
+  assert.deepEqual(tree.head.state.ballots, []);
+  simulation.runFor(60_000);
+  assert.deepEqual(simulation.process("d")!.head, head);
 });

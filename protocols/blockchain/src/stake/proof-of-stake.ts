@@ -11,10 +11,14 @@
  * The paper assumes that a message received by one correct node eventually reaches all. To provide that, validators
  * retransmit their own votes and relay those of others. A node that misses a decision fetches the block with its commit
  * signatures, like any node that is behind.
+ *
+ * The validators also vote on who validates, with the ballots of proof of authority. With `hasStakes: false`, nothing
+ * else changes the validator set, which suits a consortium.
  */
 
 import type { NodeId } from "@quorate/kernel";
 
+import { nextVote, withOwnVote } from "../ballots.ts";
 import {
   ChainNode,
   type Ctx,
@@ -28,10 +32,11 @@ import type { Block, Header } from "../block.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Message, Proposal, Record } from "../messages.ts";
-import type { StakeSeal, Vote, VoteKind } from "../seals.ts";
+import type { SignerVote, StakeSeal, Vote, VoteKind } from "../seals.ts";
+import { BALLOTS_EACH, counts, decided, LONGEST_CANDIDATE } from "./admission.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
-import { isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
+import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
 import type { StakeState } from "../state.ts";
 import { EvidenceBook } from "./evidence-book.ts";
 import { ProposalBook } from "./proposal-book.ts";
@@ -66,6 +71,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private readonly evidence: EvidenceBook = new EvidenceBook();
   /** Proposals and votes that arrived before this node had decided the previous block. */
   private readonly early: EarlyMessages = new EarlyMessages();
+  /** The operator's votes to admit or remove validators. Each is kept until the change has happened. */
+  private ownVotes: readonly SignerVote[] = [];
 
   // The state of the current height. `height`, `round` and `step` are the paper's h, round and step. `locked` holds its
   // lockedValue and lockedRound, and `valid` its validValue and validRound.
@@ -94,9 +101,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   constructor(config: Given) {
     const all = { ...STAKE_DEFAULTS, ...config, finalityDepth: 0 };
     checkSettings(all);
-    const { crypto, evidenceBlocks, downtimeBlocks, genesis } = all;
-    const chain = hashOf(crypto, genesis);
-    super(all, new StakeRules({ crypto, chain, evidenceBlocks, downtimeBlocks }));
+    const chain = hashOf(all.crypto, all.genesis);
+    super(all, new StakeRules({ ...all, chain }));
     this.chain = chain;
   }
 
@@ -123,6 +129,11 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.valid = undefined;
     this.proposals = new ProposalBook();
     this.votes = new VoteBook();
+    // Forget the votes that have had their effect. Otherwise this node would vote to undo a later, opposite decision.
+    const { state } = this.tree.head;
+    this.ownVotes = this.ownVotes.filter((vote) => {
+      return counts(state, vote) || this.toCast([vote]) !== undefined;
+    });
   }
 
   /**
@@ -154,6 +165,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const height = message.type === "votes" ? message.height : message.proposal.height;
     const next = this.tree.head.block.height + 1;
     if (height === next && this.isReady(ctx)) {
+      // A peer has begun this height, so the chain is not idle.
+      if (this.peers.includes(from)) this.wake(ctx, height);
       if (message.type === "proposal") this.consider(ctx, message.proposal);
       else if (!this.countAll(ctx, message.votes)) this.blame(ctx, from);
       this.progress(ctx);
@@ -350,13 +363,50 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const { hash: parent, block } = this.tree.head;
     const now = Math.floor(this.unixMs(ctx)! / 1000);
     const timestamp = Math.max(block.timestamp + this.config.periodS, now);
-    this.draft = this.evidence.seal(this.tree.head, this.config.evidenceBlocks);
+    this.draft = this.nextSeal();
     const offenders = offendersOf(this.draft);
     // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer: voter, offenders });
   }
 
+  /** Returns the engine's header fields for a block that this node builds on its head. */
+  protected nextSeal(): StakeSeal {
+    const { head } = this.tree;
+    const { hasStakes, evidenceBlocks } = this.config;
+    this.evidence.forget(head.state, evidenceBlocks);
+    const evidence = hasStakes ? this.evidence.forBlockAfter(head.state, evidenceBlocks) : [];
+    const absent = hasStakes ? absentFrom(head) : [];
+    const vote = this.toCast(this.ownVotes);
+    return { type: "stake", updates: head.updates, evidence, absent, vote };
+  }
+
+  protected override hasNews(): boolean {
+    const { state, updates } = this.tree.head;
+    const { hasStakes, evidenceBlocks } = this.config;
+    if (this.voter === undefined) return false;
+    if (hasStakes && this.evidence.forBlockAfter(state, evidenceBlocks).length > 0) return true;
+    const change = this.toCast(this.ownVotes) ?? decided(state, state.ballots);
+    return change !== undefined || updates.length > 0;
+  }
+
+  /** Returns the first of these votes on validators that this node still has to put into a block. */
+  private toCast(votes: readonly SignerVote[]): SignerVote | undefined {
+    const { state } = this.tree.head;
+    const address = this.config.signer?.address ?? "";
+    return nextVote(votes, state.ballots, address, (vote) => counts(state, vote));
+  }
+
+  private onVote(ctx: Ctx, vote: SignerVote): EngineResponse {
+    const isBarred = vote.authorize && this.tree.head.state.expelled.includes(vote.candidate);
+    const isValidator = this.seats.some(({ address }) => address === this.config.signer?.address);
+    if (!isValidator || isBarred || vote.candidate.length > LONGEST_CANDIDATE) return "refused";
+    this.ownVotes = withOwnVote(this.ownVotes, vote).slice(-BALLOTS_EACH);
+    if (this.hasNews()) this.wake(ctx, this.head.height + 1);
+    return "done";
+  }
+
   protected onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse {
+    if (request.type === "vote") return this.onVote(ctx, request);
     const { draft: seal, voter: proposer, height } = this;
     if (request.type !== "built" || seal === undefined || proposer === undefined) return "refused";
     const { parent, timestamp, payload } = request;

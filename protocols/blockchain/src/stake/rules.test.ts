@@ -12,12 +12,15 @@ import { proposerOf, rotate, updated } from "./validators.ts";
 import { signVote } from "./votes.ts";
 
 const CHAIN = "chain";
-const rules = new StakeRules({
+const CONFIG = {
   crypto: fakeCrypto,
   chain: CHAIN,
+  hasStakes: true,
+  epochBlocks: 100,
   evidenceBlocks: 10,
   downtimeBlocks: 2,
-});
+};
+const rules = new StakeRules(CONFIG);
 
 function headerOf(height: number, proposer: string, seal: Partial<StakeSeal>): Header {
   return {
@@ -27,7 +30,7 @@ function headerOf(height: number, proposer: string, seal: Partial<StakeSeal>): H
     proposer,
     payloadHash: "",
     stateHash: "",
-    seal: { type: "stake", updates: [], evidence: [], absent: [], ...seal },
+    seal: { type: "stake", updates: [], evidence: [], absent: [], vote: undefined, ...seal },
     proof: { round: 0, signatures: [] },
   };
 }
@@ -72,13 +75,104 @@ test("a newcomer waits before it proposes", () => {
   assert.equal(seats.find(({ address }) => address === "e")!.priority, -5);
 });
 
+/** A block's proposer and seal. */
+type Step = readonly [proposer: string, seal: Partial<StakeSeal>];
+
+/** Applies blocks to a chain whose validators a to d have this power each. Returns the last state, or a broken rule. */
+function after(hasStakes: boolean, power: number, steps: readonly Step[]): StakeState | string {
+  const own = new StakeRules({ ...CONFIG, hasStakes });
+  const updates = FOUR.map(({ address }) => ({ address, power }));
+  let state = own.initial(headerOf(0, "", { updates }));
+  for (const [proposer, seal] of steps) {
+    const next = own.next(state, headerOf(state.height + 1, proposer, seal));
+    if (typeof next === "string") return next;
+    state = next;
+  }
+  return state;
+}
+
+function powersOf(state: StakeState | string): string {
+  if (typeof state === "string") return state;
+  return state.validators.map(({ address, power }) => `${address}${power}`).join(" ");
+}
+
+const staked = (...steps: readonly Step[]) => powersOf(after(true, 10, steps));
+const unstaked = (...steps: readonly Step[]) => powersOf(after(false, 1, steps));
+const stakes = (address: string, power: number): Step => ["a", { updates: [{ address, power }] }];
+
+/** One block by each of the voters, whose names are single letters. */
+function votes(voters: string, candidate: string, authorize: boolean): readonly Step[] {
+  return Array.from(voters, (voter) => [voter, { vote: { candidate, authorize } }]);
+}
+
 test("the powers of validators change with the header", () => {
-  const updates = [
-    { address: "b", power: 0 },
-    { address: "c", power: 5 },
-    { address: "e", power: 2 },
+  assert.equal(staked(stakes("b", 0), stakes("c", 5)), "a10 c5 d10");
+});
+
+test("deposits give no power to accounts that were not admitted, however many there are", () => {
+  const many = Array.from({ length: 90 }, (_, i) => stakes(`x${i}`, 1));
+  assert.equal(staked(stakes("e", 1_000), ...many), "a10 b10 c10 d10");
+  assert.equal(staked(...votes("ab", "e", true), stakes("e", 7)), "a10 b10 c10 d10");
+  assert.equal(staked(...votes("abc", "e", true)), "a10 b10 c10 d10");
+  assert.equal(staked(...votes("abc", "e", true), stakes("e", 7)), "a10 b10 c10 d10 e7");
+});
+
+test("after any deposit, the other validators are still a quorum", () => {
+  assert.equal(staked(...votes("abc", "e", true), stakes("e", 1_000)), "a10 b10 c10 d10 e19");
+  assert.equal(staked(stakes("d", 1_000), stakes("d", 2_000)), "a10 b10 c10 d14");
+});
+
+test("a validator that was voted out cannot return by a deposit", () => {
+  assert.equal(staked(...votes("abc", "d", false), stakes("d", 10)), "a10 b10 c10");
+});
+
+test("votes on validators are weighted by power", () => {
+  const small = [stakes("b", 1), stakes("c", 1), stakes("d", 1)];
+  assert.equal(staked(...small, ...votes("bcd", "a", false)), "a10 b1 c1 d1");
+  assert.equal(staked(...small, ...votes("a", "b", false)), "a10 c1 d1");
+});
+
+test("without stakes, a majority of the validators adds and removes others", () => {
+  assert.equal(unstaked(...votes("abc", "e", true)), "a1 b1 c1 d1 e1");
+  assert.equal(unstaked(...votes("abc", "d", false)), "a1 b1 c1");
+  assert.equal(unstaked(...votes("aabb", "e", true)), "a1 b1 c1 d1", "each counts once");
+  assert.match(unstaked(...votes("abcd", "d", false)), /stake-R1/);
+});
+
+test("without stakes, nothing but votes changes the validators", () => {
+  assert.equal(unstaked(stakes("e", 1), stakes("b", 0)), "a1 b1 c1 d1");
+  assert.match(unstaked(["a", { absent: ["d"] }]), /stake-R7/);
+});
+
+test("a ballot ends when it is withdrawn, when its voter is removed, and with the epoch", () => {
+  const [two, third] = [votes("ab", "e", true), votes("c", "e", true)];
+  assert.equal(unstaked(...two, ...votes("a", "e", false), ...third), "a1 b1 c1 d1");
+  assert.equal(
+    unstaked(...votes("d", "e", true), ...votes("abc", "d", false), ...third),
+    "a1 b1 c1",
+  );
+  const epoch = Array.from({ length: 100 }, (): Step => ["a", {}]);
+  assert.equal(unstaked(...two, ...epoch, ...third), "a1 b1 c1 d1");
+});
+
+test("ballots that become a majority when a validator leaves take effect in the next block", () => {
+  const steps = [...votes("ab", "e", true), ...votes("abc", "d", false)];
+  assert.equal(unstaked(...steps, ["a", {}]), "a1 b1 c1 e1");
+});
+
+test("the last validator cannot be removed", () => {
+  const alone = [
+    ...votes("abc", "d", false),
+    ...votes("ab", "c", false),
+    ...votes("ab", "b", false),
   ];
-  assert.equal(follow({ updates }), "a1 c5 d1 e2");
+  assert.equal(unstaked(...alone, ...votes("a", "a", false)), "a1");
+});
+
+test("a faulty validator cannot pile up ballots", () => {
+  const steps = Array.from({ length: 90 }, (_, i) => votes("d", `x${i}`, true)).flat();
+  assert.equal((after(false, 1, steps) as StakeState).ballots.length, 16);
+  assert.match(unstaked(...votes("d", "x".repeat(1_000), true)), /stake-R5/);
 });
 
 const voteOf = (voter: string, hash: string, round = 0): Vote =>

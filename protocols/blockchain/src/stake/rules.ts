@@ -1,44 +1,48 @@
 /**
  * Derives the validator set of a proof-of-stake chain from its headers.
  *
- * The execution layer decides each validator's stake. A change made by one block's payload is recorded in the next
- * block's header, and takes effect in the block after that. So light clients can follow the validator set without any
- * payloads.
+ * The validators decide by their votes who may validate (see `admission.ts`). On a chain without stakes, that is all:
+ * a change takes effect in the block after the deciding vote.
+ *
+ * On a chain with stakes, the execution layer decides how much power each admitted account has. A change made by one
+ * block's payload is recorded in the next block's header, and takes effect in the block after that. So light clients
+ * can follow the validator set without any payloads.
  */
 
+import { type Ballot, endsEpoch } from "../ballots.ts";
 import type { Entry } from "../block-tree.ts";
 import type { Header } from "../block.ts";
-import type { Validator, StakeSeal } from "../seals.ts";
-import type { Address, Crypto, Hash } from "../crypto.ts";
-import type { Rules } from "../rules.ts";
-import { isQuorum, rotate, type Seat, updated } from "./validators.ts";
+import type { SignerVote, StakeSeal, Validator } from "../seals.ts";
+import type { Address, Hash } from "../crypto.ts";
+import { equalPower, type Rules } from "../rules.ts";
+import { decided, granted, LONGEST_CANDIDATE, withVote } from "./admission.ts";
+import type { StakeConfig } from "./config.ts";
+import { isQuorum, rotate, updated } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
-import type { Departure, StakeState } from "../state.ts";
+import type { StakeState } from "../state.ts";
 
-export interface StakeRulesConfig {
-  readonly crypto: Crypto;
+export interface StakeRulesConfig extends Pick<
+  StakeConfig,
+  "crypto" | "hasStakes" | "epochBlocks" | "evidenceBlocks" | "downtimeBlocks"
+> {
   /** Hash of the first block. */
   readonly chain: Hash;
-  /**
-   * For how many blocks after a double vote a validator can still be punished. Its stake must stay locked for longer
-   * than that.
-   */
-  readonly evidenceBlocks: number;
-  /** A validator that misses this many blocks in a row is jailed: it is removed from the validator set. */
-  readonly downtimeBlocks: number;
 }
 
 export class StakeRules implements Rules<StakeState> {
   private readonly config: StakeRulesConfig;
 
   constructor(config: StakeRulesConfig) {
-    this.config = Object.freeze(config);
+    const { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks } = config;
+    const own = { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks };
+    this.config = Object.freeze(own);
   }
 
   initial({ seal }: Header): StakeState {
     const validators = seal.type === "stake" ? updated([], seal.updates) : [];
     if (validators.length === 0) throw new RangeError("the first block must list the validators");
-    return stateOf(0, validators, [], []);
+    const admitted = validators.map(({ address }) => address);
+    return stateOf({ height: 0, validators, admitted, ballots: [], expelled: [], departed: [] });
   }
 
   next(before: StakeState, header: Header): StakeState | string {
@@ -57,26 +61,58 @@ export class StakeRules implements Rules<StakeState> {
     });
     const jailed = counted.filter(({ missed }) => missed >= this.config.downtimeBlocks);
     const gone = [...expelled, ...offenders];
-    const updates = [
-      ...seal.updates.filter(({ address }) => !gone.includes(address)),
-      ...[...jailed.map(({ address }) => address), ...offenders].map(removal),
-    ];
-    const after = updated(counted, updates);
+    const ballots = this.ballotsAfter(before, header, seal.vote);
+    const change = decided(before, ballots);
+    const added = change?.authorize === true ? [change.candidate] : [];
+    const removed = change?.authorize === false ? [change.candidate] : [];
+    const leaving = [...removed, ...offenders];
+    const admitted = [...before.admitted, ...added].filter((each) => !leaving.includes(each));
+    const updates = this.config.hasStakes
+      ? granted(counted, admitted, seal.updates)
+      : equalPower(added);
+    const removals = [...jailed.map(({ address }) => address), ...leaving].map(removal);
+    const after = updated(counted, [...updates, ...removals]);
     // Keep the old validators if the changes would remove all of them, because the chain could not continue.
     const staying = after.length === 0 ? counted : after;
     const departed = [...before.departed, ...validators.map(({ address }) => ({ address, height }))]
       .filter((each) => each.height > height - this.config.evidenceBlocks)
       .filter(({ address }) => !gone.includes(address))
       .filter(({ address }) => !staying.some((seat) => seat.address === address));
-    return stateOf(height, staying, gone, departed);
+    const open = ballots.filter(({ voter, candidate }) => {
+      return admitted.includes(voter) && ![...added, ...leaving].includes(candidate);
+    });
+    return stateOf({
+      height,
+      validators: staying,
+      admitted: [...new Set([...admitted, ...staying.map(({ address }) => address)])],
+      ballots: open,
+      expelled: gone,
+      departed: this.config.hasStakes ? departed : [],
+    });
+  }
+
+  /** Returns the open ballots after a block, including any that the block decides. */
+  protected ballotsAfter(
+    before: StakeState,
+    { height, proposer }: Header,
+    vote: SignerVote | undefined,
+  ): readonly Ballot[] {
+    if (endsEpoch(height, this.config.epochBlocks)) return [];
+    return vote === undefined ? before.ballots : withVote(before, proposer, vote);
   }
 
   private faultOf(
     before: StakeState,
     height: number,
-    { absent, evidence }: StakeSeal,
+    { absent, evidence, vote }: StakeSeal,
   ): string | undefined {
-    const { crypto, chain, evidenceBlocks } = this.config;
+    const { crypto, chain, evidenceBlocks, hasStakes } = this.config;
+    if ((vote?.candidate.length ?? 0) > LONGEST_CANDIDATE) {
+      return "stake-R5: the candidate's address is too long";
+    }
+    if (!hasStakes && absent.length + evidence.length > 0) {
+      return "stake-R7: without stakes, nobody is jailed or slashed";
+    }
     if (!isQuorum(before.validators, ({ address }) => !absent.includes(address))) {
       return "stake-R3: more than two thirds have committed the parent";
     }
@@ -166,11 +202,6 @@ function removal(address: Address): Validator {
   return { address, power: 0 };
 }
 
-function stateOf(
-  height: number,
-  validators: readonly Seat[],
-  expelled: readonly Address[],
-  departed: readonly Departure[],
-): StakeState {
-  return Object.freeze({ type: "stake", height, validators, expelled, departed });
+function stateOf(fields: Omit<StakeState, "type">): StakeState {
+  return Object.freeze({ type: "stake", ...fields });
 }

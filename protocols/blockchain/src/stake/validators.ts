@@ -20,7 +20,7 @@ const NEWCOMER_EIGHTHS = 9;
 /** Selects some of the validators. */
 type Members = (validator: Validator) => boolean;
 
-function totalPower(validators: readonly Validator[]): number {
+export function totalPower(validators: readonly Validator[]): number {
   return validators.reduce((sum, { power }) => sum + power, 0);
 }
 

@@ -11,14 +11,18 @@ import {
   ProofOfWork,
   type Signer,
   stakeGenesis,
+  type StakeState,
   workGenesis,
 } from "@quorate/blockchain";
 
+import type { BlockTiming } from "../genesis/parameters.ts";
 import { FOUNDERS_POWER } from "../staking/contract.ts";
 import { crypto } from "./identity.ts";
+import { paceOf } from "./pace.ts";
 import { DIFFICULTY, workOf } from "./work-function.ts";
 
-export type EngineKind = "proof-of-authority" | "proof-of-stake" | "proof-of-work";
+/** `bft` is the engine of proof of stake without stakes: only the validators' votes decide who validates. */
+export type EngineKind = "bft" | "proof-of-authority" | "proof-of-stake" | "proof-of-work";
 
 export interface EngineOptions {
   readonly kind: EngineKind;
@@ -27,6 +31,7 @@ export interface EngineOptions {
   /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
   readonly first: First;
+  readonly timing?: BlockTiming | undefined;
   /**
    * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
    * on every node.
@@ -37,35 +42,50 @@ export interface EngineOptions {
 export interface CreatedEngine {
   readonly engine: Engine;
   readonly genesisHash: string;
-  /** Returns the validators that were expelled for good because they voted twice. */
-  readonly expelled: () => readonly string[];
+  /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
+  readonly stakeState: () => StakeState | undefined;
   /** The timestamp of the head, in Unix milliseconds. */
   readonly headMs: () => number;
 }
 
 export function createEngine(options: EngineOptions): CreatedEngine {
-  const { kind, validators, signer, first, downtimeBlocks } = options;
+  const { kind, validators, signer, first, timing = {}, downtimeBlocks } = options;
   const genesis = genesisOf(kind, validators, first);
   // Start without peers. The node tells the engine about them once it is running.
   const config = { crypto, genesis, peers: [], ...(signer && { signer }) };
+  const { periodS, emptyPeriodS } = paceOf(kind, timing);
+  const { epochBlocks, requestTimeoutSeconds } = timing;
+  const signed = {
+    ...config,
+    periodS,
+    ...(emptyPeriodS > periodS && { emptyPeriodS }),
+    ...(epochBlocks && { epochBlocks }),
+  };
+  const byzantine = {
+    ...signed,
+    ...(requestTimeoutSeconds && { proposeMs: requestTimeoutSeconds * 1000 }),
+    ...(downtimeBlocks && { downtimeBlocks }),
+  };
+  const difficulty = { ...DIFFICULTY, blockS: periodS };
   const engines = {
-    "proof-of-authority": () => new ProofOfAuthority(config),
-    "proof-of-stake": () => {
-      return new ProofOfStake({ ...config, ...(downtimeBlocks && { downtimeBlocks }) });
-    },
-    "proof-of-work": () => new ProofOfWork({ ...config, work: workOf, difficulty: DIFFICULTY }),
+    bft: () => new ProofOfStake({ ...byzantine, hasStakes: false }),
+    "proof-of-authority": () => new ProofOfAuthority(signed),
+    "proof-of-stake": () => new ProofOfStake(byzantine),
+    "proof-of-work": () => new ProofOfWork({ ...config, work: workOf, difficulty }),
   };
   const engine = engines[kind]();
-  const expelled = () => (engine instanceof ProofOfStake ? engine.tree.head.state.expelled : []);
+  const hasStakes = kind === "proof-of-stake" && engine instanceof ProofOfStake;
+  const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesisHash: hashOf(crypto, genesis), expelled, headMs };
+  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, headMs };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {
-  const powers = validators.map((address) => ({ address, power: FOUNDERS_POWER }));
+  const each = (power: number) => validators.map((address) => ({ address, power }));
   const blocks = {
+    bft: () => stakeGenesis(crypto, each(1), first),
     "proof-of-authority": () => authorityGenesis(crypto, validators, first),
-    "proof-of-stake": () => stakeGenesis(crypto, powers, first),
+    "proof-of-stake": () => stakeGenesis(crypto, each(FOUNDERS_POWER), first),
     "proof-of-work": () => workGenesis(crypto, DIFFICULTY.limitBits, first),
   };
   return blocks[kind]();

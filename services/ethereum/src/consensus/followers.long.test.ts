@@ -8,7 +8,7 @@ import { WebSocket } from "ws";
 import { call } from "../clients/node.fixture.ts";
 import { CHAIN_MS, type Running, startNetwork, transfer } from "./network.fixture.ts";
 
-const KINDS = ["proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
+const KINDS = ["bft", "proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
 const isLong = process.env["QUORATE_SEEDS"] === undefined;
 
 async function isIncluded(hash: unknown, nodes: Iterable<Running>): Promise<void> {

@@ -84,7 +84,7 @@ test("clients of a node that restarts at once see none of its earlier blocks as 
   assert.deepEqual([...lowest], []);
 });
 
-const KINDS = ["proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
+const KINDS = ["bft", "proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
 const isLong = process.env["QUORATE_SEEDS"] === undefined;
 
 for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {

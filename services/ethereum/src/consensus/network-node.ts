@@ -11,6 +11,7 @@ import {
   type Hash,
   messageCodec,
   recordCodec,
+  type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
@@ -28,6 +29,7 @@ import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { LevelStore } from "../storage/level-store.ts";
+import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
 import { createEngine, type EngineKind } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
@@ -38,6 +40,7 @@ import { Miner } from "./miner.ts";
 import { isOfNode } from "./neighbour-links.ts";
 import { type Following, Overlay } from "./overlay.ts";
 import { OwnTransactions } from "./own-transactions.ts";
+import { isByzantine, overdueS, type Pace, paceOf } from "./pace.ts";
 
 export interface NetworkOptions {
   /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
@@ -105,7 +108,8 @@ export class NetworkNode {
   private readonly genesis: Hash;
   /** The Ethereum address of this node's validator key, if it has one. */
   private readonly address: string | undefined;
-  private readonly expelled: () => readonly string[];
+  private readonly stakeState: () => StakeState | undefined;
+  private readonly pace: Pace;
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
@@ -118,6 +122,8 @@ export class NetworkNode {
   private endpoint: Endpoint | undefined;
   private open: OpenExecution | undefined;
   private own: OwnTransactions | undefined;
+  /** Asks for blocks when transactions wait. It exists only on a chain that slows down when idle. */
+  private demand: BlockDemand | undefined;
   /** Manages this validator's stake. It exists only under proof of stake, and only if the node has a key. */
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions((...accepted) =>
@@ -134,16 +140,18 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, expelled, headMs } = createEngine({
+    const { engine, genesisHash, stakeState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
+      timing: options.timing,
       signer,
       first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
     });
     this.engine = engine;
     this.genesis = genesisHash;
-    this.expelled = expelled;
+    this.stakeState = stakeState;
+    this.pace = paceOf(kind, options.timing);
     this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
     this.link = new ConsensusLink({
       execution: this.execution,
@@ -204,6 +212,7 @@ export class NetworkNode {
     this.onOpen(this.open);
     const own = new OwnTransactions(client, (transaction) => this.overlay.spread(transaction));
     this.own = own;
+    this.demand = this.demandOf(client);
     const node: RpcNode = {
       client,
       version,
@@ -238,6 +247,18 @@ export class NetworkNode {
     return bound;
   }
 
+  private demandOf(client: ExecutionClient): BlockDemand | undefined {
+    const { periodS, emptyPeriodS, confirmations } = this.pace;
+    if (emptyPeriodS === periodS) return undefined;
+    const { clock, logger } = this.options.node;
+    return new BlockDemand(client, {
+      confirmations,
+      want: (height) => this.consensus.request({ type: "wanted", height }, () => {}),
+      wallMs: () => clock.wallMs(),
+      onError: (error) => logger.warn({ err: error }, "cannot tell whether a block is needed"),
+    });
+  }
+
   private get isFollower(): boolean {
     return (this.options.following?.contacts.length ?? 0) > 0;
   }
@@ -265,10 +286,10 @@ export class NetworkNode {
   }
 
   private async validators(): Promise<readonly ValidatorSummary[]> {
-    const { validators } = this.engine;
-    if (this.options.kind !== "proof-of-stake") return validators;
+    const state = this.stakeState();
+    if (state === undefined) return this.engine.validators;
     const { client } = await this.execution;
-    return summariesOf(validators, this.expelled(), client.stateAfter(client.chain.head));
+    return summariesOf(state, client.stateAfter(client.chain.head));
   }
 
   /** Returns the chain's metrics for the node's status report. */
@@ -280,12 +301,13 @@ export class NetworkNode {
     // setting, and says nothing about when the chain began.
     const blockMs =
       height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
+    const { kind, node } = this.options;
+    const ageS = Math.max(0, Math.floor((node.clock.wallMs() - blockMs) / 1000));
+    const waitedS = Math.floor((this.demand?.waitedMs ?? 0) / 1000);
     return {
       height,
-      secondsSinceBlock: Math.max(
-        0,
-        Math.floor((this.options.node.clock.wallMs() - blockMs) / 1000),
-      ),
+      secondsSinceBlock: ageS,
+      secondsOverdue: overdueS(kind, this.pace, ageS, waitedS),
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
       ...(this.blocksRejected > 0 && { blocksRejected: this.blocksRejected }),
@@ -305,7 +327,7 @@ export class NetworkNode {
     const { validators } = this.engine;
     if (this.options.kind === "proof-of-work") return {};
     const total = validators.reduce((sum, { power }) => sum + power, 0);
-    const mayFail = this.options.kind === "proof-of-stake" ? (total - 1) / 3 : (total - 1) / 2;
+    const mayFail = isByzantine(this.options.kind) ? (total - 1) / 3 : (total - 1) / 2;
     const ownPower = validators.find(({ address }) => address === this.address)?.power ?? 0;
     return { ownPower, neededPower: total - Math.floor(mayFail) };
   }
@@ -314,6 +336,7 @@ export class NetworkNode {
     this.isClosed = true;
     clearInterval(this.repeating);
     clearTimeout(this.awaitingClock);
+    this.demand?.close();
     this.overlay.links.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
@@ -342,14 +365,18 @@ export class NetworkNode {
   /**
    * Waits until the head block is recent. A client that switched to this node could otherwise read an outdated nonce,
    * and use it a second time. If the chain does not advance, the wait times out and the node serves what it has.
+   * The head of an idle chain is old, so the node asks the validators for a block.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !this.isRecent(chain.head)) await pause(POLL_MS);
+    while (performance.now() < deadline && !this.isRecent(chain.head)) {
+      if (!this.isFollower) this.demand?.want();
+      await pause(POLL_MS);
+    }
   }
 
-  private isRecent({ block }: ExecutedBlock): boolean {
-    return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < RECENT_MS;
+  private isRecent({ block }: ExecutedBlock, withinMs: number = RECENT_MS): boolean {
+    return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < withinMs;
   }
 
   /**
@@ -360,6 +387,7 @@ export class NetworkNode {
     this.sendTime();
     this.overlay.setPeers([...this.options.node.peers.keys()]);
     this.own?.sendAgain();
+    this.demand?.checkSoon();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)
         this.options.node.logger.warn(
@@ -385,8 +413,9 @@ export class NetworkNode {
   private async rejoin(): Promise<void> {
     // Wait until the chain has caught up. An outdated state may list this node as an active validator although it has
     // been jailed.
-    if (this.stake === undefined || !this.isRecent(this.open!.client.chain.head)) return;
-    await this.stake.rejoin(this.engine.validators);
+    const withinMs = this.pace.emptyPeriodS * 1000 + RECENT_MS;
+    if (!this.isRecent(this.open!.client.chain.head, withinMs)) return;
+    await this.stake?.rejoin(this.stakeState()!);
   }
 
   private async receive(from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {

@@ -35,6 +35,8 @@ export class Network {
   private readonly directory: string;
   private readonly settings: Settings;
   private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, ANY_PORT]));
+  /** Nodes get their peer ports one after another, because each must know those of the nodes before it. */
+  private hosting: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string, settings: Settings) {
     this.directory = directory;
@@ -65,27 +67,31 @@ export class Network {
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
-    const started = await startService(
-      ethereum,
-      ({ node, group }) => {
-        const chain = new NetworkNode({
-          node,
-          ids: [group.id, group.id + 1],
-          dataDir: path.join(dataDir, "ethereum"),
-          chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
-          stateHistory: 8,
-          validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
-          origins: [],
-          tls: undefined,
-          version: "test",
-          onFatal,
-          ...this.settings,
-          ...own,
-        });
-        return { chain, close: () => chain.close() };
-      },
-      { name, members, dataDir, onFatal },
-    );
+    const host = () =>
+      startService(
+        ethereum,
+        ({ node, group }) => {
+          const chain = new NetworkNode({
+            node,
+            ids: [group.id, group.id + 1],
+            dataDir: path.join(dataDir, "ethereum"),
+            chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
+            stateHistory: 8,
+            validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
+            origins: [],
+            tls: undefined,
+            version: "test",
+            onFatal,
+            ...this.settings,
+            ...own,
+          });
+          return { chain, close: () => chain.close() };
+        },
+        { name, members, dataDir, onFatal },
+      );
+    const hosted = this.hosting.then(host);
+    this.hosting = hosted;
+    const started = await hosted;
     const { chain } = started;
     const { port } = await chain.listen(ANY_PORT);
     const stop = async (): Promise<void> => {
@@ -106,7 +112,10 @@ export async function startNetwork(t: TestContext, settings: Settings): Promise<
     for (const running of network.running.values()) await running.stop();
     await rm(directory, { recursive: true });
   });
-  for (const name of VALIDATORS) await network.start(name);
+  // Start them together, because each waits up to 10 s for a first block, which needs a quorum.
+  const started = await Promise.all(VALIDATORS.map((name) => network.start(name)));
+  network.running.clear();
+  for (const [i, name] of VALIDATORS.entries()) network.running.set(name, started[i]!);
   return network;
 }
 

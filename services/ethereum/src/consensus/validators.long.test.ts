@@ -4,9 +4,17 @@ import { test, type TestContext } from "node:test";
 import type { EngineVocabulary, Vote } from "@quorate/blockchain";
 import { until } from "@quorate/testkit/wait";
 
+import { alice, call } from "../clients/node.fixture.ts";
 import { readGenesisFile } from "../genesis/genesis-file.ts";
 import { addressOf } from "./identity.ts";
-import { keyOf, type Running, startNetwork, CHAIN_MS } from "./network.fixture.ts";
+import {
+  CHAIN_MS,
+  keyOf,
+  type Network,
+  type Running,
+  startNetwork,
+  transfer,
+} from "./network.fixture.ts";
 import { networkChain } from "./network-node.ts";
 
 const ETHER = 10n ** 18n;
@@ -22,6 +30,34 @@ async function becomes(node: Running, address: string, status: string): Promise<
   const hasStatus = async () => (await summaryAt(node, address))?.status === status;
   await until(`${address} is ${status}`, hasStatus, CHAIN_MS);
 }
+
+/** Makes these validators vote on an account. */
+async function vote(
+  network: Network,
+  voters: readonly string[],
+  address: string,
+  authorize: boolean,
+) {
+  for (const name of voters) {
+    assert.ok(await network.running.get(name)!.chain.inspection!.vote(address, authorize));
+  }
+}
+
+/** Sends a transfer, and waits until a final block has it. Returns that block's height. */
+async function pay({ url }: Running, nonce: number): Promise<number> {
+  const hash = await transfer(url, nonce);
+  const isMined = async () => (await call(url, "eth_getTransactionReceipt", hash)).result ?? false;
+  // The casts are safe because other tests check the formats of receipts and blocks.
+  const { blockNumber } = (await until("a block has it", isMined, CHAIN_MS)) as {
+    blockNumber: string;
+  };
+  const { result } = await call(url, "eth_getBlockByNumber", "finalized", false);
+  assert.ok(Number((result as { number: string }).number) >= Number(blockNumber));
+  return Number(blockNumber);
+}
+
+/** Keeps a chain without transactions growing, for tests that wait for blocks. */
+const timing = { emptyBlockPeriodSeconds: 1 };
 
 /** The protected methods through which the consensus engine signs and sends its votes. */
 interface Voting {
@@ -44,17 +80,51 @@ function voteTwice(t: TestContext, { chain }: Running): void {
   });
 }
 
-test("an account becomes a validator, and is punished for two votes", async (t) => {
+test("a consortium expels a running validator and admits another one, on a chain that is idle", async (t) => {
+  // The test never lasts an hour, so only its votes and transfers can cause blocks.
+  const network = await startNetwork(t, {
+    kind: "bft",
+    timing: { emptyBlockPeriodSeconds: 3_600 },
+  });
+  const founder = network.running.get("n1")!;
+  const validatorsAre = (...names: readonly string[]) => {
+    const expected = names
+      .map((name) => addressOf(keyOf(name)))
+      .toSorted()
+      .join();
+    const areThese = () =>
+      founder.chain.engine.validators.map(({ address }) => address).join() === expected;
+    return until(`the validators are ${names.join()}`, () => Promise.resolve(areThese()), CHAIN_MS);
+  };
+  await pay(founder, 0);
+  await vote(network, ["n1", "n2", "n3"], addressOf(keyOf("n4")), false);
+  await validatorsAre("n1", "n2", "n3");
+  const fifth = await network.start("n5", keyOf("n5"));
+  await vote(network, ["n1", "n2"], addressOf(keyOf("n5")), true);
+  await validatorsAre("n1", "n2", "n3", "n5");
+  // Without n2, every block needs the newcomer. Among four blocks in a row, one is the dead validator's turn.
+  for (const name of ["n2", "n4"]) await network.running.get(name)!.stop();
+  for (let nonce = 1; nonce <= 4; nonce++) await pay(fifth, nonce);
+  assert.deepEqual(network.problems, []);
+});
+
+test("a deposit gives no power until the validators admit the account, which is punished for two votes", async (t) => {
   const key = keyOf("n5");
   const address = addressOf(key);
-  const alloc = { [address]: { balance: (STAKE + ETHER).toString() } };
+  const balance = (STAKE + ETHER).toString();
+  const alloc = { [address]: { balance }, [alice.address]: { balance } };
   const { genesis } = readGenesisFile(JSON.stringify({ alloc }));
   const chain = networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis });
-  const network = await startNetwork(t, { kind: "proof-of-stake", chain });
+  const network = await startNetwork(t, { kind: "proof-of-stake", chain, timing });
   const founder = network.running.get("n1")!;
 
   const fifth = await network.start("n5", key);
   assert.ok(await fifth.chain.inspection!.stake("deposit", STAKE));
+  await becomes(founder, address, "candidate");
+  // A change of power would take effect two blocks after the deposit.
+  for (const nonce of [0, 1]) await pay(founder, nonce);
+  assert.equal(founder.chain.engine.validators.length, 4);
+  await vote(network, ["n1", "n2", "n3"], address, true);
   await becomes(founder, address, "active");
   await until(
     "the newcomer has proposed a block",
@@ -78,7 +148,7 @@ test("an account becomes a validator, and is punished for two votes", async (t) 
 });
 
 test("an absent validator is jailed, and returns when its node runs again", async (t) => {
-  const network = await startNetwork(t, { kind: "proof-of-stake", downtimeBlocks: 8 });
+  const network = await startNetwork(t, { kind: "proof-of-stake", downtimeBlocks: 8, timing });
   // Stop it at once. Every block then needs the three others, so none of them can be jailed for late votes.
   await network.running.get("n4")!.stop();
   const [founder, address] = [network.running.get("n1")!, addressOf(keyOf("n4"))];

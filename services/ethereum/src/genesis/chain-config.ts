@@ -18,8 +18,8 @@ export interface ChainConfig {
 
 const ENGINES = {
   clique: "proof-of-authority",
-  qbft: "proof-of-stake",
-  ibft2: "proof-of-stake",
+  qbft: "bft",
+  ibft2: "bft",
 } as const;
 
 /** The keys that schedule a hardfork, oldest first. */

@@ -58,7 +58,7 @@ test("a QBFT file of Besu sets the chain's rules, timing, validators and account
   });
   const storage = { [pad("0x01")]: pad("0x02") };
   assert.deepEqual(plan, {
-    kind: "proof-of-stake",
+    kind: "bft",
     validators: VALIDATORS,
     rules: {
       chainId: 1337,
@@ -152,7 +152,7 @@ test("a flag may repeat the genesis file, but not contradict it", () => {
 });
 
 test("flags that would have no effect are refused", () => {
-  assert.throws(() => planOf({}, { chain: "proof-of-work", blockPeriod: 2 }), /random times/);
+  assert.throws(() => planOf({}, { chain: "proof-of-work", emptyBlockPeriod: 2 }), /never stop/);
   assert.throws(
     () => planOf({}, { hardfork: "prague", transactionGasLimit: 50_000 }),
     /needs the hardfork osaka/,

@@ -165,9 +165,9 @@ function checkBaseFee({ rules: { freeGas }, genesis: { baseFeePerGas: fee } }: C
 
 function checkTiming({ kind, timing }: ChainPlan): void {
   const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
-  if (kind === "proof-of-work" && (period ?? empty) !== undefined) {
+  if (kind === "proof-of-work" && empty !== undefined) {
     refuse(
-      "proof of work finds blocks at random times: remove --block-period and --empty-block-period",
+      "miners never stop, so proof of work has no longer period for empty blocks: remove --empty-block-period",
     );
   }
   if (period !== undefined && empty !== undefined && empty < period) {

@@ -2,30 +2,33 @@
 pragma solidity ^0.8.30;
 
 /// The stakes of the validators. It is in the first block of each chain by proof of stake; contract.ts has its bytecode, by solc 0.8.39
-/// with the optimizer. Each validator has a voting power of one for each whole ether. Nodes read the powers from the events.
+/// with the optimizer. Nodes read the stakes from the events. An account that the validators have admitted gets a voting power
+/// of one for each whole ether; the consensus engine gives none to other accounts.
 contract Staking {
     /// The system address, which calls `slash` at the start of a block.
     address private constant SYSTEM = 0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE;
     uint256 private constant LEAST_STAKE = 1_000 ether;
-    /// The limits keep the total voting power within the 53 bits that nodes compute it with.
+    /// The limit keeps the total voting power within the 53 bits that nodes compute it with.
     uint256 private constant MOST_STAKE = 1_000_000_000_000 ether;
-    uint256 private constant MOST_VALIDATORS = 100;
-    /// A stake stays locked after an exit for longer than a double vote can still be punished.
-    uint256 private constant LOCKED_BLOCKS = 100_001;
+    /// A stake stays locked after an exit, so that a last double vote can still cost it. The lock counts time instead of
+    /// blocks, because an idle chain has few blocks.
+    uint256 private constant LOCKED_TIME = 28 hours;
 
     /// All accounts that have a stake.
     address[] public holders;
     mapping(address => uint256) public stakeOf;
-    /// The height from which a validator that has exited can withdraw its stake. 0: it has not exited. The maximum: it was punished.
+    /// The Unix time from which a validator that has exited can withdraw its stake. 0: it has not exited. The maximum: it was punished.
     mapping(address => uint256) public releasedAt;
+    /// Each holder's index in `holders`. Anybody can lengthen that list, so removing a holder must not search it.
+    mapping(address => uint256) private indexOf;
 
     event Power(address indexed validator, uint256 power);
 
-    /// Adds to the stake of the sender, which becomes a validator. Any deposit, even of 0, also reinstates a jailed validator.
+    /// Adds to the stake of the sender. Any deposit, even of 0, also reinstates a jailed validator.
     function deposit() external payable {
         require(releasedAt[msg.sender] == 0, "this validator has exited or was punished");
         if (stakeOf[msg.sender] == 0) {
-            require(holders.length < MOST_VALIDATORS, "there are 100 validators");
+            indexOf[msg.sender] = holders.length;
             holders.push(msg.sender);
         }
         uint256 stake = stakeOf[msg.sender] + msg.value;
@@ -38,16 +41,16 @@ contract Staking {
     /// Ends the sender's work as a validator. Its stake stays locked for a time.
     function exit() external {
         require(stakeOf[msg.sender] != 0 && releasedAt[msg.sender] == 0, "this is no validator");
-        releasedAt[msg.sender] = block.number + LOCKED_BLOCKS;
+        releasedAt[msg.sender] = block.timestamp + LOCKED_TIME;
         emit Power(msg.sender, 0);
     }
 
     /// Pays out the stake of a validator that has exited.
     function withdraw() external {
         uint256 stake = stakeOf[msg.sender];
-        uint256 height = releasedAt[msg.sender];
-        require(stake != 0 && height != 0, "this validator has not exited");
-        require(block.number >= height, "the stake is still locked");
+        uint256 time = releasedAt[msg.sender];
+        require(stake != 0 && time != 0, "this validator has not exited");
+        require(block.timestamp >= time, "the stake is still locked");
         remove(msg.sender);
         releasedAt[msg.sender] = 0;
         (bool isPaid, ) = msg.sender.call{value: stake}("");
@@ -63,13 +66,9 @@ contract Staking {
 
     function remove(address validator) private {
         stakeOf[validator] = 0;
-        uint256 last = holders.length - 1;
-        for (uint256 i = 0; i < last; i++) {
-            if (holders[i] == validator) {
-                holders[i] = holders[last];
-                break;
-            }
-        }
+        address last = holders[holders.length - 1];
+        holders[indexOf[validator]] = last;
+        indexOf[last] = indexOf[validator];
         holders.pop();
     }
 }

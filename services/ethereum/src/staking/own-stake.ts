@@ -3,6 +3,7 @@
  * blocks.
  */
 
+import type { StakeState } from "@quorate/blockchain";
 import { createAddressFromPrivateKey } from "@ethereumjs/util";
 
 import { type Hex, withSender } from "../execution/transactions.ts";
@@ -41,13 +42,16 @@ export class OwnStake {
   }
 
   /**
-   * If this validator was jailed for missing votes, sends the empty deposit that reinstates it.
-   * @param validators - The currently active validators.
+   * If this account is admitted and has a stake but no power, sends the empty deposit that activates it. That happens
+   * if it was jailed for missing votes, or if it had deposited before the validators admitted it.
    */
-  async rejoin(validators: readonly { readonly address: string }[]): Promise<void> {
+  async rejoin({
+    validators,
+    admitted,
+  }: Pick<StakeState, "validators" | "admitted">): Promise<void> {
     const { client } = this.node;
     const address = this.address.toString();
-    if (validators.some((each) => each.address === address)) return;
+    if (!admitted.includes(address) || validators.some((each) => each.address === address)) return;
     const state = client.stateAfter(client.chain.head);
     const { amount, releasedAt } = await stakeIn(state, address);
     if (amount === 0n || releasedAt !== 0n) return;

@@ -16,7 +16,7 @@ import { ExecutionClient } from "../execution-client.ts";
 import { Filters } from "../rpc/filters.ts";
 import { rpcMethods } from "../rpc/methods.ts";
 import { MemoryStore } from "../storage/store.ts";
-import { powersIn, stakeIn, withStakes } from "./contract.ts";
+import { powersIn, stakeIn, stakesIn, withStakes } from "./contract.ts";
 import { OwnStake } from "./own-stake.ts";
 
 const ETHER = 10n ** 18n;
@@ -30,6 +30,8 @@ async function start() {
   const store = new MemoryStore();
   const client = await ExecutionClient.open(store, chainSettings);
   const { chain, pool } = client;
+  // Estimates must see the time of the chain, whose blocks are far in the past.
+  client.proposal = () => proposal(chain.head);
   const stake = new OwnStake({ client, send: (tx) => pool.add(tx) }, keys[1]!);
   /** Adds a block with the pool's transactions. */
   const mine = async () => {
@@ -44,7 +46,7 @@ async function start() {
   return { client, store, stake, mine, stakeOf };
 }
 
-test("a deposit makes an account a validator, and its stake stays locked after the exit", async () => {
+test("deposits add up, and a stake stays locked after the exit", async () => {
   const { stake, mine, stakeOf } = await start();
   const address = NEWCOMER.toString();
   await assert.rejects(stake.change("deposit", 999n * ETHER), /at least 1000 ether/);
@@ -54,28 +56,53 @@ test("a deposit makes an account a validator, and its stake stays locked after t
   await stake.change("deposit", 500n * ETHER);
   assert.deepEqual(powersIn(await mine()), [{ address, power: 2000 }]);
   await stake.change("exit");
-  assert.deepEqual(powersIn(await mine()), [{ address, power: 0 }]);
-  assert.deepEqual(await stakeOf(NEWCOMER), [2000n, 100_004n]);
+  const exited = await mine();
+  assert.deepEqual(powersIn(exited), [{ address, power: 0 }]);
+  const releasedAt = exited.block.header.timestamp + 28n * 3600n;
+  assert.deepEqual(await stakeOf(NEWCOMER), [2000n, releasedAt]);
   await assert.rejects(stake.change("withdraw"), /still locked/);
   await assert.rejects(stake.change("deposit", 1000n * ETHER), /has exited/);
 });
 
-test("a jailed validator returns by itself, and one that is active or has exited does nothing", async () => {
+test("a stake is released by time, even if the chain has made few blocks meanwhile", async () => {
+  const { client, mine } = await start();
+  const { chain, executor, pool } = client;
+  const [founder, newcomer] = keys.map(
+    (key) => new OwnStake({ client, send: (tx) => pool.add(tx) }, key),
+  );
+  await newcomer!.change("deposit", 1000n * ETHER);
+  await founder!.change("exit");
+  const exited = await mine();
+  const timestamp = Number(exited.block.header.timestamp) + 28 * 3600;
+  const later = await executor.build(exited, { ...proposal(exited), timestamp }, []);
+  await chain.add(later);
+  await chain.adopt(later.hash);
+  await founder!.change("withdraw");
+  const holders = await stakesIn(client.stateAfter(await mine()));
+  assert.deepEqual(
+    holders.map(({ address }) => address),
+    [NEWCOMER.toString()],
+  );
+});
+
+test("a jailed validator returns by itself, and one that is active, not admitted or has exited does nothing", async () => {
   const { client, stake, mine } = await start();
   const address = NEWCOMER.toString();
-  await stake.rejoin([]);
+  const jailed = { validators: [], admitted: [address] };
+  await stake.rejoin(jailed);
   assert.equal(client.pool.size, 0);
   await stake.change("deposit", 1000n * ETHER);
   await mine();
-  await stake.rejoin([{ address }]);
+  await stake.rejoin({ ...jailed, validators: [{ address, power: 1, priority: 0, missed: 0 }] });
+  await stake.rejoin({ ...jailed, admitted: [] });
   assert.equal(client.pool.size, 0);
   // The second call must send nothing, because the first one's transaction is still in the pool.
-  for (let i = 0; i < 2; i++) await stake.rejoin([]);
+  for (let i = 0; i < 2; i++) await stake.rejoin(jailed);
   assert.equal(client.pool.size, 1);
   assert.deepEqual(powersIn(await mine()), [{ address, power: 1000 }]);
   await stake.change("exit");
   await mine();
-  await stake.rejoin([]);
+  await stake.rejoin(jailed);
   assert.equal(client.pool.size, 0);
 });
 

@@ -1,0 +1,57 @@
+/** How often a chain makes blocks: the operator's settings, completed by each engine's defaults. */
+
+import type { BlockTiming } from "../genesis/parameters.ts";
+import type { EngineKind } from "./engines.ts";
+
+export interface Pace {
+  /** Seconds between two blocks while there are transactions. Under proof of work, it is the intended mean. */
+  readonly periodS: number;
+  /** Seconds between two blocks of an idle chain. It equals `periodS` on a chain that never slows down. */
+  readonly emptyPeriodS: number;
+  /** How many blocks follow the last transaction at the short period before the chain counts as idle. */
+  readonly confirmations: number;
+}
+
+const PERIOD_S = 1;
+const WORK_PERIOD_S = 3;
+/** An empty block takes about 6 kB on disk, so an idle day takes about 2 MB. */
+const EMPTY_PERIOD_S = 300;
+/**
+ * Many tools wait for some blocks after a transaction even if it is final: Hardhat Ignition for 5, and others for up to
+ * 12. Without these blocks, each step of a deployment would take several periods for empty blocks.
+ */
+const CONFIRMATIONS = 12;
+
+/**
+ * Completes the settings. By default, only the engines with immediate finality slow down when idle, because the others
+ * need further blocks to make a transaction final. A period for empty blocks that the operator has set applies to every
+ * empty block, as in Besu.
+ */
+export function paceOf(kind: EngineKind, timing: BlockTiming = {}): Pace {
+  const periodS =
+    timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
+  const isAutomatic = isByzantine(kind) && timing.emptyBlockPeriodSeconds === undefined;
+  const emptyPeriodS = isAutomatic ? EMPTY_PERIOD_S : (timing.emptyBlockPeriodSeconds ?? periodS);
+  return {
+    periodS,
+    emptyPeriodS: Math.max(periodS, emptyPeriodS),
+    confirmations: isAutomatic ? CONFIRMATIONS : 0,
+  };
+}
+
+/** Whether more than two thirds of the validators decide on each block, which is then final at once. */
+export function isByzantine(kind: string): boolean {
+  return kind === "bft" || kind === "proof-of-stake";
+}
+
+/**
+ * Returns for how many seconds the next block is late. The count begins one second before the block is due, so that it
+ * equals the head's age on a chain with a block in every second.
+ * @param ageS - The age of the head.
+ * @param waitedS - For how long transactions have been waiting for the next block.
+ */
+export function overdueS(kind: EngineKind, pace: Pace, ageS: number, waitedS: number): number {
+  // The time to mine a block varies in proportion to its mean, so a longer period needs as much more patience.
+  if (kind === "proof-of-work") return Math.floor(ageS * Math.min(1, WORK_PERIOD_S / pace.periodS));
+  return Math.max(0, 1 + Math.max(ageS - pace.emptyPeriodS, waitedS - pace.periodS));
+}
