@@ -1,4 +1,4 @@
-/** Planted bugs for a chain whose validators vote on who validates. Each changes one method of a production class. */
+/** Planted bugs for a chain whose validators vote on who validates. */
 
 import {
   type Ballot,
@@ -7,6 +7,7 @@ import {
   type Header,
   ProofOfStake,
   type SignerVote,
+  STAKE_DEFAULTS,
   StakeRules,
   type StakeState,
   type VoteKind,
@@ -26,11 +27,11 @@ class RepeatedBallotRules extends StakeRules {
   }
 }
 
-class CountsRepeatedBallots extends ProofOfStake {
-  override readonly rules: StakeRules = new RepeatedBallotRules({
-    ...this.config,
-    chain: hashOf(this.config.crypto, this.config.genesis),
-  });
+/** Accepts the blocks that too small a quorum has decided. */
+class CredulousRules extends StakeRules {
+  override isProven(): boolean {
+    return true;
+  }
 }
 
 /** Planted bug: keeps the size of a quorum as it was among the founders, although the validator set has grown. */
@@ -42,13 +43,33 @@ class KeepsFoundersQuorum extends ProofOfStake {
   }
 }
 
+const RULES: Readonly<Record<string, typeof StakeRules>> = {
+  "counts-repeated-ballots": RepeatedBallotRules,
+  "keeps-founders-quorum": CredulousRules,
+};
+
+/**
+ * Gives an engine the consensus rules of a planted bug. Every node needs them, even a Byzantine one, because the nodes
+ * would otherwise reject each other's blocks.
+ */
+export function withRulesOf(
+  bug: string | undefined,
+  engine: ProofOfStake,
+  config: StakeSettings,
+): ProofOfStake {
+  const Rules = RULES[bug ?? ""];
+  if (Rules === undefined) return engine;
+  const chain = hashOf(config.crypto, config.genesis);
+  return Object.assign(engine, { rules: new Rules({ ...STAKE_DEFAULTS, ...config, chain }) });
+}
+
 export const bftBugs: readonly Planted<StakeSettings, ProofOfStake>[] = [
   planted(
     "counts-repeated-ballots",
     "each validator has one ballot on a candidate, however often it votes (stake-R5)",
     ["stake-R5"],
     ["calm", "swarm"],
-    (config) => new CountsRepeatedBallots(config),
+    (config) => new ProofOfStake(config),
     { faulty: 1, attack: 3 },
   ),
   planted(
@@ -57,6 +78,6 @@ export const bftBugs: readonly Planted<StakeSettings, ProofOfStake>[] = [
     ["blockchain-F1"],
     ["calm", "swarm"],
     (config) => new KeepsFoundersQuorum(config),
-    { faulty: 1, attack: 0, emptyPeriodS: 1 },
+    { nodes: 6, faulty: 1, attack: 0, emptyPeriodS: 1 },
   ),
 ];

@@ -13,7 +13,7 @@ import {
 import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 
-import { bftBugs } from "./bft-bugs.ts";
+import { bftBugs, withRulesOf } from "./bft-bugs.ts";
 import { ATTACKS, BallotStuffer } from "./faulty-validators.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import type { StakeSettings } from "./settings.ts";
@@ -69,12 +69,12 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
     const founders = nodes.slice(0, -CANDIDATES).map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, founders, FIRST);
     const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodS };
-    const node = { genesis, reportsDemand: true };
-    if (nodes.slice(0, faulty).includes(common.signer?.address ?? "")) {
-      return { ...node, isFaulty: true, engine: BFT_ATTACKS[attack]!(config, faulty) };
-    }
+    const isFaulty = nodes.slice(0, faulty).includes(common.signer?.address ?? "");
     const planted = bftBugs.find((each) => each.bug.name === bug);
-    return { ...node, engine: planted?.make(config) ?? new ProofOfStake(config) };
+    const engine = isFaulty
+      ? BFT_ATTACKS[attack]!(config, faulty)
+      : (planted?.make(config) ?? new ProofOfStake(config));
+    return { genesis, reportsDemand: true, isFaulty, engine: withRulesOf(bug, engine, config) };
   },
   votesAt,
   // The validator set is smallest while no candidate is in it.
