@@ -66,6 +66,11 @@ export class BlockTree<S> {
     return this.entries.size;
   }
 
+  /** Whether the tree holds nothing but the genesis block. */
+  get isEmpty(): boolean {
+    return this.entries.size === 1 && this.root.block.height === 0;
+  }
+
   /** Whether some block still waits for the execution layer to validate it. */
   get isWaiting(): boolean {
     for (const { isValid } of this.entries.values()) if (!isValid) return true;

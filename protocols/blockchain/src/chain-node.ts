@@ -80,6 +80,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   /** The last height for which the execution layer or a peer has asked for a block. */
   private wanted = 0;
+  /** Whether this node has been told to sign nothing for now, with an `abstain` request. */
+  protected isAbstaining = false;
 
   /** Number of log records written since the last checkpoint. */
   private written = 0;
@@ -165,6 +167,13 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "wanted":
         this.wake(ctx, request.height);
         return "done";
+      case "abstain":
+        if (this.isAbstaining === request.isAbstaining) return "done";
+        this.isAbstaining = request.isAbstaining;
+        if (!this.isAbstaining) this.resumeSigning(ctx);
+        return "done";
+      case "skip":
+        return this.skip(ctx, request.checkpoint);
       case "verdict":
         this.onVerdict(ctx, request);
         return "done";
@@ -183,6 +192,19 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       default:
         return unreachable(request);
     }
+  }
+
+  /** Called when this node stops abstaining, so that it takes part in the block that is being made now. */
+  protected resumeSigning(ctx: Ctx): void {
+    this.schedule(ctx);
+  }
+
+  private skip(ctx: Ctx, checkpoint: ChainCheckpoint): EngineResponse {
+    if (!this.tree.isEmpty) return "refused";
+    this.tree = new BlockTree(this.rootEntry(checkpoint));
+    this.write(ctx, { type: "root", ...checkpoint });
+    this.outputHead(ctx, { removed: [], added: [] });
+    return "done";
   }
 
   protected abstract onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse;

@@ -29,6 +29,7 @@
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
 
+import type { ChainCheckpoint } from "./config.ts";
 import type { Message, Note, Record, Timer } from "./messages.ts";
 import type { Validator } from "./seals.ts";
 import type { Hash, Address } from "./crypto.ts";
@@ -101,6 +102,17 @@ export type EngineRequest =
    * `ChainGossip` here. The list is empty after a restart.
    */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
+  /**
+   * Stops or resumes signing. A node that abstains follows the chain, but proposes no block and casts no vote. Use it
+   * for a validator that has lost its log, because it no longer knows what it has signed. Send it before `clock`, and
+   * again after each restart.
+   */
+  | { readonly type: "abstain"; readonly isAbstaining: boolean }
+  /**
+   * Makes a node that has no blocks yet continue from a final block, without the blocks before it. Execution must have
+   * the state after that block. Send it before `clock`. A node that already has blocks refuses.
+   */
+  | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint }
   /** The answer to `build`, with its `parent` and `timestamp`. */
   | {
       readonly type: "built";

@@ -122,6 +122,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   private proposerOfNext(ctx: Ctx): Address | undefined {
     const address = this.config.signer?.address;
     if (address === undefined || this.unixMs(ctx) === undefined || !this.isSettled) return;
+    if (this.isAbstaining) return;
     return maySign(this.tree.head.state, address) ? address : undefined;
   }
 

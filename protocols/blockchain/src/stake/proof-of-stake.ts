@@ -117,6 +117,15 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
+   * Begins the current height anew, because this node has passed through its steps without voting, and the others may be
+   * waiting for those votes. They retransmit the proposal and their own votes.
+   */
+  protected override resumeSigning(ctx: Ctx): void {
+    this.step = "waiting";
+    this.schedule(ctx);
+  }
+
+  /**
    * Resets the voting state for a new height. It does nothing if this node is already at that height, which happens
    * when it has recovered that height's votes from disk.
    */
@@ -148,8 +157,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return this.tree.head.state.validators;
   }
 
-  /** This node's address, if it is a validator. */
+  /** This node's address, if it is a validator and may sign. */
   private get voter(): Address | undefined {
+    if (this.isAbstaining) return undefined;
     const address = this.config.signer?.address;
     return this.seats.some((seat) => seat.address === address) ? address : undefined;
   }
