@@ -21,6 +21,7 @@ import { HttpPorts } from "./http/http-ports.ts";
 import type { RequestOptions } from "./http/requests.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
+import { isMemberList, memberList, needsMemberList } from "./members/member-list.ts";
 import { memberOperations } from "./members/operations.ts";
 import { watchForOtherCluster } from "./members/rejoin.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
@@ -184,6 +185,7 @@ export class RunningNode {
       // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of replicated) await this.supervisor.prepare(definition);
+      if (needsMemberList(this.options.settings)) this.replicate(memberList());
       if (hasListeners) recallAnnounced(dataDir, this.node);
       const peer = await this.node.start();
       if (peer.port > 0) this.bound.set(PEER.name, peer);
@@ -222,7 +224,7 @@ export class RunningNode {
 
   /** Whether any of the node's services has a replicated group, and therefore a leader. */
   get isReplicated(): boolean {
-    return this.node.groups.length > 0;
+    return this.node.groups.some((group) => !isMemberList(group));
   }
 
   private get services(): ReadonlyMap<string, PreparedService> {
@@ -338,7 +340,8 @@ export class RunningNode {
 
   private watchCluster(): void {
     const { settings, onFatal } = this.options;
-    if (!settings.rejoin || !this.isReplicated || settings.listeners !== undefined) return;
+    const hasLog = this.node.groups.length > 0;
+    if (!settings.rejoin || !hasLog || settings.listeners !== undefined) return;
     watchForOtherCluster(this.node, settings, this.request, this.stopping.signal).catch(onFatal);
   }
 
@@ -452,7 +455,7 @@ export class RunningNode {
     const shared = [
       ...memberOperations(members, settings.insecure && !checksCertificates),
       ...consensusOperations(node),
-      backupOperation(node, settings, () => members.known()),
+      backupOperation(node, settings, () => members.known(), this.services),
     ];
     return new HttpPorts({
       settings,
@@ -520,6 +523,7 @@ export class RunningNode {
       this.watched.add(group);
       let { members } = group;
       const report = (): void => {
+        if (isMemberList(group)) return;
         const { name, leader, term } = group.status();
         this.options.onLeader?.({ group: name, leader: leader ?? null, term });
       };

@@ -167,6 +167,14 @@ export class Node {
     return new Map([...links].map(([peer, link]) => [peer, link.isUp]));
   }
 
+  /**
+   * Whether this is the first disk that this member has ever had. It is false for a disk that replaces a lost one, and
+   * undefined while the disk is empty and the other members have not yet said which of the two it is.
+   */
+  get hasFirstDisk(): boolean | undefined {
+    return this.admission?.isFirstDisk;
+  }
+
   /** For each peer whose link is down, the link's last error. */
   get linkProblems(): ReadonlyMap<NodeId, string> {
     return this.transport?.problems ?? new Map();

@@ -21,6 +21,7 @@ export {
 } from "./operation.ts";
 export type {
   Member,
+  OwnBackup,
   PreparedService,
   ServiceHost,
   StateSize,

@@ -96,8 +96,20 @@ export interface ThreadHost extends Pick<
  */
 export type ThreadService = Pick<
   PreparedService,
-  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations"
+  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
 >;
+
+/** A consistent copy of the data that a service keeps outside of the replicated logs. */
+export interface OwnBackup {
+  /** The position that the data has reached, such as the height of a chain, and its Unix time in milliseconds. */
+  readonly index: number;
+  readonly timeMs: number;
+  /**
+   * The data, in pieces of at most a megabyte. Each piece begins with an even byte, because an odd one marks a stored
+   * value in a backup. The reader calls `return` at the end, even if it has read nothing.
+   */
+  readonly pieces: AsyncIterableIterator<Uint8Array>;
+}
 
 /** The size of a group's state on a node. Beyond a maximum, calls that add data are refused. */
 export interface StateSize {
@@ -153,6 +165,12 @@ export interface PreparedService {
    * @param group - The group's name. Default: the service's name.
    */
   readonly size?: (group?: string) => StateSize | undefined;
+  /**
+   * Only for a service that keeps its data outside of the replicated logs. Opens that data for a backup, or resolves to
+   * the reason why this node cannot provide it now.
+   * @param mayBeStale - Whether the data is wanted even if the node knows that it is behind the others.
+   */
+  readonly openBackup?: ((mayBeStale: boolean) => Promise<OwnBackup | string>) | undefined;
   /** The read-only HTTP requests through which the status page fetches the service's data. */
   readonly views?: readonly View[];
   /** The members' states, if the service knows them: name → status. */

@@ -54,6 +54,11 @@ export interface Service<S = object> {
    * values is rejected.
    */
   readonly fixedSettings?: (settings: S, founderCount: number) => Readonly<Record<string, string>>;
+  /**
+   * Whether the service replicates its data by a protocol of its own, as a blockchain does. Members are recorded in
+   * replicated logs, so if no other service has one, the node runs a log that holds nothing but the members.
+   */
+  readonly needsMemberList?: (settings: S, founderCount: number) => boolean;
   /** Whether a backup must capture this service's state last, because it refers to the state of other groups. */
   readonly isSavedLast?: boolean;
   /** Returns the flags that must be added before other machines may reach the service, or "" if none is missing. */
@@ -94,6 +99,14 @@ export interface ServiceModule<S = object> {
    * @throws Error that describes the damage, if the file is damaged.
    */
   readonly importSnapshot?: (file: string) => ImportedSnapshot | undefined;
+  /**
+   * Writes the pieces from {@link PreparedService.openBackup} into a new member's data directory, for `quorate restore`.
+   * Resolves to a sentence that tells the operator which settings the restored service needs.
+   */
+  readonly restore?: (
+    dataDir: string,
+    pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  ) => Promise<string>;
 }
 
 export interface ServiceMachine extends StateMachine<unknown> {

@@ -1,14 +1,14 @@
 import type { Service } from "@quorate/service";
 
-import { fixedSettings } from "./genesis/chain-plan.ts";
+import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
 
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {
   name: "ethereum",
-  // The consensus engine uses this group id, and the transaction gossip uses the next one.
+  // The consensus engine uses this group id. The transaction gossip and the downloads of new nodes use the next two.
   groupId: 30,
-  groupCount: 2,
+  groupCount: 3,
   engines: [],
   ports: [
     { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
@@ -16,6 +16,7 @@ export const ethereum: Service<EthereumSettings> = {
   settings,
   hasThread: true,
   fixedSettings,
+  needsMemberList: (given, founderCount) => chainPlanOf(given, founderCount).kind !== "dev",
   packages: ["@ethereumjs/vm@10", "classic-level@3"],
   isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
   load: () => import("./prepare.ts"),

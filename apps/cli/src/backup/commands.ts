@@ -35,7 +35,7 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
-import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
+import { lacksChain, NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
 export interface BackupFlags extends ClusterFlags {
   readonly serializable?: boolean;
@@ -77,7 +77,7 @@ export async function backup(
     const text = [
       `${file}: saved by ${cluster.node}`,
       ...groups.map(described),
-      ...(cluster.services.includes("ethereum") ? ["Not saved: the Ethereum chain."] : []),
+      ...(lacksChain({ cluster, groups }) ? ["Not saved: the Ethereum development chain."] : []),
     ].join("\n");
     terminal.write(`${json ? JSON.stringify({ file, cluster, groups }) : text}\n`);
     return EXIT.fine;
@@ -143,7 +143,7 @@ export async function restore(
   const lines = [
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
-    ...(restored.cluster.services.includes("ethereum") ? [NEW_CHAIN] : []),
+    ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
     ...aboutRevisions(
       restored.keySpaces,
       bumpRevision,

@@ -1,11 +1,16 @@
 /** Describes the data with which a new cluster begins. */
 
-import type { Remains, SavedGroup } from "@quorate/server";
+import type { Remains, Restored, SavedGroup } from "@quorate/server";
 
 import { counted } from "../terminal/units.ts";
 
 export const NEW_CHAIN =
   "Not taken over: the Ethereum chain. A new one begins at block 0: pass --chain, and a new --chain-id so that old transactions cannot be replayed.";
+
+/** Whether a backup comes from a cluster with an Ethereum chain that it does not contain, such as a development chain. */
+export function lacksChain({ cluster, groups }: Pick<Restored, "cluster" | "groups">): boolean {
+  return cluster.services.includes("ethereum") && !groups.some(({ name }) => name === "ethereum");
+}
 
 /** Returns lines that tell the operator which data the recovered cluster starts with, and what may be missing. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
@@ -43,5 +48,5 @@ export function positionOf({
   timeMs,
 }: Pick<SavedGroup, "name" | "index" | "timeMs">): string {
   const time = timeMs === 0 ? "" : ` of ${new Date(timeMs).toISOString()}`;
-  return `${name} up to entry ${index}${time}`;
+  return `${name} up to ${name === "ethereum" ? "block" : "entry"} ${index}${time}`;
 }

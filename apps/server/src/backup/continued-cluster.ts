@@ -38,6 +38,7 @@ import {
   swap,
 } from "./directory-swap.ts";
 import { groupKinds } from "./group-kinds.ts";
+import { keepsOwnData, restoringOwnData } from "./own-data.ts";
 
 export interface RestoreOptions {
   readonly file: string;
@@ -63,6 +64,8 @@ export interface Restored {
   readonly groups: readonly SavedGroup[];
   /** Names of the groups that are etcd key spaces. */
   readonly keySpaces: readonly string[];
+  /** Sentences that tell the operator which settings the restored services need. */
+  readonly hints: readonly string[];
 }
 
 /**
@@ -97,14 +100,15 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const saved = reporting((await readBackup(file)).groups, (bytes) =>
     progress?.("written", bytes, total),
   );
-  const groups = bumpRevisions(saved, keySpaces, bumpRevision);
+  const hints: string[] = [];
+  const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
   const { services, accessFlags } = checked.cluster;
   saveKept(fresh, keptOf(checked.groups, accessFlags));
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
-  return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
+  return { ...checked, hints, keySpaces: keySpaces.map((group) => group.name) };
 }
 
 /**
@@ -263,7 +267,7 @@ async function readRepaired({
 }
 
 function nothingToRecover(dataDir: string): ServerError {
-  const reason = `${dataDir} contains only an Ethereum chain, which a new cluster cannot continue: nothing was changed`;
+  const reason = `${dataDir} contains only an Ethereum chain, which recover cannot take over: nothing was changed. Start the node, and use quorate backup --serializable and quorate restore instead`;
   return new ServerError({ code: "settings", reason });
 }
 
@@ -286,7 +290,8 @@ function formerAddress(
 function enginesOf(
   groups: readonly Pick<SavedGroup, "id" | "engine">[],
 ): ReadonlyMap<string, EngineName> {
-  const engines = catalogue.flatMap(({ groupId, name }) => {
+  const withLogs = catalogue.filter((service) => !keepsOwnData(service));
+  const engines = withLogs.flatMap(({ groupId, name }) => {
     const group = groups.find(({ id }) => id === groupId);
     return group === undefined ? [] : [[name, group.engine] as const];
   });

@@ -13,14 +13,16 @@ import {
   type SavedState,
   yieldToRequests,
 } from "@quorate/host";
-import { type Operation, operation, refused } from "@quorate/service";
+import { type Operation, operation, type PreparedService, refused } from "@quorate/service";
 import * as v from "valibot";
 
 import { servicesNamed } from "../catalogue.ts";
 import type { KnownMember } from "../members/known-members.ts";
+import { isMemberList } from "../members/member-list.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { writeBackup } from "./backup.ts";
+import { keepsOwnData, NotSaved, openOwnData } from "./own-data.ts";
 
 const SNAPSHOT_POLL_MS = 10;
 
@@ -28,6 +30,7 @@ export function backupOperation(
   node: Pick<Node, "groups" | "name" | "clusterId">,
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
   members: () => readonly KnownMember[],
+  running: ReadonlyMap<string, PreparedService>,
 ): Operation {
   let isRunning = false;
   async function* inBackground(
@@ -55,7 +58,7 @@ export function backupOperation(
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
-      const empty = node.groups.find((group) => serializable && isEmpty(group));
+      const empty = node.groups.find((group) => serializable && !isMemberList(group) && isEmpty(group));
       if (empty !== undefined) {
         const reason = `this node knows no committed entry of ${empty.name}, so its backup would be empty: use another node`;
         return refused(503, "unavailable", reason);
@@ -63,10 +66,16 @@ export function backupOperation(
       isRunning = true;
       const states: SavedState[] = [];
       try {
-        await openStates(node.groups, serializable ? "stale" : "linearizable", states);
+        const groups = node.groups.filter((group) => !isMemberList(group));
+        await openStates(groups, serializable ? "stale" : "linearizable", states);
+        for (const service of servicesNamed(services).filter(keepsOwnData)) {
+          const state = await openOwnData(service, running.get(service.name), serializable);
+          if (state !== undefined) states.push(state);
+        }
       } catch (error) {
         for (const { pieces } of states) await pieces.return?.();
         isRunning = false;
+        if (error instanceof NotSaved) return refused(503, "unavailable", error.message);
         throw error;
       }
       const { name, clusterId } = node;

@@ -5,6 +5,7 @@ import { formatAddress, memoryBytes } from "@quorate/net";
 import type { Member, PreparedService, Service, StateSize } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
+import { isMemberList } from "../members/member-list.ts";
 import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
@@ -72,8 +73,11 @@ export class Reporter {
     return this.supervisor.failures;
   }
 
+  /** The groups that clients depend on. The member list is not among them, because only operators use it. */
   private get runningGroups(): readonly NodeGroup[] {
-    return this.node.groups.filter(({ id }) => this.supervisor.ownerOf(id)?.failure === undefined);
+    return this.node.groups.filter((group) => {
+      return !isMemberList(group) && this.supervisor.ownerOf(group.id)?.failure === undefined;
+    });
   }
 
   /** The reason why the node cannot serve; "" if it can. */

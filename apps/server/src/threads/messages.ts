@@ -8,7 +8,7 @@ import { HostError } from "@quorate/host";
 import type { HttpResponse, Route } from "@quorate/http";
 import { type Address, ListenError } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
-import type { OperationOutcome, StateSize, ThreadHost } from "@quorate/service";
+import type { OperationOutcome, OwnBackup, StateSize, ThreadHost } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 /** The error classes that are preserved when an error crosses from one thread to the other. */
@@ -65,11 +65,16 @@ export interface ServiceMethods {
     readonly operations: readonly { readonly path: string; readonly isOpen: boolean }[];
     readonly routes: readonly { readonly path: string; readonly method: Route["method"] }[];
     readonly upgrades: readonly string[];
+    readonly hasBackup: boolean;
   }>;
   listen(): Promise<Readonly<Record<string, Address>>>;
   close(graceMs: number): Promise<void>;
   stats(): Promise<ThreadStats>;
   operate(path: string, body: unknown): Promise<OperationOutcome>;
+  /** Opens the service's own data for a backup. A node writes one backup at a time, so the calls below need no id. */
+  openBackup(mayBeStale: boolean): Promise<Omit<OwnBackup, "pieces"> | string>;
+  nextPiece(): Promise<IteratorResult<Uint8Array>>;
+  closeBackup(): Promise<void>;
   answer(request: Request): Promise<HttpResponse>;
   upgrade(upgrade: Upgrade): void;
   renewTls(tls: PlainTls): void;

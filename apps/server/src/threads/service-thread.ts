@@ -14,6 +14,7 @@ import { connectionDescriptors, lendDescriptors, memoryBytes, RenewableTls } fro
 import type { LogLevel } from "@quorate/net/logging";
 import {
   type Operation,
+  type OwnBackup,
   type PreparedService,
   refused,
   type Service,
@@ -126,7 +127,7 @@ class ServiceThread {
 
   async prepare(): Promise<RunningService> {
     const { far, name, processes } = this;
-    const { operations, routes, upgrades } = await far
+    const { operations, routes, upgrades, hasBackup } = await far
       .call("prepare")
       .catch(async (error: unknown) => {
         this.isClosed = true;
@@ -149,7 +150,24 @@ class ServiceThread {
         routes.map(({ path, method }) => [path, { method, answer: this.answer(path) }]),
       ),
       upgrades: new Map(upgrades.map((path) => [path, this.upgrade(path)])),
+      openBackup: hasBackup ? (mayBeStale) => this.openBackup(mayBeStale) : undefined,
     };
+  }
+
+  private async openBackup(mayBeStale: boolean): Promise<OwnBackup | string> {
+    const { far } = this;
+    const opened = await far.call("openBackup", mayBeStale);
+    if (typeof opened === "string") return opened;
+    const pieces: OwnBackup["pieces"] = {
+      [Symbol.asyncIterator]: () => pieces,
+      next: () => far.call("nextPiece"),
+      return: async () => {
+        // The call fails only if the thread has exited, which has closed the backup too.
+        await far.call("closeBackup").catch(() => {});
+        return { done: true, value: undefined };
+      },
+    };
+    return { ...opened, pieces };
   }
 
   private async refresh(): Promise<string> {

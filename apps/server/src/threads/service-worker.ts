@@ -26,6 +26,7 @@ const node: ThreadNode = new ThreadNode({ name: plan.node, founders, dataDir, ch
 const tunnel = new Tunnel(channel);
 const tls = plan.tls && new RenewableTls(tlsOf(plan.tls));
 let service: ThreadService;
+let backupPieces: AsyncIterator<Uint8Array>;
 
 useLentDescriptors(plan.descriptors);
 channel.serve<ServiceMethods>({
@@ -46,6 +47,7 @@ channel.serve<ServiceMethods>({
       operations: operations.map(({ path, isOpen = false }) => ({ path, isOpen })),
       routes: Array.from(routes ?? [], ([path, { method }]) => ({ path, method })),
       upgrades: [...(upgrades?.keys() ?? [])],
+      hasBackup: service.openBackup !== undefined,
     };
   },
   listen: () => service.listen(),
@@ -57,6 +59,14 @@ channel.serve<ServiceMethods>({
     metrics: await node.metrics.registry.metrics(),
   }),
   operate: (path, body) => service.operations!.find((each) => each.path === path)!.run(body),
+  openBackup: async (mayBeStale) => {
+    const opened = await service.openBackup!(mayBeStale);
+    if (typeof opened === "string") return opened;
+    backupPieces = opened.pieces;
+    return { index: opened.index, timeMs: opened.timeMs };
+  },
+  nextPiece: () => backupPieces.next(),
+  closeBackup: async () => void (await backupPieces.return?.()),
   answer: async ({ path, id, request }) => {
     // This is not a real `IncomingMessage`, but routes only read the method, the URL, the headers and the body.
     const incoming = Object.assign(tunnel.open(id), request) as unknown as IncomingMessage;

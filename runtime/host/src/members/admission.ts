@@ -124,6 +124,11 @@ export class Admission implements Receiver {
     return this.diskId === this.self ? this.self : this.ids.get(group);
   }
 
+  /** Whether the member has never had another disk, or undefined if that is not decided yet. */
+  get isFirstDisk(): boolean | undefined {
+    return this.diskId === undefined ? undefined : this.diskId === this.self;
+  }
+
   start(): void {
     this.timer = setInterval(() => this.tick(), RETRY_MS).unref();
     this.decide();

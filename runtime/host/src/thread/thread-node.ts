@@ -39,7 +39,7 @@ import {
 /** The part of a node that a service can use, whether it runs in the main thread or in a worker. */
 export interface ServiceNode extends Pick<
   Node,
-  "name" | "turn" | "logger" | "peers" | "replicate" | "host"
+  "name" | "turn" | "logger" | "peers" | "hasFirstDisk" | "replicate" | "host"
 > {
   readonly warnings: PeerWarnings;
   readonly clock: Pick<Node["clock"], "now" | "wallMs" | "isUnchecked">;
@@ -124,6 +124,10 @@ export class ThreadNode implements ServiceNode {
 
   get peers(): ReadonlyMap<NodeId, boolean> {
     return this.environment.peers;
+  }
+
+  get hasFirstDisk(): boolean | undefined {
+    return this.environment.hasFirstDisk;
   }
 
   /** Stops all processes, and reports the error to the node. */

@@ -25,6 +25,7 @@ import { type FromThread, processMs, type Slice, type ToThread } from "./message
 export interface ThreadSurroundings {
   readonly node: {
     readonly peers: ReadonlyMap<NodeId, boolean>;
+    readonly hasFirstDisk: boolean | undefined;
     readonly clock: ClusterClock;
     readonly metrics: NodeMetrics;
     readonly warnings: PeerWarnings;
@@ -107,12 +108,12 @@ export class ThreadProcesses {
    * exited.
    */
   poll(): Promise<void> {
-    const { peers, clock } = this.surroundings.node;
+    const { peers, hasFirstDisk, clock } = this.surroundings.node;
     const time = {
       clockOffsetMs: clock.wallMs() - processMs(),
       isClockUnchecked: clock.isUnchecked,
     };
-    return this.far.call("poll", { peers, ...time }).catch(() => {});
+    return this.far.call("poll", { peers, hasFirstDisk, ...time }).catch(() => {});
   }
 
   /** Stops polling. Call this when the thread has exited. */

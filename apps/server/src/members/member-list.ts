@@ -1,0 +1,53 @@
+/**
+ * A cluster records its members, their addresses and their disks in the logs of its replicated services. A blockchain has
+ * no such log, so a cluster that serves nothing else runs one group with an empty state machine instead. Its log holds
+ * only membership changes, which is enough for `quorate members`, `--join` and `--rejoin` to work as they do elsewhere.
+ */
+
+import type { StateMachine } from "@quorate/consensus";
+import type { GroupOptions } from "@quorate/host";
+import { uint } from "@quorate/kernel";
+
+import { needMajority, servicesNamed } from "../catalogue.ts";
+import type { CompleteSettings } from "../settings/node-settings.ts";
+
+/** The last of the ids that are reserved for services. It marks the group's records, so it must never change. */
+const ID = 99;
+
+/** Whether a node with these settings needs the group, because no service's log can record the members. */
+export function needsMemberList({ services, ofService, founders }: CompleteSettings): boolean {
+  if (needMajority(services)) return false;
+  return servicesNamed(services).some((service) => {
+    return service.needsMemberList?.(ofService.get(service.name)!, founders.length) === true;
+  });
+}
+
+export function memberList(): GroupOptions<number> {
+  return { id: ID, name: "members", machine: new NoState() };
+}
+
+export function isMemberList({ id }: { readonly id: number }): boolean {
+  return id === ID;
+}
+
+class NoState implements StateMachine<number> {
+  readonly results = uint;
+
+  apply(): number {
+    return 0;
+  }
+
+  snapshot() {
+    return { next: () => undefined, close: () => {} };
+  }
+
+  receive() {
+    return { write: () => {} };
+  }
+
+  install(): void {}
+
+  digest(): number {
+    return 0;
+  }
+}
