@@ -216,7 +216,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   protected abstract schedule(ctx: Ctx): void;
 
   /** Returns the validators whose misbehaviour the block proves. */
-  protected offendersOf(_header: Header): readonly Address[] {
+  offendersOf(_header: Header): readonly Address[] {
     return [];
   }
 

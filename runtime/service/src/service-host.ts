@@ -96,7 +96,15 @@ export interface ThreadHost extends Pick<
  */
 export type ThreadService = Pick<
   PreparedService,
-  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
+  | "listen"
+  | "close"
+  | "stats"
+  | "stall"
+  | "size"
+  | "routes"
+  | "upgrades"
+  | "operations"
+  | "openBackup"
 >;
 
 /** A consistent copy of the data that a service keeps outside of the replicated logs. */

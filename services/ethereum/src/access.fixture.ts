@@ -36,7 +36,7 @@ const CONTROLS = `addBalance autoImpersonateAccount dealERC20 dropAllTransaction
 const EVM = `increaseTime mine revert setAutomine setBlockGasLimit setIntervalMining setNextBlockTimestamp setTime snapshot`;
 const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sendUnsignedTransaction eth_sign eth_signTransaction
   eth_signTypedData_v4 personal_sign ${EVM.replaceAll(/\w+/g, "evm_$&")} ${`${CONTROLS} ${EVM}`.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
-const OPERATIONS = "blocks block account proof validators stake vote".replaceAll(
+const OPERATIONS = "blocks block account proof validators stake vote resume".replaceAll(
   /\w+/g,
   "/ethereum/$&",
 );

@@ -158,6 +158,14 @@ export class ExecutionClient {
     return { rules, nodes, ancestorOf, limitMs: CALL_MS, pause: () => slices.next() };
   }
 
+  /** Returns an executor for old blocks that keeps their states in `nodes`. It works beside the one for new blocks. */
+  executorOn(nodes: TrieNodes): Executor {
+    const { rules, chain } = this;
+    return this.executor.afresh(
+      new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }),
+    );
+  }
+
   /** The next block's base fee. */
   get baseFee(): bigint {
     return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);

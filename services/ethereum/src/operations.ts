@@ -5,6 +5,7 @@ import { done, type Operation, operation, type OperationOutcome, refused } from 
 import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
 
+import { SkippedBlock } from "./chain/chain.ts";
 import type { ChainInspection } from "./consensus/inspection.ts";
 
 const address = v.pipe(v.string(), v.regex(/^0x[0-9a-fA-F]{40}$/, "must be an address, 0x…"));
@@ -31,8 +32,13 @@ export function ethereumOperations(
   ): Operation =>
     operation(path, schema, async (body) => {
       const chain = opened();
-      if (chain !== undefined) return run(chain, body);
-      return refused(503, "starting", "this node is opening its chain; try again later");
+      if (chain === undefined) {
+        return refused(503, "starting", "this node is opening its chain; try again later");
+      }
+      return run(chain, body).catch((error: unknown) => {
+        if (error instanceof SkippedBlock) return refused(404, "unknown", error.message);
+        throw error;
+      });
     });
   return [
     onChain("/ethereum/blocks", v.strictObject({ count: v.number() }), async (chain, { count }) => {
@@ -52,6 +58,9 @@ export function ethereumOperations(
     }),
     onChain("/ethereum/validators", v.strictObject({}), async (chain) => {
       return done({ validators: await chain.validators() });
+    }),
+    onChain("/ethereum/resume", v.strictObject({}), async (chain) => {
+      return done({ wasAbstaining: await chain.resume() });
     }),
     onChain("/ethereum/stake", stakeChange, async (chain, { change, wei }) => {
       try {

@@ -4,7 +4,6 @@
  */
 
 import { readFileSync } from "node:fs";
-import path from "node:path";
 
 import { isLoopback } from "@quorate/net";
 import type { ThreadHost, ThreadService } from "@quorate/service";
@@ -20,6 +19,15 @@ import { type ChainPlan, chainPlanOf } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
+import { chainDirectory } from "./sync/backup.ts";
+
+export { restore } from "./sync/backup.ts";
+
+/**
+ * On one machine, the validators' keys are derived from this text and their names. The cluster's token must play no
+ * part, because a restore changes it, and the restored chain still needs the same validators.
+ */
+const KEY_SEED = "quorate";
 
 export function prepare(
   host: ThreadHost,
@@ -82,13 +90,13 @@ async function prepareNetwork(
   plan: ChainPlan,
   kind: EngineKind,
 ): Promise<ThreadService> {
-  const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
+  const { node, founders, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators, follow: contacts } = settings;
   const isDerived = validators.length === 0;
   if (isDerived && !isLoopback(listenAt("ethereum").host)) {
     const reason =
       "an Ethereum chain that other machines can reach needs --validators and --validator-key-file: " +
-      "without them, the cluster's token is enough to sign blocks";
+      "without them, everybody can compute the keys that sign blocks";
     throw new ServerError({ code: "settings", reason });
   }
   const names = founders.map(({ name }) => name);
@@ -97,27 +105,38 @@ async function prepareNetwork(
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
-    dataDir: path.join(dataDir, "ethereum"),
+    dataDir: chainDirectory(dataDir),
     kind,
     chain: networkChain(plan),
     timing: plan.timing,
     stateHistory: historyOf(settings),
-    validators: isDerived
-      ? names.map((name) => addressOf(derivedKey(clusterToken, name)))
-      : validators,
+    validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key:
       isDerived && names.includes(node.name)
-        ? derivedKey(clusterToken, node.name)
+        ? derivedKey(KEY_SEED, node.name)
         : await keyOf(settings),
     following: hasNeighbours ? { host: own.host, contacts } : undefined,
+    isNewcomer: () => {
+      if (contacts.length > 0 || !names.includes(node.name)) return true;
+      return node.hasFirstDisk === undefined ? undefined : !node.hasFirstDisk;
+    },
     origins,
     tls,
     version: `quorate/${host.version}`,
     onFatal: host.fail,
   });
-  return {
+  return networkService(chain, host, settings);
+}
+
+function networkService(
+  chain: NetworkNode,
+  { listenAt }: ThreadHost,
+  settings: EthereumSettings,
+): ThreadService {
+  const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
+  const service = {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
-    close: (graceMs) => chain.close(graceMs),
+    close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
     stall: () => {
       const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
@@ -126,6 +145,14 @@ async function prepareNetwork(
         : "";
     },
     operations: ethereumOperations(() => chain.inspection),
+  };
+  return {
+    ...service,
+    openBackup: async (mayBeStale) => {
+      const stall = mayBeStale ? "" : service.stall();
+      if (stall === "") return chain.openBackup(genesisFile, mayBeStale);
+      return `${stall}, so this node may be behind the others: use another node, or --serializable`;
+    },
   };
 }
 

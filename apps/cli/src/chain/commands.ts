@@ -170,6 +170,15 @@ export async function vote(
   });
 }
 
+export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
+  const answer = await ask(flags, "/ethereum/resume", {}, v.object({ wasAbstaining: v.boolean() }));
+  return print(flags, terminal, answer, () => {
+    return answer.wasAbstaining
+      ? "the node signs from now on\n"
+      : "nothing has changed, because the node was not waiting to sign\n";
+  });
+}
+
 /** @throws CliError if the file exists, or if the password cannot be read. */
 export async function key(
   file: string,

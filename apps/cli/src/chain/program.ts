@@ -71,4 +71,11 @@ Examples:
   ).action(async (change, address, flags) => {
     onEnd(await (await load()).vote(change, address, flags, terminal));
   });
+  overHttp(
+    chain
+      .command("resume")
+      .description(
+        "let a validator with a new disk sign at once, because the chain has stopped without it",
+      ),
+  ).action(async (flags) => onEnd(await (await load()).resume(flags, terminal)));
 }

@@ -194,6 +194,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
     ),
   );
   const warnings = [...brokenLinks(seen).map(describeLink), ...shortagesOf(seen)];
+  warnings.push(...newChainNodes(seen));
   verdicts.push(...warnings.map((line) => paint("yellow", line)));
   verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
@@ -218,6 +219,22 @@ export function rejectedBlocks({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
     const count = report?.stats["ethereum"]?.["blocksRejected"] ?? 0;
     return count === 0 ? [] : [`${name} has rejected ${counted(count, "block")} as invalid`];
+  });
+}
+
+/** Returns a line for each step that a new node of a chain has yet to finish. */
+function newChainNodes({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, endpoint, report }) => {
+    const { blocksDownloaded, blocksSkipped, abstainingPower } = report?.stats["ethereum"] ?? {};
+    const lines = [
+      blocksDownloaded !== undefined &&
+        `${name} is downloading the chain, and has verified ${counted(blocksDownloaded, "block")}`,
+      blocksSkipped !== undefined &&
+        `${name} has not executed ${counted(blocksSkipped, "old block")}, and cannot serve them`,
+      abstainingPower !== undefined &&
+        `${name} has a new disk, and does not sign until the others have made a new block. If they cannot: quorate chain resume --endpoints ${endpoint}`,
+    ];
+    return lines.filter((line) => line !== false);
   });
 }
 

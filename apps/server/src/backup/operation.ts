@@ -58,7 +58,9 @@ export function backupOperation(
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
-      const empty = node.groups.find((group) => serializable && !isMemberList(group) && isEmpty(group));
+      const empty = node.groups.find(
+        (group) => serializable && !isMemberList(group) && isEmpty(group),
+      );
       if (empty !== undefined) {
         const reason = `this node knows no committed entry of ${empty.name}, so its backup would be empty: use another node`;
         return refused(503, "unavailable", reason);

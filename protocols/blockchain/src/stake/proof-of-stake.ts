@@ -484,7 +484,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.progress(ctx);
   }
 
-  protected override offendersOf({ seal }: Header): readonly Address[] {
+  override offendersOf({ seal }: Header): readonly Address[] {
     return seal.type === "stake" ? offendersOf(seal) : [];
   }
 

@@ -30,6 +30,11 @@ export interface Final {
   readonly finalized: Hex;
 }
 
+/** Thrown for a block that a node has skipped. An empty answer would let an indexer miss that block's logs. */
+export class SkippedBlock extends Error {
+  override readonly name = "SkippedBlock";
+}
+
 export class Chain {
   head: ExecutedBlock;
   /** `safe` and `finalized` are the genesis block until the consensus protocol reports later ones. */
@@ -44,6 +49,11 @@ export class Chain {
   private readonly ofAdded = new Set<(block: ExecutedBlock) => void>();
   /** The height of the oldest block whose state can still be read. Older states have been pruned. */
   oldestState = 0;
+  /**
+   * The heights of the blocks that this node has not executed, because it started from a downloaded state. It has no
+   * receipts or states for them. Undefined if there are none.
+   */
+  skipped: { readonly first: number; readonly last: number } | undefined;
 
   private constructor(blocks: BlockStore, nodes: TrieNodes, genesis: ExecutedBlock) {
     this.blocks = blocks;
@@ -71,7 +81,18 @@ export class Chain {
     chain.safe = await chain.stored("safe");
     chain.finalized = await chain.stored("finalized");
     chain.oldestState = numberOf(await chain.stored("oldestState"));
+    const lastExecuted = numberOf(await chain.stored("lastExecuted"));
+    chain.setSkipped(lastExecuted + 1, numberOf(await chain.stored("lastSkipped")));
     return chain;
+  }
+
+  /** The height from which this node has every block and receipt. */
+  get historyFrom(): number {
+    return this.skipped === undefined ? 0 : this.skipped.last + 1;
+  }
+
+  private setSkipped(first: number, last: number): void {
+    this.skipped = first <= last ? { first, last } : undefined;
   }
 
   private async stored(mark: Mark): Promise<ExecutedBlock> {
@@ -100,21 +121,72 @@ export class Chain {
     this.oldestState = before;
   }
 
+  /** Returns the change that records the hash of a block that this node will skip, because contracts can ask for it. */
+  skipping(number: number, hash: Hex): Change {
+    return this.blocks.skipping(number, hash);
+  }
+
+  /** Makes a final block the head of an empty chain. Its state must be stored, and all blocks up to it are skipped. */
+  async startAt(block: ExecutedBlock): Promise<void> {
+    const marks = ["head", "safe", "finalized", "lastSkipped"] as const;
+    const marked = marks.map((mark) => this.blocks.marking(mark, block.hash));
+    await this.nodes.write([...this.blocks.adding(block), ...marked]);
+    this.setSkipped(1, numberOf(block));
+    [this.head, this.safe, this.finalized] = [block, block, block];
+  }
+
+  /** Stores the first skipped block, which has now been executed, together with its state from `nodes`. */
+  async addSkipped(block: ExecutedBlock, nodes: TrieNodes): Promise<void> {
+    const { blocks } = this;
+    const indexes = blocks.replacing([], [block], await blocks.lastWithLogs(numberOf(block) - 1));
+    await nodes.write([
+      ...blocks.adding(block),
+      ...indexes,
+      blocks.marking("lastExecuted", block.hash),
+    ]);
+    this.setSkipped(numberOf(block) + 1, this.skipped!.last);
+  }
+
+  /**
+   * Checks that this node has executed the block at a height.
+   * @throws SkippedBlock
+   */
+  checkExecuted(number: number): void {
+    const { first = 1, last = 0 } = this.skipped ?? {};
+    if (number < first || number > last) return;
+    throw new SkippedBlock(
+      `this node started from the state of block ${last}, and has not executed blocks ${first} to ${last}. ` +
+        "Without --state-history it is executing them now: try again later, or ask another node",
+    );
+  }
+
   /** Looks up an executed block by its hash, whether or not it is canonical. */
   get(hash: Hex): Promise<ExecutedBlock | undefined> {
     return this.blocks.get(hash);
   }
 
-  /** The canonical block at a height. */
+  /**
+   * The canonical block at a height.
+   * @throws SkippedBlock
+   */
   async at(number: number): Promise<ExecutedBlock | undefined> {
-    if (number > numberOf(this.head)) return undefined;
-    const hash = await this.blocks.hashAt(number);
+    this.checkExecuted(number);
+    const hash = await this.hashAt(number);
     return hash === undefined ? undefined : this.blocks.get(hash);
   }
 
-  /** Returns the highest canonical block that has logs, at or below the given height. */
-  async lastWithLogs(number: number): Promise<ExecutedBlock | undefined> {
-    return this.at(await this.blocks.lastWithLogs(number));
+  /** The hash of the canonical block at a height. It is also known for a skipped block. */
+  async hashAt(number: number): Promise<Hex | undefined> {
+    return number > numberOf(this.head) ? undefined : this.blocks.hashAt(number);
+  }
+
+  /**
+   * Returns the highest canonical block that has logs, among the heights from `first` to `last`.
+   * @throws SkippedBlock
+   */
+  async lastWithLogs(first: number, last: number): Promise<ExecutedBlock | undefined> {
+    const number = await this.blocks.lastWithLogs(last);
+    return number < first ? undefined : this.at(number);
   }
 
   async isCanonical(block: ExecutedBlock): Promise<boolean> {

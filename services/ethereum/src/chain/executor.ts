@@ -116,6 +116,11 @@ export class Executor {
     return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
   }
 
+  /** Returns an executor on another `Machine` that executes every block, even if the chain has a block with its hash. */
+  afresh(machine: Machine): Executor {
+    return new Executor({ ...this.options, machine, get: () => Promise.resolve(undefined) });
+  }
+
   /**
    * Builds a block on top of `parent`. Normally only gas and size limit what goes into it, however long execution
    * takes.

@@ -1,31 +1,26 @@
 /**
  * Connects a consensus engine to the execution layer. It builds and validates payloads when the engine asks, and moves
  * the executed chain to the engine's head.
- *
- * Each block has two hashes, one in the engine and one in the execution layer. This class stores the mapping between
- * them. It also stores the engine's blocks, because other nodes may ask for them.
  */
 
 import { createHash } from "node:crypto";
 
 import {
-  type Block,
-  blockCodec,
   type EngineOutput,
   type EngineRequest,
   ForeignChain,
   type Hash,
 } from "@quorate/blockchain";
-import { decode, encode, invariant, OneAtATime, unreachable } from "@quorate/kernel";
+import { invariant, OneAtATime, unreachable } from "@quorate/kernel";
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { encodePayload, type Proposal } from "../chain/executor.ts";
-import type { Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { powersIn } from "../staking/contract.ts";
 import type { Change, Store } from "../storage/store.ts";
 import { BlockBuilder, type Build } from "./block-builder.ts";
+import { executedHashOf, placing, storedBlock, storedBlocks, storing } from "./engine-blocks.ts";
 
 export interface OpenExecution {
   readonly client: ExecutionClient;
@@ -48,8 +43,6 @@ export interface LinkOptions {
 
 /** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
-/** The length of the execution hash (`0x` and 64 hex digits) that is stored in front of each engine block. */
-const HASH_LENGTH = 66;
 
 interface ValidBlock {
   /** The block's hash in the consensus engine. */
@@ -63,6 +56,13 @@ export class ConsensusLink {
    * that was read from disk.
    */
   isFollowing = false;
+  /**
+   * The height to which the engine has been told to skip. The engine reports the genesis block as its head before it
+   * skips, and following that would undo the whole chain.
+   */
+  firstHeight = 0;
+  /** The engine's hash of the block that is the executed chain's head. */
+  private head: Hash | undefined;
   private readonly options: LinkOptions;
   private readonly turns = new OneAtATime();
   private readonly builder: BlockBuilder;
@@ -107,6 +107,11 @@ export class ConsensusLink {
    */
   onMined(header: Hash, nonce: number): void {
     this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));
+  }
+
+  /** Calls `read` with the engine's hash of the head, at a moment when the store has exactly the chain up to that head. */
+  atHead<T>(read: (head: Hash | undefined) => T): Promise<T> {
+    return this.turns.run(() => Promise.resolve(read(this.head)));
   }
 
   /** Ignores all further engine outputs. Resolves once the link no longer uses the chain's store. */
@@ -173,7 +178,7 @@ export class ConsensusLink {
     if (this.valid?.hash === hash) {
       // This block was already validated as a proposal, and the validators have now committed it. Store it again, with
       // their signatures.
-      this.later = [...this.later, consensusBlock(hash, block, this.valid.block.hash)];
+      this.later = [...this.later, storing(hash, block, this.valid.block.hash)];
       return ask(accepted(this.valid));
     }
     const proposer = addressOf(block.proposer);
@@ -188,22 +193,24 @@ export class ConsensusLink {
     this.valid = { hash, block: verdict.block };
     // Answer before the block is on disk. This is safe because the engine asks again after a crash.
     ask(accepted(this.valid));
-    await client.chain.add(verdict.block, [consensusBlock(hash, block, verdict.block.hash)]);
+    await client.chain.add(verdict.block, [storing(hash, block, verdict.block.hash)]);
   }
 
   private async follow(change: Extract<EngineOutput, { readonly type: "head" }>): Promise<void> {
     const { head, finalized, removed, added } = change;
+    if (head.height < this.firstHeight) return;
     const { client } = await this.options.execution;
     const { chain } = client;
     const final = (await this.executed(finalized.hash)).hash;
     const first = head.height - added.length + 1;
-    const lost = removed.map((_hash, i): Change => [heightKey(first + i), undefined]);
-    const gained = added.map((hash, i): Change => [heightKey(first + i), Buffer.from(hash)]);
+    const lost = removed.map((_hash, i) => placing(first + i, undefined));
+    const gained = added.map((hash, i) => placing(first + i, hash));
     const executed = await this.executed(head.hash);
     const others = [...lost, ...gained, ...this.later];
     this.later = [];
     await chain.adopt(executed.hash, { safe: final, finalized: final }, others);
     this.isFollowing = true;
+    this.head = head.hash;
     if (finalized.height <= this.archived) return;
     this.archived = finalized.height;
     this.options.ask({ type: "archived", height: finalized.height });
@@ -212,14 +219,7 @@ export class ConsensusLink {
   private async read(asked: Extract<EngineOutput, { readonly type: "read" }>): Promise<void> {
     const { to, from, count, bytes } = asked;
     const { store } = await this.options.execution;
-    const blocks: Block[] = [];
-    let read = 0;
-    for (let height = from; height < from + count && read <= bytes; height++) {
-      const block = await storedBlock(store, height);
-      if (block === undefined) break;
-      blocks.push(block);
-      read += block.payload.length;
-    }
+    const blocks = await storedBlocks(store, { from, count, bytes });
     this.options.ask({ type: "blocks", to, blocks });
   }
 
@@ -229,8 +229,7 @@ export class ConsensusLink {
     const { chain } = client;
     if (hash === this.options.genesis) return chain.genesis;
     if (hash === this.valid?.hash) return this.valid.block;
-    const stored = await store.get(blockKey(hash));
-    const own = stored && (Buffer.from(stored.subarray(0, HASH_LENGTH)).toString() as Hex);
+    const own = await executedHashOf(store, hash);
     const block = own && (await chain.get(own));
     invariant(block !== undefined, `block ${hash} was executed`);
     return block;
@@ -246,31 +245,12 @@ export async function checkOrigin(store: Store, genesis: Hash): Promise<void> {
   if (first !== undefined && first.parent !== genesis) throw new ForeignChain();
 }
 
-/** Reads the consensus engine's block at a height of the canonical chain. */
-async function storedBlock(store: Store, height: number): Promise<Block | undefined> {
-  const hash = await store.get(heightKey(height));
-  const stored = hash && (await store.get(blockKey(Buffer.from(hash).toString())));
-  return stored && decode(blockCodec, stored.subarray(HASH_LENGTH));
-}
-
 /**
  * Builds the verdict that tells the engine that a block is valid, with any changes to voting power that the block
  * makes.
  */
 function accepted({ hash, block }: ValidBlock): EngineRequest {
   return { type: "verdict", hash, isValid: true, updates: powersIn(block) };
-}
-
-function consensusBlock(hash: Hash, block: Block, executed: Hex): Change {
-  return [blockKey(hash), Buffer.concat([Buffer.from(executed), encode(blockCodec, block)])];
-}
-
-function blockKey(hash: Hash): string {
-  return `c${hash}`;
-}
-
-function heightKey(height: number): string {
-  return `h${height}`;
 }
 
 function addressOf(proposer: string): Address | undefined {
@@ -281,6 +261,6 @@ function addressOf(proposer: string): Address | undefined {
  * Builds the block properties that a proposer chooses. The block's random value is derived from the parent's hash, so
  * all nodes agree on it, but it is predictable.
  */
-function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
+export function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
   return { timestamp, coinbase, random: createHash("sha256").update(parent).digest() };
 }

@@ -3,7 +3,6 @@
 import {
   authorityGenesis,
   type Block,
-  type Engine,
   type First,
   hashOf,
   ProofOfAuthority,
@@ -40,7 +39,7 @@ export interface EngineOptions {
 }
 
 export interface CreatedEngine {
-  readonly engine: Engine;
+  readonly engine: ProofOfAuthority | ProofOfStake | ProofOfWork;
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;

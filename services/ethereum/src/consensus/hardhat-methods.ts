@@ -30,12 +30,12 @@ export function hardhatMethods({ client, version }: RpcNode): Methods {
     hardhat_metadata: async () => {
       // Use block 1's hash as `instanceId`, because all chains with equal settings share block 0. Ignition discards its
       // deployment records when this id changes.
-      const first = await chain.at(1);
+      const first = await chain.hashAt(1);
       if (first === undefined) throw refused("this node has no block after the genesis yet");
       return {
         clientVersion: version,
         chainId: HARDHAT_CHAIN_ID,
-        instanceId: first.hash,
+        instanceId: first,
         latestBlockNumber: numberOf(chain.head),
         latestBlockHash: chain.head.hash,
       };

@@ -53,11 +53,11 @@ export function newKey(): Uint8Array {
 }
 
 /**
- * Derives a default signing key for an initial validator from the cluster's token and the node's name. Each node can
- * thus compute the others' addresses. It also means that anyone with the token can sign blocks.
+ * Derives a default signing key for an initial validator from a seed and the node's name. Each node can
+ * thus compute the others' addresses. It also means that anyone with the seed can sign blocks.
  */
-export function derivedKey(clusterToken: string, node: string): Uint8Array {
+export function derivedKey(seed: string, node: string): Uint8Array {
   return createHash("sha256")
-    .update(JSON.stringify(["validator", clusterToken, node]))
+    .update(JSON.stringify(["validator", seed, node]))
     .digest();
 }

@@ -39,6 +39,8 @@ export interface ChainInspection {
   readonly validators: () => Promise<readonly ValidatorSummary[]>;
   /** Makes this node vote to add or remove a validator. Returns false if the node cannot vote. */
   readonly vote: (address: string, authorize: boolean) => Promise<boolean>;
+  /** Ends the wait of a validator with a new disk, so that it signs at once. Returns false if it was not waiting. */
+  readonly resume: () => Promise<boolean>;
   /**
    * Sends a transaction that changes the stake of this node's own validator, and returns its hash. Returns undefined if
    * the node has no key, or if the chain has no stakes.
@@ -49,7 +51,7 @@ export interface ChainInspection {
 
 export function inspectionOf(
   client: ExecutionClient,
-  consensus: Pick<ChainInspection, "validators" | "vote" | "stake">,
+  consensus: Pick<ChainInspection, "resume" | "validators" | "vote" | "stake">,
 ): ChainInspection {
   const { chain } = client;
   const summary = (executed: ExecutedBlock): BlockSummary => {
@@ -70,7 +72,7 @@ export function inspectionOf(
     blocks: async (count) => {
       const last = numberOf(chain.head);
       const found: BlockSummary[] = [];
-      for (let height = last; height >= 0 && height > last - count; height--) {
+      for (let height = last; height >= chain.historyFrom && height > last - count; height--) {
         const block = await chain.at(height);
         if (block !== undefined) found.push(summary(block));
       }

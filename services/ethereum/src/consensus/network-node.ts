@@ -6,6 +6,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import {
+  CHAIN_DEFAULTS,
   type Engine,
   type EngineVocabulary,
   type Hash,
@@ -17,6 +18,7 @@ import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
 import { type Address, formatAddress, type PortTls } from "@quorate/net";
+import type { OwnBackup } from "@quorate/service";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
@@ -29,9 +31,12 @@ import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { LevelStore } from "../storage/level-store.ts";
+import { backupPieces } from "../sync/backup.ts";
+import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
-import { createEngine, type EngineKind } from "./engines.ts";
+import { checkpointing } from "./engine-blocks.ts";
+import { type CreatedEngine, createEngine, type EngineKind } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -69,6 +74,11 @@ export interface NetworkOptions {
    * members.
    */
   readonly following?: Following | undefined;
+  /**
+   * Whether the chain may have run before this node had its disk, or undefined while that is not known. Such a node
+   * starts from a downloaded state, and waits before it signs. By default, a node counts as a founder with its first disk.
+   */
+  readonly isNewcomer?: () => boolean | undefined;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
@@ -101,8 +111,10 @@ const BEGIN = 1_767_225_600;
  */
 const ENVIRONMENT_MS = 5000;
 
+type OpenStore = OpenExecution & { readonly store: LevelStore };
+
 export class NetworkNode {
-  readonly engine: Engine;
+  readonly engine: CreatedEngine["engine"];
   private readonly options: NetworkOptions;
   /** The genesis block's hash in the consensus engine. */
   private readonly genesis: Hash;
@@ -119,8 +131,10 @@ export class NetworkNode {
   private blocksRejected = 0;
   private readonly miner: Miner;
   private readonly link: ConsensusLink;
+  private readonly sync: NodeSync;
   private endpoint: Endpoint | undefined;
-  private open: OpenExecution | undefined;
+  private open: OpenStore | undefined;
+  private isServing = false;
   private own: OwnTransactions | undefined;
   /** Asks for blocks when transactions wait. It exists only on a chain that slows down when idle. */
   private demand: BlockDemand | undefined;
@@ -172,7 +186,10 @@ export class NetworkNode {
       messages: messageCodec,
       records: recordCodec,
       sendOutside: (to, message) => this.overlay.send(to, { type: "engine", message }),
-      onOutput: (output) => this.link.onOutput(output),
+      onOutput: (output) => {
+        if (output.type === "head") this.sync.onHead(output.head);
+        this.link.onOutput(output);
+      },
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
@@ -193,7 +210,28 @@ export class NetworkNode {
           if (!this.isClosed) onError(error);
         });
       },
+      onDownload: (from, message) => this.sync.downloads.onMessage(from, message),
       onError,
+    });
+    this.sync = this.createSync();
+  }
+
+  private createSync(): NodeSync {
+    const { node, kind, stateHistory, isNewcomer = () => false, onFatal } = this.options;
+    return new NodeSync({
+      node,
+      engine: this.engine,
+      ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
+      link: this.link,
+      address: this.address,
+      // Under proof of work, signatures mean nothing, and no header is proven final: anybody can mine another chain.
+      isNewcomer: kind === "proof-of-work" ? () => false : isNewcomer,
+      depth: CHAIN_DEFAULTS.finalityDepth,
+      prunes: stateHistory > 0,
+      sources: () => this.overlay.sources,
+      send: (to, message) => this.overlay.sendDownload(to, message),
+      onReady: () => this.sendTime(),
+      onFatal,
     });
   }
 
@@ -209,6 +247,7 @@ export class NetworkNode {
     this.open = await openExecution(dataDir, settings, this.genesis);
     const { client } = this.open;
     const storedHeight = numberOf(client.chain.head);
+    await this.sync.start(this.open);
     this.onOpen(this.open);
     const own = new OwnTransactions(client, (transaction) => this.overlay.spread(transaction));
     this.own = own;
@@ -218,7 +257,7 @@ export class NetworkNode {
       version,
       send: (tx) => own.add(tx),
       peers: () => [...host.peers.values()].filter(Boolean).length + this.overlay.neighbours.length,
-      catchUp: () => this.engine.catchUp,
+      catchUp: () => this.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
@@ -244,6 +283,7 @@ export class NetworkNode {
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
     if (address.port === 0) this.join(bound);
+    this.isServing = true;
     return bound;
   }
 
@@ -256,6 +296,33 @@ export class NetworkNode {
       want: (height) => this.consensus.request({ type: "wanted", height }, () => {}),
       wallMs: () => clock.wallMs(),
       onError: (error) => logger.warn({ err: error }, "cannot tell whether a block is needed"),
+    });
+  }
+
+  /** The heights between which this node is catching up, or was when it last did. */
+  private get catchUp(): Engine["catchUp"] {
+    const { downloaded } = this.sync;
+    return downloaded === undefined ? this.engine.catchUp : { from: 0, to: downloaded + 1 };
+  }
+
+  /**
+   * Opens the chain for a backup, or resolves to the reason why this node cannot provide it now.
+   * @param genesisFile - The contents of the chain's genesis file, or "".
+   */
+  async openBackup(genesisFile: string, mayBeStale: boolean): Promise<OwnBackup | string> {
+    const { open, engine } = this;
+    if (open === undefined || !this.isServing || !this.sync.isReady) {
+      return "this node is still opening or downloading the chain: use another node";
+    }
+    if (!mayBeStale && engine.head.height < (engine.catchUp?.to ?? 0)) {
+      return "this node is catching up with the chain: use another node, or --serializable";
+    }
+    return this.link.atHead((hash) => {
+      const head = hash === undefined ? undefined : engine.tree.get(hash);
+      if (head === undefined) return "this node is switching to another branch: try again";
+      const founding = { flags: flagsOf(this.options), genesisFile };
+      const pieces = backupPieces(founding, open.store.entries(), checkpointing(head));
+      return { index: head.block.height, timeMs: head.block.timestamp * 1000, pieces };
     });
   }
 
@@ -280,6 +347,11 @@ export class NetworkNode {
     };
     return inspectionOf(this.open.client, {
       vote,
+      resume: async () => {
+        const { isAbstaining } = this.sync;
+        await this.sync.resumeSigning();
+        return isAbstaining;
+      },
       validators: () => this.validators(),
       stake: async (change, wei) => this.stake?.change(change, wei),
     });
@@ -311,6 +383,8 @@ export class NetworkNode {
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
       ...(this.blocksRejected > 0 && { blocksRejected: this.blocksRejected }),
+      ...(chain.skipped && { blocksSkipped: chain.skipped.last - chain.skipped.first + 1 }),
+      ...(this.sync.downloaded !== undefined && { blocksDownloaded: this.sync.downloaded }),
       validators: this.engine.validators.length,
       ...this.powers(),
       ...(this.options.following && { neighbours: this.overlay.neighbours.length }),
@@ -329,7 +403,9 @@ export class NetworkNode {
     const total = validators.reduce((sum, { power }) => sum + power, 0);
     const mayFail = isByzantine(this.options.kind) ? (total - 1) / 3 : (total - 1) / 2;
     const ownPower = validators.find(({ address }) => address === this.address)?.power ?? 0;
-    return { ownPower, neededPower: total - Math.floor(mayFail) };
+    const neededPower = total - Math.floor(mayFail);
+    if (ownPower === 0 || !this.sync.isAbstaining) return { ownPower, neededPower };
+    return { ownPower: 0, abstainingPower: ownPower, neededPower };
   }
 
   async close(graceMs: number = 0): Promise<void> {
@@ -343,6 +419,7 @@ export class NetworkNode {
     // If the database was never opened, skip closing `link`. That would hang, because its queued work waits for the
     // database.
     if (this.open === undefined) return;
+    await this.sync.close();
     await this.link.close();
     await this.open.client.close();
   }
@@ -405,6 +482,8 @@ export class NetworkNode {
   private sendTime(): void {
     const { clock } = this.options.node;
     clearTimeout(this.awaitingClock);
+    // An engine that does not know the time neither accepts nor signs blocks, which holds it back until the node is ready.
+    if (!this.sync.isReady || this.isClosed) return;
     if (clock.isUnchecked && this.engine.validators.length > 1 && !this.isFollower) {
       this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
     } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
@@ -420,7 +499,7 @@ export class NetworkNode {
 
   private async receive(from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
     // Drop transactions that arrive before the chain is open. Their sender will send them again.
-    if (this.open !== undefined) {
+    if (this.open !== undefined && this.sync.isReady) {
       await this.incoming.receive(this.open.client, from, transactions);
     }
   }
@@ -440,7 +519,7 @@ async function openExecution(
   dataDir: string,
   chain: ChainSettings,
   genesis: Hash,
-): Promise<OpenExecution> {
+): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkOrigin(store, genesis);

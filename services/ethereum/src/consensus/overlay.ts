@@ -16,6 +16,12 @@ import type { Driver, ServiceNode } from "@quorate/host";
 import { type Codec, decode, demand, encode, type NodeId, union } from "@quorate/kernel";
 import type { PortTls } from "@quorate/net";
 
+import {
+  downloadCodec,
+  type DownloadMessage,
+  Relay,
+  type RelayVocabulary,
+} from "../sync/downloads.ts";
 import { crypto } from "./identity.ts";
 import { NeighbourLinks } from "./neighbour-links.ts";
 
@@ -31,7 +37,7 @@ export interface Following {
 
 export interface OverlayOptions {
   readonly node: ServiceNode;
-  /** The group id under which the node hosts the gossip process. */
+  /** The group id under which the node hosts the gossip process. The relay for downloads has the next one. */
   readonly id: number;
   readonly genesis: Hash;
   /** The command-line flags that another node needs to join this chain. They appear in logs and error messages. */
@@ -39,22 +45,25 @@ export interface OverlayOptions {
   readonly tls: PortTls | undefined;
   readonly engine: Driver<EngineVocabulary>;
   readonly onTransactions: (from: NodeId, transactions: readonly Uint8Array[]) => void;
+  readonly onDownload: (from: NodeId, message: DownloadMessage) => void;
   readonly onError: (error: unknown) => void;
 }
 
 type Packet =
   | { readonly type: "engine"; readonly message: EngineVocabulary["Message"] }
-  | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] };
+  | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] }
+  | { readonly type: "download"; readonly message: DownloadMessage };
 
 const PACKET: Codec<Packet> = union<Packet>({
   engine: [1, { message: messageCodec }],
   gossip: [2, { message: gossipCodec }],
+  download: [3, { message: downloadCodec }],
 });
 
 const NO_RECORDS: Codec<never> = {
   write: () => {},
   read: () => {
-    throw new Error("transactions are not persisted");
+    throw new Error("transactions and downloads are not persisted");
   },
 };
 
@@ -69,6 +78,7 @@ export class Overlay {
   neighbours: readonly NodeId[] = [];
   private readonly options: OverlayOptions;
   private readonly gossip: Driver<GossipVocabulary>;
+  private readonly relay: Driver<RelayVocabulary>;
   private contacts: readonly NodeId[] = [];
 
   constructor(options: OverlayOptions) {
@@ -100,6 +110,29 @@ export class Overlay {
       onError,
       stopped: "done",
     });
+    this.relay = node.host<RelayVocabulary>({
+      group: id + 1,
+      name: "ethereum downloads",
+      process: new Relay(),
+      messages: downloadCodec,
+      records: NO_RECORDS,
+      sendOutside: (to, message) => this.send(to, { type: "download", message }),
+      onOutput: (output) => options.onDownload(output.node, output.message),
+      onNote: () => {},
+      onError,
+      stopped: "done",
+    });
+  }
+
+  /** The nodes from which this node can download the chain: its contacts, its neighbours and the connected members. */
+  get sources(): readonly NodeId[] {
+    const members = [...this.options.node.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
+    return [...new Set([...members, ...this.contacts, ...this.neighbours])];
+  }
+
+  /** Sends a request or an answer of a download, to a member or to a node outside the cluster. */
+  sendDownload(node: NodeId, message: DownloadMessage): void {
+    this.relay.request({ node, message }, () => {});
   }
 
   /**
@@ -137,6 +170,7 @@ export class Overlay {
 
   private receive(from: NodeId, packet: Packet): void {
     if (packet.type === "gossip") return this.gossip.receive(from, packet.message);
+    if (packet.type === "download") return this.relay.receive(from, packet.message);
     demand(OF_NEIGHBOURS.has(packet.message.type), "only members may propose and vote");
     this.options.engine.receive(from, packet.message);
   }

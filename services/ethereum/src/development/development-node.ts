@@ -123,6 +123,7 @@ export class DevelopmentNode {
     return inspectionOf(this.client, {
       validators: () => Promise.resolve([]),
       vote: () => Promise.resolve(false),
+      resume: () => Promise.resolve(false),
       stake: () => Promise.resolve(undefined),
     });
   }

@@ -1,6 +1,7 @@
 /** Resolves the block parameter of an RPC call, which is a tag, a number or a hash (EIP-1898). */
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
+import type { Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { invalidParams, refused } from "./errors.ts";
 import { fields, hash, quantity } from "./parameters.ts";
@@ -28,15 +29,22 @@ export async function findBlock(
       break;
   }
   if (typeof value === "string" && value.length === HASH_LENGTH) {
-    return chain.get(hash(value, "block hash"));
+    return byHash(client, hash(value, "block hash"));
   }
   if (typeof value !== "object" || value === null) return chain.at(heightOf(value));
   const given = fields(value, "block");
   if (given["blockHash"] === undefined) return chain.at(heightOf(given["blockNumber"]));
-  const block = await chain.get(hash(given["blockHash"], "blockHash"));
+  const block = await byHash(client, hash(given["blockHash"], "blockHash"));
   if (block !== undefined && given["requireCanonical"] === true) {
     if (!(await chain.isCanonical(block))) throw refused("hash is not currently canonical");
   }
+  return block;
+}
+
+async function byHash({ chain }: ExecutionClient, id: Hex): Promise<ExecutedBlock | undefined> {
+  const block = await chain.get(id);
+  // The block at which a node has started is stored without its transactions, so it must not be served.
+  if (block !== undefined) chain.checkExecuted(numberOf(block));
   return block;
 }
 
@@ -56,6 +64,7 @@ export async function stateBlock(client: ExecutionClient, value: unknown): Promi
  * @throws RpcError if it has been pruned.
  */
 export function checkState({ chain }: ExecutionClient, height: number): void {
+  chain.checkExecuted(height);
   if (height >= chain.oldestState) return;
   const reason = `the states before block ${chain.oldestState} were deleted`;
   throw refused(`missing trie node: ${reason} (--state-history)`);

@@ -85,11 +85,11 @@ function at(executed: ExecutedBlock | undefined, index: number): unknown {
 
 /**
  * Reports how far back each kind of data is available. Only states are ever pruned, so everything else goes back to
- * block 0.
+ * block 0, unless this node has skipped blocks.
  */
-function capabilities({ head, oldestState }: Chain): unknown {
-  const all = { disabled: false, oldestBlock: "0x0" };
-  const states = { disabled: false, oldestBlock: hex(oldestState) };
+function capabilities({ head, oldestState, historyFrom }: Chain): unknown {
+  const all = { disabled: false, oldestBlock: hex(historyFrom) };
+  const states = { disabled: false, oldestBlock: hex(Math.max(oldestState, historyFrom)) };
   return {
     head: { number: hex(numberOf(head)), hash: head.hash },
     state: states,

@@ -4,6 +4,7 @@ import { setImmediate as otherEvents } from "node:timers/promises";
 
 import { hasMoreValues } from "@quorate/net";
 
+import { SkippedBlock } from "../chain/chain.ts";
 import { CODES, invalidParams, RpcError, unknownMethod } from "./errors.ts";
 import type { Method, Methods } from "./method.ts";
 import { remedyFor } from "./missing-methods.ts";
@@ -127,7 +128,8 @@ export class Dispatcher {
 
   private known(method: string, error: unknown): RpcError {
     if (error instanceof RpcError) return error;
-    if (error instanceof Rejection) return new RpcError(CODES.server, error.message);
+    if (error instanceof Rejection || error instanceof SkippedBlock)
+      return new RpcError(CODES.server, error.message);
     this.options.onBug(method, error);
     return new RpcError(CODES.internal, "internal error");
   }

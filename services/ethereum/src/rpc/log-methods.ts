@@ -65,8 +65,8 @@ async function search(
   }
   const found: (readonly RpcLog[])[] = [];
   let count = 0;
-  let block = await chain.lastWithLogs(last);
-  for (let read = 1; block !== undefined && numberOf(block) >= first; read++) {
+  let block = await chain.lastWithLogs(first, last);
+  for (let read = 1; block !== undefined; read++) {
     if (read % BLOCKS_AT_ONCE === 0) await otherEvents();
     const logs = logsOf(block, filter);
     found.push(logs);
@@ -74,7 +74,7 @@ async function search(
     if (count > LOGS) {
       throw refused(`query returned more than ${LOGS} results: ask for fewer blocks`);
     }
-    block = await chain.lastWithLogs(numberOf(block) - 1);
+    block = await chain.lastWithLogs(first, numberOf(block) - 1);
   }
   return found.toReversed().flat();
 }

@@ -23,7 +23,7 @@ export async function sentTransaction(
   const { pending = [], queued = [] } = pool.content().get(sender.toString()) ?? {};
   const waiting = [...pending, ...queued].find((tx) => tx.nonce === nonce);
   if (waiting !== undefined) return formatTransaction(waiting);
-  let [low, high] = [chain.oldestState, numberOf(chain.head)];
+  let [low, high] = [Math.max(chain.oldestState, chain.historyFrom), numberOf(chain.head)];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     // Fall back to the head, because a reorganisation may have shortened the chain during the search.

@@ -24,9 +24,10 @@ const TRANSACTION_BYTES = 2500;
 const HASH_LENGTH = 66;
 /**
  * The name of a stored pointer to a block. The consensus protocol sets `head`, `safe` and `finalized`. `oldestState`
- * points to the oldest block whose state has not been pruned.
+ * points to the oldest block whose state has not been pruned. On a node that started from a downloaded state, the
+ * blocks after `lastExecuted` and up to `lastSkipped` have not been executed.
  */
-export type Mark = "head" | "safe" | "finalized" | "oldestState";
+export type Mark = "head" | "safe" | "finalized" | "oldestState" | "lastExecuted" | "lastSkipped";
 
 export class BlockStore {
   private readonly store: Store;
@@ -87,6 +88,11 @@ export class BlockStore {
   /** Returns the database change that sets a named pointer, such as `head`, to a block. */
   marking(mark: Mark, hash: Hex): Change {
     return [`m${mark}`, bytesOf(hash)];
+  }
+
+  /** Returns the change that indexes a canonical block which was not executed. It counts as a block that may have logs. */
+  skipping(number: number, hash: Hex): Change {
+    return [numberKey(number), bytesOf(`${hash}${number}`)];
   }
 
   /**

@@ -5,6 +5,17 @@ import { ClassicLevel } from "classic-level";
 
 import type { Change, Store } from "./store.ts";
 
+/** Reads all entries of a store in batches, as they were when this object was created. */
+export interface Entries {
+  /** Resolves to the next batch, which is empty after the last one. */
+  next(): Promise<readonly { readonly key: string; readonly value: Uint8Array }[]>;
+  close(): Promise<void>;
+}
+
+/** A batch of {@link Entries} ends at this many entries or bytes, whichever comes first. */
+const BATCH_ENTRIES = 5000;
+const BATCH_BYTES = 1 << 20;
+
 export class LevelStore implements Store {
   private readonly database: ClassicLevel<string, Uint8Array>;
 
@@ -29,7 +40,7 @@ export class LevelStore implements Store {
         code: "configuration",
         reason:
           `the chain in ${path} cannot be opened: ${reason}. ` +
-          "If it is damaged, replace that directory by a copy from another member, which is stopped while it is copied",
+          "If it is damaged, move the node's whole data directory away, and start the node with --rejoin",
       });
     }
     return new LevelStore(database);
@@ -51,6 +62,21 @@ export class LevelStore implements Store {
         : ({ type: "put", key, value } as const);
     });
     return this.database.batch(operations, { sync: true });
+  }
+
+  /** Opens a snapshot of all entries. Later writes continue meanwhile, and do not appear in it. */
+  entries(): Entries {
+    const iterator = this.database.iterator({ highWaterMarkBytes: BATCH_BYTES, fillCache: false });
+    return {
+      next: async () =>
+        (await iterator.nextv(BATCH_ENTRIES)).map(([key, value]) => ({ key, value })),
+      close: () => iterator.close(),
+    };
+  }
+
+  /** LevelDB only marks a key as deleted. Its space is freed when the file that holds it is rewritten, which this forces. */
+  compact(prefix: string): Promise<void> {
+    return this.database.compactRange(prefix, `${prefix}\uFFFF`);
   }
 
   close(): Promise<void> {

@@ -67,7 +67,7 @@ export class StateHistory {
   private onHead(): void {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
-    if (final < this.begin) return;
+    if (final < this.begin || oldest < this.chain.historyFrom) return;
     // Each pruning pass has to traverse all states that are kept, which is expensive. So wait until `this.blocks` old
     // states have piled up, and delete them in one pass.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;

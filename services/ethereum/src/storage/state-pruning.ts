@@ -11,12 +11,12 @@ import { RLP } from "@ethereumjs/rlp";
 import { bytesToUnprefixedHex } from "@ethereumjs/util";
 
 import type { Store } from "./store.ts";
-import { nodeKeys, type TrieNodes } from "./trie-nodes.ts";
+import { compactNodes, nodeKeys, type TrieNodes } from "./trie-nodes.ts";
 
 type Item = Uint8Array | readonly Item[];
 
 /** A reference from a trie node to another node or to contract code, by its key in the store. */
-interface Reference {
+export interface Reference {
   readonly key: string;
   readonly kind: "accounts" | "storage" | "code";
 }
@@ -50,6 +50,7 @@ export async function pruneStates(
       await nodes.delete(old);
       deleted += old.length;
     }
+    if (deleted > 0 && !isStopped()) await compactNodes(store);
     return deleted;
   } finally {
     nodes.endPruning();
@@ -73,9 +74,14 @@ export async function reachable(
     if (found.size % AT_ONCE === 0) await otherEvents();
     const value = next.kind === "code" ? undefined : await nodes.peek(next.key);
     // The empty trie's root has no stored node.
-    if (value !== undefined) open.push(...referencesOf(RLP.decode(value), next.kind));
+    if (value !== undefined) open.push(...referencesIn(value, next.kind));
   }
   return found;
+}
+
+/** Returns what a stored trie node refers to. Contract code refers to nothing. */
+export function referencesIn(value: Uint8Array, kind: Reference["kind"]): readonly Reference[] {
+  return kind === "code" ? [] : referencesOf(RLP.decode(value), kind);
 }
 
 function referencesOf(node: Item, kind: Reference["kind"]): readonly Reference[] {

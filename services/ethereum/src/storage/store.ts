@@ -9,6 +9,8 @@ export interface Store {
   keysAfter(key: string, count: number): Promise<readonly string[]>;
   /** Applies the changes atomically, even if the process is killed. */
   write(changes: readonly Change[]): Promise<void>;
+  /** Frees the space of the deleted keys that begin with `prefix`. Absent if a deletion frees it at once. */
+  compact?(prefix: string): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -167,6 +167,11 @@ export async function* nodeKeys(
   }
 }
 
+/** Returns the disk space of deleted nodes to the file system. */
+export async function compactNodes(store: Store): Promise<void> {
+  await store.compact?.(PREFIX);
+}
+
 function keyOf(key: string): string {
   return PREFIX + key;
 }

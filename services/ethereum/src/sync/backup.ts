@@ -1,0 +1,108 @@
+/**
+ * Writes the chain into a backup, and restores it. The backup is a copy of the chain's store at one block: all blocks,
+ * receipts and states that the node has. So a restored node executes nothing again, and serves the same history.
+ *
+ * The data is a sequence of sections. The first describes the chain's settings, and each later one has a batch of the
+ * store's entries. A section is cut into pieces, each of which begins with a byte that says whether more follow.
+ */
+
+import { writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { bytes, decode, encode, list, struct, text } from "@quorate/kernel";
+
+import { type Entries, LevelStore } from "../storage/level-store.ts";
+import type { Change } from "../storage/store.ts";
+import { GUARD_PREFIX } from "./signing-guard.ts";
+
+/** The settings without which no node can open the chain. They are saved because the backup may be all that is left. */
+export interface Founding {
+  /** The command-line flags that determine the genesis block. */
+  readonly flags: string;
+  /** The contents of the genesis file, or "" if the chain has none. */
+  readonly genesisFile: string;
+}
+
+interface Entry {
+  readonly key: string;
+  readonly value: Uint8Array;
+}
+
+const FOUNDING = struct<Founding>({ flags: text, genesisFile: text });
+const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
+/** The first byte of a piece. Both values are even, as the format of backups demands. */
+const [LAST, MORE] = [0, 2];
+const PIECE_BYTES = 512 << 10;
+
+/** The directory for the chain's store, within a node's data directory. */
+export function chainDirectory(dataDir: string): string {
+  return path.join(dataDir, "ethereum");
+}
+
+/**
+ * Returns the pieces of a backup.
+ * @param checkpoint - The entry that tells a restored node's engine where to continue.
+ */
+export function backupPieces(
+  founding: Founding,
+  entries: Entries,
+  [key, value]: Change,
+): AsyncIterableIterator<Uint8Array> {
+  async function* generate(): AsyncGenerator<Uint8Array, void> {
+    yield* piecesOf(encode(FOUNDING, founding));
+    for (let batch = await entries.next(); batch.length > 0; batch = await entries.next()) {
+      const kept = batch.filter((entry) => !entry.key.startsWith(GUARD_PREFIX));
+      yield* piecesOf(encode(ENTRIES, kept));
+    }
+    // The checkpoint comes last, so that it replaces an older one among the entries.
+    yield* piecesOf(encode(ENTRIES, [{ key, value: value! }]));
+  }
+  const generated = generate();
+  const pieces: AsyncIterableIterator<Uint8Array> = {
+    [Symbol.asyncIterator]: () => pieces,
+    next: () => generated.next(),
+    // A `finally` in the generator would not do, because it does not run if no piece was ever read.
+    return: () => generated.return().finally(() => entries.close()),
+  };
+  return pieces;
+}
+
+/** Writes a backup's chain into a new data directory. Resolves to the advice for the operator who will start the node. */
+export async function restore(
+  dataDir: string,
+  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): Promise<string> {
+  const directory = chainDirectory(dataDir);
+  const store = await LevelStore.open(directory);
+  let founding: Founding | undefined;
+  try {
+    for await (const section of sectionsOf(pieces)) {
+      if (founding === undefined) founding = decode(FOUNDING, section);
+      else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
+    }
+  } finally {
+    await store.close();
+  }
+  const { flags, genesisFile } = founding!;
+  const advice = `The Ethereum chain continues with the same validator keys, and needs ${flags}`;
+  if (genesisFile === "") return `${advice}.`;
+  writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
+  return `${advice}. A copy of the genesis file is in the data directory, as ethereum/genesis.json.`;
+}
+
+function* piecesOf(section: Uint8Array): Generator<Uint8Array, void> {
+  for (let at = 0; at < section.length; at += PIECE_BYTES) {
+    const mark = at + PIECE_BYTES < section.length ? MORE : LAST;
+    yield Buffer.concat([Uint8Array.of(mark), section.subarray(at, at + PIECE_BYTES)]);
+  }
+}
+
+async function* sectionsOf(
+  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
+  const parts: Uint8Array[] = [];
+  for await (const piece of pieces) {
+    parts.push(piece.subarray(1));
+    if (piece[0] === LAST) yield Buffer.concat(parts.splice(0));
+  }
+}
