@@ -80,3 +80,15 @@ test("a node that lacks several batches of blocks reports the heights between wh
   assert.ok(catchUp !== undefined && catchUp.from <= 5, "it began at its own head");
   assert.ok(catchUp.to >= height && catchUp.to <= head.height, "it has reached that of its peer");
 });
+
+test("a signer that abstains follows the chain, but signs no block of it", () => {
+  const proposers = new Set<string>();
+  const simulation = start({ a: 0, b: 0, c: 0 }, (_node, { block }) => {
+    proposers.add(block.proposer);
+    return true;
+  });
+  simulation.request("c", { type: "abstain", isAbstaining: true }, () => {});
+  simulation.runFor(20_000);
+  assert.deepEqual([...proposers].toSorted(), ["a", "b"]);
+  assert.ok(simulation.process("c")!.head.height > 3);
+});

@@ -93,6 +93,19 @@ test("a proposer that restarts does not propose again in the same round", () => 
   assert.equal(validators.proposed, 1);
 });
 
+test("a validator that abstains casts no vote, and joins the current round when it resumes", () => {
+  const validators = new Validators(["a", "b", "c", "d"]);
+  const { simulation } = validators;
+  simulation.crash("a");
+  validators.ask("d", { type: "abstain", isAbstaining: true });
+  simulation.runFor(30_000);
+  assert.deepEqual(simulation.process("b")!.votes.by("d"), []);
+  assert.equal(simulation.process("b")!.head.height, 0);
+  validators.ask("d", { type: "abstain", isAbstaining: false });
+  simulation.runFor(30_000);
+  assert.ok(simulation.process("b")!.head.height > 1);
+});
+
 test("a validator that was away for hundreds of rounds joins the current one", () => {
   const times = { proposeMs: 10, voteMs: 10, growthMs: 1, resendMs: 50 };
   const validators = new Validators(["a", "b", "c", "d"], times);

@@ -1,14 +1,20 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
 
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { createTx } from "@ethereumjs/tx";
 import { type Address, bytesToUnprefixedHex, setLengthLeft } from "@ethereumjs/util";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { addresses, extend, keys, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
+import { LevelStore } from "./level-store.ts";
+import { pruneStates } from "./state-pruning.ts";
 import { MemoryStore } from "./store.ts";
-import { nodeKeys } from "./trie-nodes.ts";
+import { nodeKeys, TrieNodes } from "./trie-nodes.ts";
 
 /** A contract that stores the block's number in slot 0, and toggles one of seven other slots between 0 and 1. */
 const CODE = "435f5560074306600101805415905500";
@@ -71,4 +77,24 @@ test("old states are deleted while blocks are executed, and all others stay comp
   const key = bytesToUnprefixedHex(deleted.stateRoot);
   for await (const stored of nodeKeys(store, 100)) assert.ok(!stored.includes(key));
   await mine(again, contract, head);
+});
+
+test("pruning returns the space of the deleted states to the file system", async (t) => {
+  const directory = temporaryDirectory(t);
+  const bytesOnDisk = (): number => {
+    const files = fs.readdirSync(directory).filter((name) => /\.(ldb|log)$/.test(name));
+    return files.reduce((sum, name) => sum + fs.statSync(path.join(directory, name)).size, 0);
+  };
+  const store = await LevelStore.open(directory);
+  const client = await ExecutionClient.open(store, settings);
+  // Nothing refers to these 2 MB of nodes, just as nothing refers to those of an old state.
+  for (let i = 0; i < 4000; i++)
+    await client.nodes.put(randomBytes(32).toString("hex"), randomBytes(500));
+  await client.nodes.write([]);
+  await client.close();
+  const reopened = await LevelStore.open(directory);
+  const before = bytesOnDisk();
+  await pruneStates(reopened, new TrieNodes(reopened), [client.chain.head.stateRoot]);
+  await reopened.close();
+  assert.ok(bytesOnDisk() < before / 10, `${bytesOnDisk()} of ${before} bytes are left`);
 });

@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { type Block, blockCodec, hashOf } from "@quorate/blockchain";
+import { decode, encode } from "@quorate/kernel";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+import { createTx } from "@ethereumjs/tx";
+import { type Address, bytesToHex, setLengthLeft } from "@ethereumjs/util";
+
+import { SkippedBlock } from "../chain/chain.ts";
+import { encodeExecuted } from "../chain/executed-block.ts";
+import { Executor } from "../chain/executor.ts";
+import { checkpointing, storedBlock } from "../consensus/engine-blocks.ts";
+import type { EngineKind } from "../consensus/engines.ts";
+import { crypto, signerOf } from "../consensus/identity.ts";
+import { addresses, keys, rules, transfer } from "../execution-client.fixture.ts";
+import { LevelStore } from "../storage/level-store.ts";
+import { backupPieces, chainDirectory, restore } from "./backup.ts";
+import type { DownloadMessage } from "./downloads.ts";
+import { DEPTH, keyOf, SteppedNode, type SteppedOptions } from "./stepped-node.fixture.ts";
+
+const KINDS: readonly EngineKind[] = ["proof-of-stake", "proof-of-authority"];
+const BLOCKS = 10;
+const START = BLOCKS - DEPTH;
+
+/** A contract that stores the hash of block 1 under the current block's number, and emits a log. */
+const CODE = "60014043555f5fa0";
+const DEPLOY = `0x67${CODE}5f5260086018f3` as const;
+
+async function start(t: TestContext, options: SteppedOptions): Promise<SteppedNode> {
+  const node = await SteppedNode.start(options);
+  t.after(() => node.close());
+  return node;
+}
+
+/** Makes a chain in which the first block deploys the contract, and every later one calls it and pays somebody. */
+async function found(t: TestContext, options: SteppedOptions, blocks: number = BLOCKS) {
+  const node = await start(t, options);
+  const fees = {
+    type: 2,
+    gasLimit: 200_000n,
+    maxFeePerGas: 3_000_000_000n,
+    maxPriorityFeePerGas: 1n,
+  };
+  const signed = (data: object) => createTx({ ...fees, ...data }, { common: rules }).sign(keys[0]!);
+  await node.mine(signed({ data: DEPLOY }));
+  const contract = node.client.chain.head.receipts[0]!.contract!;
+  for (let nonce = 1; nonce < blocks; nonce++) {
+    await node.mine(signed({ to: contract, nonce }), transfer(1, nonce - 1, addresses[2]!));
+  }
+  return { node, contract };
+}
+
+/** Returns a block with its receipts, and some of the state after it. */
+async function factsAt({ client }: SteppedNode, height: number, contract: Address) {
+  const block = (await client.chain.at(height))!;
+  const state = client.stateAfter(block);
+  const slot = await state.storage(contract, setLengthLeft(Uint8Array.of(height), 32));
+  const { balance } = await state.account(addresses[2]!);
+  const withLogs = (await client.chain.lastWithLogs(height, height))?.hash;
+  return [bytesToHex(encodeExecuted(block)), slot, balance, await state.code(contract), withLogs];
+}
+
+async function assertSame(a: SteppedNode, b: SteppedNode, from: number, contract: Address) {
+  for (let height = from; height <= b.height; height++) {
+    assert.deepEqual(await factsAt(a, height, contract), await factsAt(b, height, contract));
+  }
+}
+
+for (const kind of KINDS) {
+  test(`by ${kind}, a new node that prunes executes only the latest blocks, and refuses questions about the others`, async (t) => {
+    const { node: source, contract } = await found(t, { kind });
+    const executed = t.mock.method(Executor.prototype, "execute");
+    const node = await start(t, { kind, signer: "other", sources: [source], prunes: true });
+    await until("it has the state", () => node.sync.isReady);
+    await node.follow(source);
+    assert.equal(executed.mock.callCount(), DEPTH);
+    await assertSame(node, source, START + 1, contract);
+    const { chain } = node.client;
+    await assert.rejects(chain.at(START), SkippedBlock);
+    await assert.rejects(chain.lastWithLogs(0, START), /has not executed blocks 1 to 7/);
+    // It has kept the skipped blocks, so the next new node can download from it.
+    assert.deepEqual(await storedBlock(node.store, 1), await storedBlock(source.store, 1));
+  });
+
+  test(`by ${kind}, a new node that does not prune ends up with every receipt and state`, async (t) => {
+    const { node: source, contract } = await found(t, { kind });
+    const node = await start(t, { kind, signer: "other", sources: [source] });
+    await until("it has the state", () => node.sync.isReady);
+    await node.follow(source);
+    await until("it has executed the history", () => node.client.chain.skipped === undefined);
+    await assertSame(node, source, 0, contract);
+  });
+}
+
+test("a node continues with the history after a restart", async (t) => {
+  const kind = "proof-of-stake";
+  const { node: source, contract } = await found(t, { kind });
+  const first = await start(t, { kind, signer: "other", sources: [source], prunes: true });
+  await until("it has the state", () => first.sync.isReady);
+  await first.close();
+  const node = await start(t, { kind, signer: "other", sources: [source], store: first.store });
+  await node.follow(source);
+  await until("it has executed the history", () => node.client.chain.skipped === undefined);
+  await assertSame(node, source, 0, contract);
+});
+
+type Lie = (items: readonly Uint8Array[], isBlocks: boolean) => readonly Uint8Array[];
+
+function withBlock(change: (block: Block) => Block): Lie {
+  return (items, isBlocks) => {
+    if (!isBlocks) return items;
+    return items.with(START - 1, encode(blockCodec, change(decode(blockCodec, items[START - 1]!))));
+  };
+}
+
+/** Replaces a block's signature with a correct one by a key that was never a validator. */
+function signedByOutsider(block: Block): Block {
+  const { address: signer, sign } = signerOf(keyOf("outsider"));
+  const signatures = [{ signer, signature: sign(hashOf(crypto, block)) }];
+  return { ...block, proof: { ...block.proof, signatures } };
+}
+
+function flipped(bytes: Uint8Array): Uint8Array {
+  return bytes.with(-1, bytes.at(-1)! ^ 1);
+}
+
+const LIES: readonly (readonly [string, Lie, RegExp])[] = [
+  [
+    "changes a block's payload",
+    withBlock((block) => ({ ...block, payload: flipped(block.payload) })),
+    /block 7 breaks a rule: a header has the payload's hash/,
+  ],
+  [
+    "changes a payload together with its hash",
+    withBlock(({ payload, ...block }) => {
+      return { ...block, payload: flipped(payload), payloadHash: crypto.hash(flipped(payload)) };
+    }),
+    /block 7 breaks a rule: the proof/,
+  ],
+  ["signs a block itself", withBlock(signedByOutsider), /block 7 breaks a rule: the proof/],
+  ["sends bytes that are no block", (items) => [...items, Uint8Array.of(1)], /breaks a rule/],
+  [
+    "changes a trie node",
+    (items, isBlocks) => (isBlocks || items.length < 2 ? items : items.with(1, flipped(items[1]!))),
+    /does not match its hash/,
+  ],
+  [
+    "changes a contract's code",
+    (items) => items.map((item) => (bytesToHex(item) === `0x${CODE}` ? flipped(item) : item)),
+    /does not match its hash/,
+  ],
+  [
+    "withholds a part of the state",
+    (items, isBlocks) => (isBlocks || items.length < 2 ? items : items.slice(0, 1)),
+    /lacks a part of the state/,
+  ],
+];
+
+for (const [what, lie, complaint] of LIES) {
+  test(`a new node takes no state from a source that ${what}, and finishes with an honest one`, async (t) => {
+    const kind = "proof-of-stake";
+    const { node: source, contract } = await found(t, { kind });
+    let answers = 0;
+    source.falsify = (message): DownloadMessage => {
+      return message.type === "items"
+        ? { ...message, items: lie(message.items, answers++ === 0) }
+        : message;
+    };
+    const honest = await start(t, { kind, signer: "honest" });
+    await honest.follow(source);
+    const node = await start(t, { kind, signer: "other", sources: [source, honest], prunes: true });
+    await until("it has the state", () => node.sync.isReady);
+    assert.match(node.warnings.join(), complaint);
+    await node.follow(honest);
+    await assertSame(node, source, START + 1, contract);
+  });
+}
+
+test("a validator with a new disk signs nothing until a block is newer than all that its old disk can have seen", async (t) => {
+  const kind = "proof-of-stake";
+  const { node: old } = await found(t, { kind });
+  // The new node starts at the time of the genesis block. The old one could accept blocks up to 15 s ahead of that.
+  const first = await start(t, { kind, sources: [old] });
+  await first.follow(old);
+  assert.equal(first.sync.isAbstaining, true);
+  await first.close();
+  const node = await start(t, { kind, sources: [old], store: first.store });
+  while (old.height < 15) await old.mine();
+  await node.follow(old);
+  assert.equal(node.sync.isAbstaining, true);
+  await old.mine();
+  await node.follow(old);
+  await until("it may sign", () => !node.sync.isAbstaining);
+  await node.mine();
+  assert.equal(node.height, 17);
+});
+
+test("a restored node has the whole chain of the backup, and continues it", async (t) => {
+  const kind = "proof-of-authority";
+  const [before, after] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const store = await LevelStore.open(before);
+  const { node: source, contract } = await found(t, { kind, store });
+  const large = new Uint8Array(3 << 20).fill(7);
+  await store.write([["xlarge", large]]);
+  const founding = { flags: "--chain proof-of-authority", genesisFile: "{}" };
+  const pieces = backupPieces(founding, store.entries(), checkpointing(source.engine.tree.head));
+  await source.mine();
+  assert.match(await restore(after, pieces), /needs --chain proof-of-authority.*genesis\.json/);
+  const restored = await LevelStore.open(chainDirectory(after));
+  const node = await start(t, { kind, store: restored });
+  await until("it is ready", () => node.sync.isReady);
+  assert.equal(node.engine.head.height, BLOCKS);
+  await assertSame(source, node, 0, contract);
+  assert.equal(Buffer.compare((await restored.get("xlarge"))!, large), 0);
+  await node.mine();
+  for (const each of [source, node]) await each.close().then(() => each.store.close());
+});
