@@ -198,8 +198,8 @@ export class ConsensusLink {
 
   private async follow(change: Extract<EngineOutput, { readonly type: "head" }>): Promise<void> {
     const { head, finalized, removed, added } = change;
-    if (head.height < this.firstHeight) return;
     const { client } = await this.options.execution;
+    if (head.height < this.firstHeight) return;
     const { chain } = client;
     const final = (await this.executed(finalized.hash)).hash;
     const first = head.height - added.length + 1;

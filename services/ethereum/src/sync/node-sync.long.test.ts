@@ -59,7 +59,11 @@ async function factsAt({ client }: SteppedNode, height: number, contract: Addres
   const slot = await state.storage(contract, setLengthLeft(Uint8Array.of(height), 32));
   const { balance } = await state.account(addresses[2]!);
   const withLogs = (await client.chain.lastWithLogs(height, height))?.hash;
-  return [bytesToHex(encodeExecuted(block)), slot, balance, await state.code(contract), withLogs];
+  return [
+    [encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)),
+    balance,
+    withLogs,
+  ];
 }
 
 async function assertSame(a: SteppedNode, b: SteppedNode, from: number, contract: Address) {
