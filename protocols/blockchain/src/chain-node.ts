@@ -80,6 +80,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   /** The last height for which the execution layer or a peer has asked for a block. */
   private wanted = 0;
+
   /** Whether this node has been told to sign nothing for now, with an `abstain` request. */
   protected isAbstaining = false;
 

@@ -86,6 +86,7 @@ export class BlockDemand {
     const { next } = this;
     for (let height = next - 1; height >= next - this.options.confirmations; height--) {
       if (height === 0) return true;
+      if (height < this.client.chain.historyFrom) return false;
       const executed = await this.client.chain.at(height);
       if (executed !== undefined && executed.block.transactions.length > 0) return true;
     }

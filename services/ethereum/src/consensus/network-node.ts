@@ -464,6 +464,8 @@ export class NetworkNode {
     this.sendTime();
     this.overlay.setPeers([...this.options.node.peers.keys()]);
     this.own?.sendAgain();
+    // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
+    if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
     this.demand?.checkSoon();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)

@@ -20,7 +20,7 @@ import { backupPieces, chainDirectory, restore } from "./backup.ts";
 import type { DownloadMessage } from "./downloads.ts";
 import { DEPTH, keyOf, SteppedNode, type SteppedOptions } from "./stepped-node.fixture.ts";
 
-const KINDS: readonly EngineKind[] = ["proof-of-stake", "proof-of-authority"];
+const KINDS: readonly EngineKind[] = ["bft", "proof-of-stake", "proof-of-authority"];
 const BLOCKS = 10;
 const START = BLOCKS - DEPTH;
 
@@ -99,7 +99,7 @@ for (const kind of KINDS) {
 }
 
 test("a node continues with the history after a restart", async (t) => {
-  const kind = "proof-of-stake";
+  const kind = "bft";
   const { node: source, contract } = await found(t, { kind });
   const first = await start(t, { kind, signer: "other", sources: [source], prunes: true });
   await until("it has the state", () => first.sync.isReady);
@@ -164,7 +164,7 @@ const LIES: readonly (readonly [string, Lie, RegExp])[] = [
 
 for (const [what, lie, complaint] of LIES) {
   test(`a new node takes no state from a source that ${what}, and finishes with an honest one`, async (t) => {
-    const kind = "proof-of-stake";
+    const kind = "bft";
     const { node: source, contract } = await found(t, { kind });
     let answers = 0;
     source.falsify = (message): DownloadMessage => {
@@ -183,7 +183,7 @@ for (const [what, lie, complaint] of LIES) {
 }
 
 test("a validator with a new disk signs nothing until a block is newer than all that its old disk can have seen", async (t) => {
-  const kind = "proof-of-stake";
+  const kind = "bft";
   const { node: old } = await found(t, { kind });
   // The new node starts at the time of the genesis block. The old one could accept blocks up to 15 s ahead of that.
   const first = await start(t, { kind, sources: [old] });
