@@ -6,15 +6,17 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 
-const at = process.argv.indexOf("--beside");
-
 /** Path of the checkout that `--beside` names, or undefined without that flag. */
-export const OTHER_CHECKOUT: string | undefined = at < 0 ? undefined : find(process.argv[at + 1] ?? "");
+export const OTHER_CHECKOUT: string | undefined = checkoutOf("--beside");
 
-function find(given: string): string {
+/** Returns the path of the built checkout that a flag names, or undefined without that flag. */
+export function checkoutOf(flag: string): string | undefined {
+  const at = process.argv.indexOf(flag);
+  if (at < 0) return undefined;
+  const given = process.argv[at + 1] ?? "";
   // Resolve from where the user ran npm (INIT_CWD), because npm runs scripts in the package's folder.
   const directory = path.resolve(process.env["INIT_CWD"] ?? ".", given);
   if (existsSync(path.join(directory, "bench/dist/run.js"))) return directory;
-  console.error(`--beside: ${directory} is no built checkout; run "node tools/setup.mjs" there`);
+  console.error(`${flag}: ${directory} is no built checkout; run "node tools/setup.mjs" there`);
   process.exit(2);
 }

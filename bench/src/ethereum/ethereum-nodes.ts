@@ -3,7 +3,7 @@
 import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
 import { hasPeer } from "@quorate/testkit/peers/installed";
 
-import { OTHER_CHECKOUT } from "../beside.ts";
+import { checkoutOf, OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
 
 export class EthereumNode {
@@ -50,12 +50,19 @@ export class EthereumNode {
  * @param intervalMs - Time between blocks. By default, each transaction gets its own block.
  */
 export async function startNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
-  const nodes = [await ours("quorate", intervalMs)];
-  if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, OTHER_CHECKOUT));
+  const nodes = [...(await startQuorateNodes(intervalMs))];
   if (hasPeer("hardhat")) {
     const peer = await EthereumPeer.hardhat(intervalMs === undefined ? {} : { mining: { auto: false, interval: intervalMs } });
     nodes.push(new EthereumNode("hardhat", peer.url, peer.pids[0]!, () => peer.stop()));
   }
+  return nodes;
+}
+
+/** Starts this project's node, and that of the `--beside` or `--peer` checkout if there is one. */
+export async function startQuorateNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
+  const nodes = [await ours("quorate", intervalMs)];
+  const other = checkoutOf("--peer") ?? OTHER_CHECKOUT;
+  if (other !== undefined) nodes.push(await ours("beside", intervalMs, other));
   return nodes;
 }
 

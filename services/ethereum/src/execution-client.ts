@@ -145,7 +145,7 @@ export class ExecutionClient {
       onMessage: settings.onMessage,
     });
     const nothing = { hash: "0x", stateRoot: KECCAK256_RLP } as const;
-    const genesis = await machine.run(nothing, true, (vm) => {
+    const genesis = await machine.run(nothing, (vm) => {
       return createGenesis(vm, rules, settings.genesis);
     });
     chain = await Chain.open(blocks, nodes, genesis);
@@ -198,7 +198,7 @@ export class ExecutionClient {
     if (common === this.rules) return this.calls.run(parent, work);
     // The block belongs to an earlier hardfork, so it needs a machine with its own rules.
     const options = { ...this.callsOn(this.nodes), rules: common };
-    return new Machine(options).run(parent, false, work);
+    return new Machine(options).run(parent, work);
   }
 
   /**
@@ -219,7 +219,7 @@ export class ExecutionClient {
         return hashes.get(number) ?? options.ancestorOf(descendant, number);
       },
     });
-    return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, false, work);
+    return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, work);
   }
 
   /** Returns the `pending` block: what the next block would be if it were proposed now from the pool's transactions. */
@@ -286,7 +286,7 @@ export class ExecutionClient {
   /** Changes the state after the head without a block. Only for development chains. */
   async edit(work: (vm: VM) => Promise<void>): Promise<void> {
     const { head } = this.chain;
-    const stateRoot = await this.machine.run(head, true, async (vm) => {
+    const stateRoot = await this.machine.run(head, async (vm) => {
       await work(vm);
       return vm.stateManager.getStateRoot();
     });

@@ -48,6 +48,16 @@ export class EthereumPeer extends Servers<"node"> {
     ]);
   }
 
+  /** Starts the node of Hardhat 3, which needs Node 22, and resolves when it serves. */
+  static hardhat3(): Promise<EthereumPeer> {
+    const peer = new EthereumPeer();
+    fs.writeFileSync(path.join(peer.directory, "package.json"), '{ "type": "module" }');
+    fs.writeFileSync(path.join(peer.directory, "hardhat.config.js"), "export default {};");
+    fs.symlinkSync(peerFile("solidity", "node_modules"), path.join(peer.directory, "node_modules"));
+    const node = peerFile("node-22", "env/bin/node");
+    return peer.start([node, "node_modules/.bin/hardhat", "node", "--hostname", peer.host]);
+  }
+
   private async start(command: readonly string[]): Promise<this> {
     const variables = { HARDHAT_DISABLE_TELEMETRY_PROMPT: "true" };
     this.add("node", this.spawn("node", [...command, "--port", PORT], variables));

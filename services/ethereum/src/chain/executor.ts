@@ -146,7 +146,7 @@ export class Executor {
         return execution.seal();
       };
       try {
-        this.built = await machine.run(parent, true, work, signal);
+        this.built = await machine.run(parent, work, signal);
         return this.built;
       } catch (error) {
         signal?.throwIfAborted();
@@ -195,7 +195,7 @@ export class Executor {
         : { type: "invalid", reason: "the transactions are not those of the header" };
     }
     try {
-      const block = await machine.run(parent, true, async (vm) => {
+      const block = await machine.run(parent, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         for (const tx of transactions) {
           if (!execution.hasRoomFor(tx)) throw new Error("the transactions exceed the gas limit");

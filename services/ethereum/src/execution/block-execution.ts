@@ -62,7 +62,7 @@ export class BlockExecution {
 
   /**
    * Starts a block, and makes the system writes that precede its transactions.
-   * @param vm - A VM on the parent's state, inside a checkpoint.
+   * @param vm - A VM on the parent's state.
    * @param offenders - The validators whose stakes this block slashes.
    */
   static async begin(
@@ -120,7 +120,7 @@ export class BlockExecution {
     return result;
   }
 
-  /** Finishes the block and computes its header. The resulting state is in the trie, but is not committed yet. */
+  /** Finishes the block and computes its header. The resulting state is in the trie, but not on disk yet. */
   async seal(): Promise<ExecutedBlock> {
     const { vm, rules, transactions, receipts, offenders } = this;
     const requestsHash = await endBlock(vm);

@@ -24,7 +24,7 @@ export class CallMachines {
   async run<T>(base: Base, work: (vm: VM) => Promise<T>): Promise<T> {
     const machine = this.idle.pop() ?? new Machine(this.options);
     try {
-      return await machine.run(base, false, work);
+      return await machine.run(base, work);
     } finally {
       if (this.idle.length < IDLE) this.idle.push(machine);
     }

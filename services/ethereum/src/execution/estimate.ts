@@ -1,11 +1,16 @@
 /**
  * Estimates the lowest gas limit with which a transaction succeeds.
  *
- * A contract may need a higher limit than the gas that it uses, because a nested call gets at most 63/64 of the
- * remaining gas. So this does a binary search between the gas used and the maximum, to within 1.5 %.
+ * One execution is enough unless the transaction calls other contracts (see gas-need.ts). Then it may need a higher
+ * limit than the gas that it uses, because a nested call gets at most 63/64 of the remaining gas. In that case this does
+ * a binary search between the gas used and the maximum, to within 1.5 %.
  */
 
+import type { TypedTransaction } from "@ethereumjs/tx";
+import { bigIntMax } from "@ethereumjs/util";
 import type { RunTxResult } from "@ethereumjs/vm";
+
+import { exactGas } from "./gas-need.ts";
 
 export type Attempt = (gas: bigint) => Promise<RunTxResult>;
 
@@ -19,27 +24,28 @@ const TOLERANCE = 66n;
 const STIPEND = 2300n;
 
 /**
- * Searches for the gas limit between `minimum` and `maximum`.
- * @param attempt - Runs the transaction with a given gas limit. It must not throw for a limit of `minimum`.
+ * Searches for the gas limit between the transaction's minimum and `maximum`.
+ * @param attempt - Runs the transaction with a given gas limit. It must not throw for any limit in that range.
  */
 export async function estimateGas(
   attempt: Attempt,
-  minimum: bigint,
+  tx: TypedTransaction,
   maximum: bigint,
 ): Promise<Estimate> {
   const result = await attempt(maximum);
   if (result.execResult.exceptionError !== undefined) return { type: "failed", result };
+  const minimum = tx.getMinimumGasLimit();
+  const exact = exactGas(result, maximum, tx.getIntrinsicGas());
+  if (exact !== undefined) return { type: "gas", gas: bigIntMax(exact, minimum) };
   const used = result.totalGasSpent;
   let low = used - 1n;
   let high = maximum;
   // Start with a guess that suffices for most transactions. The guess adds the gas refund to the gas used, because the
   // refund is only paid after execution and the limit must cover the gas before it.
   const guess = ((used + result.gasRefund + STIPEND) * 64n) / 63n;
-  const isPlain = result.execResult.executionGasUsed === 0n;
-  const first = isPlain && result.gasRefund === 0n ? used : guess;
-  if (first < high) {
-    if (await succeeds(attempt, first, minimum)) high = first;
-    else low = first;
+  if (guess < high) {
+    if (await succeeds(attempt, guess, minimum)) high = guess;
+    else low = guess;
   }
   while (high - low > 1n && (high - low) * TOLERANCE > high) {
     // Bias the search towards the lower end, where most results lie: try at most twice the lower bound.

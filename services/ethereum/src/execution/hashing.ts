@@ -28,7 +28,7 @@ export async function loadFastHashing(): Promise<void> {
 /** Hashes `data`. The result may be shared through the cache, so the caller must not modify it. */
 export function keccak256(data: Uint8Array): Uint8Array {
   if (data.length > SHORT_BYTES) return compute(data);
-  const key = Buffer.from(data.buffer, data.byteOffset, data.length).toString("latin1");
+  const key = textOf(data);
   const known = recent.get(key);
   if (known !== undefined) return known;
   const hash = older.get(key) ?? compute(data);
@@ -38,6 +38,17 @@ export function keccak256(data: Uint8Array): Uint8Array {
   }
   recent.set(key, hash);
   return hash;
+}
+
+/** Turns a few bytes into a key for a `Map`, with one character for each. It is faster than any encoding. */
+export function textOf(bytes: Uint8Array): string {
+  // The cast is safe because `apply` accepts anything that is like an array.
+  return String.fromCharCode.apply(null, bytes as unknown as number[]);
+}
+
+/** Returns the key under which the store has a trie node with this hash. */
+export function keyOf(hash: Uint8Array): string {
+  return Buffer.from(hash).toString("hex");
 }
 
 function compute(data: Uint8Array): Uint8Array {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { createBlock } from "@ethereumjs/block";
 import { createEVM, type EVM } from "@ethereumjs/evm";
 import { bytesToHex } from "@ethereumjs/util";
 import { Random } from "@quorate/kernel";
@@ -9,6 +10,8 @@ import { instructionRuns } from "./instruction-runs.ts";
 import { Rules } from "./rules.ts";
 
 const rules = new Rules({ chainId: 7, hardfork: "osaka" });
+/** Without a block, the library throws at BLOBBASEFEE. */
+const block = createBlock({}, { common: rules });
 const PIECES = 30;
 const PROGRAMS = Number(process.env["QUORATE_SEEDS"] ?? 2) * 75;
 
@@ -35,7 +38,7 @@ function programOf(random: Random): Uint8Array {
 
 async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
   await evm.journal.checkpoint();
-  const { executionGasUsed, exceptionError, runState } = await evm.runCode({ code, gasLimit });
+  const { executionGasUsed, exceptionError, runState } = await evm.runCode({ code, gasLimit, block });
   await evm.journal.revert();
   await evm.journal.cleanup();
   evm.transientStorage.clear();

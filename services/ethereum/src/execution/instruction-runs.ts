@@ -8,7 +8,9 @@
  */
 
 import type { Common } from "@ethereumjs/common";
-import { type EVMOpts, getOpcodesForHF } from "@ethereumjs/evm";
+import type { EVMOpts } from "@ethereumjs/evm";
+
+import { watchedInstructions } from "./gas-need.ts";
 
 type Opcode = Extract<NonNullable<EVMOpts["customOpcodes"]>[number], { logicFunction: unknown }>;
 type Handler = Opcode["logicFunction"];
@@ -35,6 +37,7 @@ const JUMPDEST = 0x5b;
 const PUSH0 = 0x5f;
 const PUSH32 = 0x7f;
 const WORD_BYTES = 32;
+const LIBRARY_ANALYSIS = "_getValidJumpDestinations";
 
 /**
  * Caches each contract's analysis. The code array can serve as the key because the state manager returns the same array
@@ -43,10 +46,10 @@ const WORD_BYTES = 32;
 const analyses = new WeakMap<Uint8Array, Analysis>();
 
 /**
- * Returns replacements for the library's synchronous instructions. They have the same names, gas prices and effects.
+ * Returns replacements for the library's instructions. They have the same names, gas prices and effects.
  */
 export function instructionRuns({ rules, isTraced, onDestination }: RunOptions): Opcode[] {
-  const { opcodeMap } = getOpcodesForHF(rules);
+  const opcodeMap = watchedInstructions(rules);
   const own: Readonly<Record<number, Handler>> = {
     [MLOAD]: loadWord,
     [MSTORE]: storeWord,
@@ -59,10 +62,15 @@ export function instructionRuns({ rules, isTraced, onDestination }: RunOptions):
     return { opcode, name, fee: BigInt(fee), gasFunction, execute: own[opcode] ?? opHandler };
   });
 
+  const libraryAnalyses = new WeakMap<Uint8Array, unknown>();
+
   function run(frame: Frame): Promise<void> | undefined {
     const { code, stack, interpreter } = frame;
     const { destinations, operands } = analysisOf(code);
-    frame.validJumps = destinations;
+    if (frame.validJumps !== destinations) {
+      frame.validJumps = destinations;
+      cacheAnalysis(interpreter, libraryAnalyses);
+    }
     while (frame.programCounter < code.length) {
       const at = frame.programCounter;
       const opcode = code[at]!;
@@ -83,16 +91,34 @@ export function instructionRuns({ rules, isTraced, onDestination }: RunOptions):
     return undefined;
   }
 
-  return instructions
-    .filter((each) => each !== undefined)
-    .map(({ opcode, name, fee, gasFunction, execute }) => {
-      const logicFunction = (frame: Frame) => {
-        return execute(frame, rules) ?? (isTraced() ? undefined : run(frame));
-      };
-      const replacement: Opcode = { opcode, opcodeName: name, baseFee: Number(fee), logicFunction };
-      if (gasFunction !== undefined) replacement.gasFunction = gasFunction;
-      return replacement;
-    });
+  return opcodeMap.flatMap(({ opcodeInfo, opHandler, gasHandler }, opcode): Opcode[] => {
+    const { name, fee, dynamicGas, isInvalid } = opcodeInfo;
+    if (isInvalid) return [];
+    const execute = instructions[opcode]?.execute;
+    const logicFunction: Handler =
+      execute === undefined
+        ? opHandler
+        : (frame) => execute(frame, rules) ?? (isTraced() ? undefined : run(frame));
+    const gas = dynamicGas && { gasFunction: gasHandler };
+    return [{ opcode, opcodeName: name, baseFee: fee, logicFunction, ...gas }];
+  });
+}
+
+/**
+ * Makes the library reuse its own analysis of a contract's code. It otherwise reads the whole code again in every call
+ * frame in which it meets a jump or MCOPY itself, which costs more than most calls do. The method is private, so with a
+ * library version that lacks it, this function does nothing.
+ */
+function cacheAnalysis(
+  interpreter: Frame["interpreter"],
+  cache: WeakMap<Uint8Array, unknown>,
+): void {
+  const analyse: unknown = Reflect.get(interpreter, LIBRARY_ANALYSIS);
+  if (typeof analyse !== "function") return;
+  Reflect.set(interpreter, LIBRARY_ANALYSIS, (code: Uint8Array) => {
+    if (!cache.has(code)) cache.set(code, analyse.call(interpreter, code));
+    return cache.get(code);
+  });
 }
 
 function analysisOf(code: Uint8Array): Analysis {

@@ -21,7 +21,7 @@ function create(options: Partial<MachineOptions>): Machine {
 }
 
 test("calls without a loop are aborted at the time limit, too", async () => {
-  const run = create({ limitMs: 50 }).run(base, false, async (vm) => {
+  const run = create({ limitMs: 50 }).run(base, async (vm) => {
     // The contract calls itself twice, with all the gas that is left.
     await vm.stateManager.putCode(to, hexToBytes("0x5f5f5f5f305afa505f5f5f5f305afa"));
     return vm.evm.runCall({ to, gasLimit: 50_000_000n });
@@ -34,7 +34,7 @@ test("a signal ends a loop, and the machine runs further work", async () => {
   const machine = create({ pause: () => Promise.resolve(controller.abort(new Error("enough"))) });
   const run = (code: `0x${string}`, signal?: AbortSignal) => {
     const work = (vm: VM) => vm.evm.runCode({ code: hexToBytes(code), gasLimit: 50_000_000n });
-    return machine.run(base, false, work, signal);
+    return machine.run(base, work, signal);
   };
   await assert.rejects(run("0x5b5f56", controller.signal), /enough/);
   assert.equal((await run("0x5b")).executionGasUsed, 1n);
@@ -43,7 +43,7 @@ test("a signal ends a loop, and the machine runs further work", async () => {
 test("a call is aborted at the time limit inside a precompiled contract", async () => {
   const pairings = createAddressFromString(PAIRING_CONTRACT);
   const call = (machine: Machine, count: number) =>
-    machine.run(base, false, (vm) => {
+    machine.run(base, (vm) => {
       const data = hexToBytes(pairingInput(count));
       return vm.evm.runCall({ to: pairings, data, gasLimit: 50_000_000n });
     });
@@ -59,7 +59,7 @@ test("other events run between calls of slow precompiled contracts", async () =>
   const code = `0x365f5f37${"5f5f365f60055afa50".repeat(20)}` as const;
   const [length, number] = ["100".padStart(64, "0"), "f7".repeat(256)];
   const data = hexToBytes(`0x${length.repeat(3)}${number.repeat(3)}`);
-  await machine.run(base, false, async (vm) => {
+  await machine.run(base, async (vm) => {
     await vm.stateManager.putCode(to, hexToBytes(code));
     const { execResult } = await vm.evm.runCall({ to, data, gasLimit: 1_000_000_000n });
     assert.equal(execResult.exceptionError, undefined);
@@ -76,7 +76,7 @@ test("BLAKE2F computes the twelve rounds of BLAKE2b, and as many as its gas and 
     const offset = "03".padEnd(32, "0");
     return hexToBytes(`0x${rounds}${state}${"616263".padEnd(256, "0")}${offset}01`);
   };
-  const results = await create({}).run(base, false, async (vm) => {
+  const results = await create({}).run(base, async (vm) => {
     const run = (rounds: string) => {
       return vm.evm.runCall({ to: address, data: input(rounds), gasLimit: 1_000_000n });
     };
@@ -85,7 +85,7 @@ test("BLAKE2F computes the twelve rounds of BLAKE2b, and as many as its gas and 
   const [twelve, thirteen] = results.map(({ execResult }) => execResult);
   assert.deepEqual(twelve!.returnValue, blake2b(Buffer.from("abc")));
   assert.deepEqual([thirteen!.executionGasUsed, thirteen!.exceptionError], [13n, undefined]);
-  const long = create({ limitMs: 50 }).run(base, false, (vm) => {
+  const long = create({ limitMs: 50 }).run(base, (vm) => {
     return vm.evm.runCall({ to: address, data: input("02000000"), gasLimit: 50_000_000n });
   });
   await assert.rejects(long, ExecutionTimeout);

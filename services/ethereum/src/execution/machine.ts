@@ -1,19 +1,17 @@
 /**
  * An Ethereum virtual machine that can run on the state after any block.
  *
- * - It runs one piece of work at a time, inside a checkpoint that is committed or reverted as a whole.
+ * - It runs one piece of work at a time. Changes last only if the work computes a new state root.
  * - A long execution yields to the event loop, and can be given a time limit. Progress is counted at jump destinations
  *   and calls, because every loop passes through one of them.
- * - After an error the library's caches may be inconsistent, so the underlying VM is replaced.
+ * - After an error the library may have stopped halfway, so the underlying VM is replaced.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
 import type { Common } from "@ethereumjs/common";
 import type { Message } from "@ethereumjs/evm";
-import { MerklePatriciaTrie } from "@ethereumjs/mpt";
-import { Caches, MerkleStateManager } from "@ethereumjs/statemanager";
-import { hexToBytes, ValueEncoding } from "@ethereumjs/util";
+import { hexToBytes } from "@ethereumjs/util";
 import { createVM, type VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
@@ -22,6 +20,7 @@ import { instructionRuns } from "./instruction-runs.ts";
 import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
 import type { Hex } from "./transactions.ts";
+import { WorldState } from "./world-state.ts";
 
 export interface MachineOptions {
   readonly rules: Common;
@@ -64,18 +63,10 @@ const SLICE_MS = 10;
  * empty loop.
  */
 const CALL_UNITS = 50;
-/**
- * The library's state caches are cleared between blocks once they have had this many writes. We limit their size this
- * way because the library's own size limit evicts entries in the middle of a block, which loses changes.
- */
-const CACHE_WRITES = 100_000;
 
 interface Running {
   readonly vm: VM;
-  readonly state: MerkleStateManager;
-  readonly caches: Caches;
   readonly precompiles: Precompiles;
-  root: Uint8Array | undefined;
 }
 
 export class Machine {
@@ -93,32 +84,16 @@ export class Machine {
   }
 
   /**
-   * Runs `work` on the state of `base`.
-   * @param keep - If true, the changes are committed to the trie, and `work` must have computed the new root. If false,
-   *   they are reverted. If reverted work has computed a root, the machine must not be used again, because the caches
-   *   of EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
+   * Runs `work` on the state of `base`. To keep its changes, `work` asks the state manager for the new state root, which
+   * stores them as trie nodes. Any other changes are discarded.
    * @param signal - Aborts the work with its reason, at the next loop pass or call.
    */
-  run<T>(
-    base: Base,
-    keep: boolean,
-    work: (vm: VM) => Promise<T>,
-    signal?: AbortSignal,
-  ): Promise<T> {
+  run<T>(base: Base, work: (vm: VM) => Promise<T>, signal?: AbortSignal): Promise<T> {
     return this.turns.run(async () => {
       signal?.throwIfAborted();
       this.signal = signal;
       try {
-        const running = await this.prepare(base);
-        await running.state.checkpoint();
-        const result = await work(running.vm);
-        if (keep) {
-          await running.state.commit();
-          running.root = await running.state.getStateRoot();
-        } else {
-          await running.state.revert();
-        }
-        return result;
+        return await work(await this.prepare(base));
       } catch (error) {
         this.running = undefined;
         throw error;
@@ -126,32 +101,18 @@ export class Machine {
     });
   }
 
-  private async prepare({ hash, stateRoot }: Base): Promise<Running> {
-    const running = (this.running ??= await this.create());
-    const { state, caches, root } = running;
-    const isFull = writesTo(caches, false) > CACHE_WRITES;
-    if (root === undefined || isFull || Buffer.compare(root, stateRoot) !== 0) {
-      writesTo(caches, true);
-      await state.setStateRoot(stateRoot);
-      running.root = stateRoot;
-    }
-    running.precompiles.restore();
+  private async prepare({ hash, stateRoot }: Base): Promise<VM> {
+    const { vm, precompiles } = (this.running ??= await this.create());
+    await vm.stateManager.setStateRoot(stateRoot);
+    precompiles.restore();
     this.head = hash;
     this.work = new Stopwatch();
     this.isLate = false;
-    return running;
+    return vm;
   }
 
   private async create(): Promise<Running> {
     const { rules: common, nodes } = this.options;
-    const trie = new MerklePatriciaTrie({
-      db: nodes,
-      common,
-      useKeyHashing: true,
-      valueEncoding: ValueEncoding.Bytes,
-    });
-    const caches = new Caches();
-    const state = new MerkleStateManager({ common, trie, caches });
     const customOpcodes = instructionRuns({
       rules: common,
       isTraced: (): boolean => vm.evm.events!.listenerCount("step") > 0,
@@ -159,7 +120,7 @@ export class Machine {
     });
     const vm = await createVM({
       common,
-      stateManager: state,
+      stateManager: new WorldState(nodes),
       blockchain: this.blockchain(),
       evmOpts: { customOpcodes },
     });
@@ -174,7 +135,7 @@ export class Machine {
     const { limitMs = Infinity } = this.options;
     const leftMs = (): number => limitMs - this.work.spentMs - this.work.sliceMs;
     interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
-    return { vm, state, caches, precompiles: new Precompiles(vm), root: undefined };
+    return { vm, precompiles: new Precompiles(vm) };
   }
 
   /** Returns the minimal blockchain object that the EVM needs for BLOCKHASH. */
@@ -217,12 +178,13 @@ export class Machine {
 /**
  * Measures the CPU time of an execution, so that calls do not time out just because the machine is busy. The CPU time
  * is measured for the whole process, so other threads, such as a miner, can inflate it. Each measurement is therefore
- * capped at the elapsed wall-clock time.
+ * capped at the elapsed wall-clock time. The time until the first pause is counted by the wall clock alone, because
+ * most calls never pause, and reading the CPU time takes a system call.
  */
 class Stopwatch {
   spentMs = 0;
   private sinceMs = performance.now();
-  private usage = process.cpuUsage();
+  private usage: NodeJS.CpuUsage | undefined;
 
   /** The wall-clock time since the last pause. */
   get sliceMs(): number {
@@ -235,12 +197,8 @@ class Stopwatch {
   }
 
   stop(): void {
-    const { user, system } = process.cpuUsage(this.usage);
-    this.spentMs += Math.min(performance.now() - this.sinceMs, (user + system) / 1000);
+    const used = this.usage && process.cpuUsage(this.usage);
+    const cpuMs = used === undefined ? Infinity : (used.user + used.system) / 1000;
+    this.spentMs += Math.min(this.sliceMs, cpuMs);
   }
-}
-
-/** Returns the number of cache writes since the last call with `reset` set. */
-function writesTo({ account, storage }: Caches, reset: boolean): number {
-  return (account?.stats(reset).writes ?? 0) + (storage?.stats(reset).writes ?? 0);
 }

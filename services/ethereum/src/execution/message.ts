@@ -41,6 +41,9 @@ export interface Message {
   readonly hasBlobs?: boolean;
 }
 
+/** Caches the results of {@link blockFor}, because creating a header costs as much as a short call. */
+const withoutBaseFee = new WeakMap<Block, Block>();
+
 const DELEGATION = Uint8Array.of(0xef, 0x01, 0x00);
 
 /**
@@ -90,7 +93,10 @@ function created(message: Message, gasLimit: bigint, common: Rules): TypedTransa
  */
 export function blockFor(message: Message, block: Block, common: Rules): Block {
   const paid = message.gasPrice ?? message.maxFeePerGas ?? 0n;
-  return paid === 0n ? emptyBlock(block, { baseFeePerGas: 0n }, common) : block;
+  if (paid !== 0n) return block;
+  const free = withoutBaseFee.get(block) ?? emptyBlock(block, { baseFeePerGas: 0n }, common);
+  withoutBaseFee.set(block, free);
+  return free;
 }
 
 /** Returns a block without transactions, whose header is the given block's with `changes` applied. */

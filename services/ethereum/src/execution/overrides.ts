@@ -26,6 +26,9 @@ export interface Slot {
   readonly value: Uint8Array;
 }
 
+/** The tables of precompiled contracts that overrides have changed. */
+const replaced = new WeakSet<VM["evm"]["precompiles"]>();
+
 /** Remembers a VM's original precompiled contracts, so that they can be restored after overrides have replaced some. */
 export class Precompiles {
   private readonly current: VM["evm"]["precompiles"];
@@ -37,6 +40,7 @@ export class Precompiles {
   }
 
   restore(): void {
+    if (!replaced.delete(this.current)) return;
     this.current.clear();
     // The cast is safe because the values were copied from this same map.
     for (const [address, contract] of this.original) this.current.set(address, contract as never);
@@ -71,6 +75,7 @@ export async function applyOverrides(vm: VM, overrides: readonly AccountOverride
  */
 function replacePrecompiles({ evm }: VM, overrides: readonly AccountOverride[]): void {
   const { precompiles } = evm;
+  if (overrides.length > 0) replaced.add(precompiles);
   const moved = overrides.flatMap(({ address, movePrecompileTo }) => {
     if (movePrecompileTo === undefined) return [];
     const contract = precompiles.get(keyOf(address));

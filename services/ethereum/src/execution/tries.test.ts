@@ -8,7 +8,7 @@ import { ValueEncoding } from "@ethereumjs/util";
 import { MemoryStore } from "../storage/store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
 import { keccak256 } from "./hashing.ts";
-import { listRoot, withEntries } from "./tries.ts";
+import { listRoot, valueAt, withEntries } from "./tries.ts";
 
 test("the root of a list is that of the library's trie", async () => {
   // The two item sizes give tries with and without inlined nodes (those shorter than a hash). The 300 indexes have
@@ -26,7 +26,7 @@ test("the root of a list is that of the library's trie", async () => {
   assert.deepEqual(listRoot([]), new MerklePatriciaTrie().root());
 });
 
-test("a trie that receives entries in batches is that of the library", async () => {
+test("a trie that receives and loses entries in batches is that of the library", async () => {
   const nodes = new TrieNodes(new MemoryStore());
   const options = { useKeyHashing: true };
   // Insert keys whose hashes share a prefix. They create extension nodes, which later keys then split.
@@ -48,5 +48,19 @@ test("a trie that receives entries in batches is that of the library", async () 
       valueEncoding: ValueEncoding.Bytes,
     });
     assert.deepEqual(await stored.get(sorted[from + 21]!), Uint8Array.of(2));
+    // Deleting the keys again merges branches back into extensions and leaves. Keys 18 and 23 are not in the trie.
+    for (const offsets of [[900, 18], [0, 39, 17], [25, 19], [23], [21], [20, 22]]) {
+      const keys = offsets.map((i) => sorted[from + i]!);
+      for (const key of keys) await expected.del(key);
+      root = await withEntries(
+        nodes,
+        root,
+        keys.map((key) => [key, new Uint8Array(0)]),
+      );
+      assert.deepEqual(root, expected.root());
+      for (const key of sorted.slice(from + 17, from + 26)) {
+        assert.deepEqual(await valueAt(nodes, root, key), (await expected.get(key)) ?? undefined);
+      }
+    }
   }
 });

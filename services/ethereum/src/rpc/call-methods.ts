@@ -5,7 +5,8 @@
 
 import { bytesToHex } from "@ethereumjs/util";
 
-import { outputOf, runCall } from "./calls.ts";
+import { runForOutput } from "../execution/plain-call.ts";
+import { gasOf, onBlock, outputOf, runCall } from "./calls.ts";
 import { estimate } from "./estimates.ts";
 import { complete } from "./fill.ts";
 import { formatTransaction, hex } from "./format.ts";
@@ -16,8 +17,10 @@ import { required } from "./parameters.ts";
 export function callMethods({ client }: RpcNode): Methods {
   return {
     eth_call: async ([message, ...context]) => {
-      const result = await runCall(client, readMessage(message), context, {
-        onMessage: client.onMessage,
+      const given = readMessage(message);
+      const { callRules: rules, onMessage } = client;
+      const result = await onBlock(client, given, context, (vm, block) => {
+        return runForOutput(vm, given, { block, gas: gasOf(given), rules, onMessage });
       });
       return bytesToHex(outputOf(result));
     },

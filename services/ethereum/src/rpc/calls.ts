@@ -1,6 +1,7 @@
 /** Runs a client's call on the block, and with the overrides, that its parameters name. */
 
-import type { Block, HeaderData } from "@ethereumjs/block";
+import type { Block } from "@ethereumjs/block";
+import type { ExecResult } from "@ethereumjs/evm";
 import type { RunTxResult, VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
@@ -33,12 +34,12 @@ export function gasOf({ gas = CALL_GAS }: Message): bigint {
 export type Context = readonly unknown[];
 
 /**
- * The environment of a call. It sees the state after the block `executed`, and that block's header with the overrides
- * in `header`.
+ * The environment of a call. It sees the state after the block `executed`, and the header of `block`, which defaults to that
+ * same block.
  */
 export interface CallContext {
   readonly executed: ExecutedBlock;
-  readonly header?: HeaderData;
+  readonly block?: Block;
 }
 
 /**
@@ -59,13 +60,14 @@ export async function onBlock<T>(
 export async function inContext<T>(
   client: ExecutionClient,
   message: Message,
-  { executed, header }: CallContext,
+  { executed, block = executed.block }: CallContext,
   [, overrides, blockOverrides]: Context,
   work: (vm: VM, block: Block) => Promise<T>,
 ): Promise<T> {
   const accounts = readOverrides(overrides);
-  const changes = { ...header, ...readBlockOverrides(blockOverrides) };
-  const changed = emptyBlock(executed.block, changes, client.callRules);
+  const changes = readBlockOverrides(blockOverrides);
+  const isChanged = Object.keys(changes).length > 0;
+  const changed = isChanged ? emptyBlock(block, changes, client.callRules) : block;
   try {
     return await client.call(executed, async (vm) => {
       await applyOverrides(vm, accounts);
@@ -90,7 +92,7 @@ export function runCall(
   client: ExecutionClient,
   message: Message,
   context: Context,
-  options: Pick<MessageRun, "reportAccessList" | "onMessage"> = {},
+  options: Pick<MessageRun, "reportAccessList"> = {},
 ): Promise<RunTxResult> {
   const { callRules: rules } = client;
   const gas = gasOf(message);
@@ -103,8 +105,7 @@ export function runCall(
  * Returns a call's output.
  * @throws RpcError if the call reverted or failed.
  */
-export function outputOf({ execResult }: RunTxResult): Uint8Array {
-  const { exceptionError, returnValue } = execResult;
+export function outputOf({ exceptionError, returnValue }: ExecResult): Uint8Array {
   if (exceptionError === undefined) return returnValue;
   if (exceptionError.error === "revert") throw reverted(returnValue);
   throw refused(exceptionError.error);

@@ -7,6 +7,7 @@
 import type { Block } from "@ethereumjs/block";
 import type { VM } from "@ethereumjs/vm";
 
+import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { startOf } from "../chain/executor.ts";
 import { type Attempt, type Estimate, estimateGas } from "../execution/estimate.ts";
 import {
@@ -33,7 +34,7 @@ export async function estimate(
 ): Promise<bigint> {
   const searchAt = (place: CallContext) => {
     return inContext(client, message, place, context, async (vm, block) => {
-      if (place.header !== undefined) await beginBlock(vm, block.header, []);
+      if (place.block !== undefined) await beginBlock(vm, block.header, []);
       return search(client, message, vm, block);
     });
   };
@@ -46,7 +47,7 @@ export async function estimate(
   if (found.result.execResult.exceptionError?.error === "out of gas") {
     throw refused(`gas required exceeds allowance (${maximum})`);
   }
-  outputOf(found.result);
+  outputOf(found.result.execResult);
   return maximum;
 }
 
@@ -64,25 +65,39 @@ async function placesOf(
   if (!isDefault && reference !== "latest" && reference !== "pending") {
     return [{ executed: await stateBlock(client, reference) }];
   }
-  const { chain, pool, rules } = client;
-  const { head } = chain;
+  const { head } = client.chain;
+  const block = nextBlock(client);
+  let executed;
+  if (isDefault) executed = await client.afterWaiting(from, nonce);
+  else if (reference === "pending" && client.pool.size > 0) executed = await client.pending();
+  if (executed === undefined) return [{ executed: { ...head, block }, block }];
+  const { number, timestamp } = block.header;
+  const later = emptyBlock(block, { number: number + 1n, timestamp: timestamp + 1n }, client.rules);
+  return [
+    { executed, block },
+    { executed, block: later },
+  ];
+}
+
+/** Caches the block that is expected to follow a head. It stays the same as long as the proposal does. */
+const nextBlocks = new WeakMap<ExecutedBlock, { readonly key: string; readonly block: Block }>();
+
+function nextBlock(client: ExecutionClient): Block {
+  const {
+    chain: { head },
+    rules,
+  } = client;
   const proposal = client.proposal();
+  const key = Object.values(proposal).join(" ");
+  const known = nextBlocks.get(head);
+  if (known?.key === key) return known.block;
   const start = startOf(head, proposal, rules);
   // Use the head block's base fee if it is lower than the next block's. Clients derive their fees from the head block,
   // and the estimate would fail if those did not cover the base fee.
   const baseFeePerGas = lowest(start.baseFeePerGas, head.block.header.baseFeePerGas!);
-  const header = { ...start, baseFeePerGas };
-  let executed;
-  if (isDefault) executed = await client.afterWaiting(from, nonce);
-  else if (reference === "pending" && pool.size > 0) executed = await client.pending();
-  if (executed === undefined) {
-    return [{ executed: { ...head, block: emptyBlock(head.block, header, rules) }, header }];
-  }
-  const later = { ...header, number: start.number + 1n, timestamp: proposal.timestamp + 1 };
-  return [
-    { executed, header },
-    { executed, header: later },
-  ];
+  const block = emptyBlock(head.block, { ...start, baseFeePerGas }, rules);
+  nextBlocks.set(head, { key, block });
+  return block;
 }
 
 async function search(
@@ -100,8 +115,8 @@ async function search(
   const left = balance - (message.value ?? 0n);
   if (price > 0n && left < 0n) throw new MessageRefused("insufficient funds for transfer");
   const maximum = price === 0n ? wanted : lowest(wanted, left / price);
-  const minimum = transactionOf(message, cap, rules).getMinimumGasLimit();
-  if (maximum < minimum) {
+  const tx = transactionOf(message, cap, rules);
+  if (maximum < tx.getMinimumGasLimit()) {
     throw new MessageRefused(`gas required exceeds allowance (${maximum})`);
   }
   const attempt: Attempt = async (gas) => {
@@ -110,7 +125,7 @@ async function search(
     await vm.stateManager.revert();
     return result;
   };
-  const found = await estimateGas(attempt, minimum, maximum);
+  const found = await estimateGas(attempt, tx, maximum);
   // Run a failing call once more to print its `console.log` output. After a failed estimate the client never sends the
   // transaction, so this is the only chance.
   if (found.type !== "gas" && onMessage !== undefined) {
