@@ -48,6 +48,7 @@ const SUITES = {
         "engine-costs.",
         "etcd/floods.",
         "etcd/force-new-cluster.",
+        "ethereum/consortium.",
         "ethereum/forks.",
         "gossip/experiments/",
         "lab-memory.",

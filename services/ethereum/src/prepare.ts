@@ -15,11 +15,11 @@ import { readKeystore } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
 import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
-import { type ChainPlan, chainPlanOf } from "./genesis/chain-plan.ts";
+import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
-import { chainDirectory } from "./sync/backup.ts";
+import { chainDirectory, type Founding } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
 
@@ -130,10 +130,10 @@ async function prepareNetwork(
 
 function networkService(
   chain: NetworkNode,
-  { listenAt }: ThreadHost,
+  { listenAt, founders }: ThreadHost,
   settings: EthereumSettings,
 ): ThreadService {
-  const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
+  const founding = foundingOf(settings, founders.length);
   const service = {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
     close: (graceMs: number) => chain.close(graceMs),
@@ -150,10 +150,21 @@ function networkService(
     ...service,
     openBackup: async (mayBeStale) => {
       const stall = mayBeStale ? "" : service.stall();
-      if (stall === "") return chain.openBackup(genesisFile, mayBeStale);
+      if (stall === "") return chain.openBackup(founding, mayBeStale);
       return `${stall}, so this node may be behind the others: use another node, or --serializable`;
     },
   };
+}
+
+/** Collects the settings that a restored node must be given again. */
+function foundingOf(settings: EthereumSettings, founderCount: number): Founding {
+  const flags = Object.entries(fixedSettings(settings, founderCount)).flatMap(([flag, value]) => {
+    if (value === "" || value === "false") return [];
+    if (flag === "--genesis-file") return `${flag} FILE`;
+    return value === "true" ? flag : `${flag} ${value}`;
+  });
+  const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
+  return { flags: flags.join(" "), genesisFile };
 }
 
 /**

@@ -31,7 +31,7 @@ import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { LevelStore } from "../storage/level-store.ts";
-import { backupPieces } from "../sync/backup.ts";
+import { backupPieces, type Founding } from "../sync/backup.ts";
 import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
@@ -305,11 +305,8 @@ export class NetworkNode {
     return downloaded === undefined ? this.engine.catchUp : { from: 0, to: downloaded + 1 };
   }
 
-  /**
-   * Opens the chain for a backup, or resolves to the reason why this node cannot provide it now.
-   * @param genesisFile - The contents of the chain's genesis file, or "".
-   */
-  async openBackup(genesisFile: string, mayBeStale: boolean): Promise<OwnBackup | string> {
+  /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */
+  async openBackup(founding: Founding, mayBeStale: boolean): Promise<OwnBackup | string> {
     const { open, engine } = this;
     if (open === undefined || !this.isServing || !this.sync.isReady) {
       return "this node is still opening or downloading the chain: use another node";
@@ -320,7 +317,6 @@ export class NetworkNode {
     return this.link.atHead((hash) => {
       const head = hash === undefined ? undefined : engine.tree.get(hash);
       if (head === undefined) return "this node is switching to another branch: try again";
-      const founding = { flags: flagsOf(this.options), genesisFile };
       const pieces = backupPieces(founding, open.store.entries(), checkpointing(head));
       return { index: head.block.height, timeMs: head.block.timestamp * 1000, pieces };
     });

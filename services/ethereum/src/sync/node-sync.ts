@@ -112,7 +112,7 @@ export class NodeSync {
     const head = engine.tree.get(hash);
     if (!this.isAbstaining || head === undefined) return;
     const isValidator = engine.rules.validatorsOf(head.state).some((v) => v.address === address);
-    if (!this.guard!.isSafeAfter(head.block.timestamp, isValidator)) return;
+    if (!this.guard!.isSafeAfter(head.block, isValidator)) return;
     this.resumeSigning().catch((error: unknown) => this.fail(error));
   }
 

@@ -8,7 +8,7 @@
  * node, which cannot have signed anything on top of it.
  */
 
-import { CHAIN_DEFAULTS } from "@quorate/blockchain";
+import { CHAIN_DEFAULTS, type Header } from "@quorate/blockchain";
 
 import type { Store } from "../storage/store.ts";
 
@@ -22,8 +22,8 @@ export class SigningGuard {
   private readonly key: string;
   /** When this disk first ran with this key, in Unix milliseconds. It is undefined once the key may sign. */
   private sinceMs: number | undefined;
-  /** Whether the key was a validator after the previous head. Until a head is known, the guard assumes that it was. */
-  private wasValidator = true;
+  /** The height of the latest head after which the key was not a validator. */
+  private outsiderAfter: number | undefined;
 
   private constructor(store: Store, key: string, sinceMs: number | undefined) {
     this.store = store;
@@ -46,16 +46,19 @@ export class SigningGuard {
 
   /**
    * Takes note of a new head, and returns whether the key can safely sign from now on.
-   * @param timestamp - The head's time in Unix seconds.
    * @param isValidator - Whether the key is among the validators of the block after the head.
    */
-  isSafeAfter(timestamp: number, isValidator: boolean): boolean {
-    const { sinceMs, wasValidator } = this;
-    this.wasValidator = isValidator;
+  isSafeAfter(
+    { height, timestamp }: Pick<Header, "height" | "timestamp">,
+    isValidator: boolean,
+  ): boolean {
+    const { sinceMs } = this;
+    const wasOutsider = this.outsiderAfter === height - 1;
+    if (!isValidator) this.outsiderAfter = height;
     if (sinceMs === undefined) return true;
     // A key that was not yet a validator when this disk started has had nothing to sign. It must not wait any longer,
     // because the chain may need its vote for the very first block after its admission.
-    if (!wasValidator && timestamp >= Math.floor(sinceMs / 1000)) return true;
+    if (wasOutsider && timestamp >= Math.floor(sinceMs / 1000)) return true;
     return timestamp * 1000 > sinceMs + CHAIN_DEFAULTS.maxAheadMs;
   }
 

@@ -1,0 +1,241 @@
+/** Follows docs/guides/ethereum-consortium.md from the packed package. Every command comes from that page. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import type { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { createPublicClient, createWalletClient, type Hash, http } from "viem";
+import { privateKeyToAccount } from "viem/accounts";
+
+import { InstalledPackage, ROOT } from "../package/installed-package.ts";
+import { keyOf } from "./client-sessions.ts";
+
+const GUIDE = fs.readFileSync(path.join(ROOT, "docs/guides/ethereum-consortium.md"), "utf8");
+const HOST = ownAddress();
+const PORT_BASES = { n1: 7500, n2: 7520, n3: 7540, n4: 7560, n5: 7580, f1: 7600 };
+type Name = keyof typeof PORT_BASES;
+/** The timeout for anything that takes several blocks. */
+const CHAIN_MS = 180_000;
+/** A new node skips blocks only if the chain has more than 64. */
+const LONG_CHAIN = 70;
+const PAYEE = "0x00000000000000000000000000000000000000aa";
+
+/** Returns one of the shell blocks in a section of the guide, adapted to the test's own address. */
+function commands(heading: string, index: number = 0): string {
+  const section = GUIDE.split(/^#+ /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  const block = [...section.matchAll(/```sh\n(.*?)```/gs)][index]?.[1];
+  assert.ok(block !== undefined, `the guide has block ${index} under "${heading}"`);
+  return block.replaceAll("127.0.0.1", HOST);
+}
+
+/** Turns a command for n1 into that of another organisation, as the guide tells its readers to. */
+function asOther(command: string, name: Name): string {
+  return command.replaceAll(/ n1(?!=)/g, ` ${name}`).replace(" 7500", ` ${PORT_BASES[name]}`);
+}
+
+function transportOf(name: Name) {
+  return http(`http://${HOST}:${PORT_BASES[name] + 7}`, { retryCount: 0 });
+}
+
+function clientOf(name: Name) {
+  return createPublicClient({ transport: transportOf(name), cacheTime: 0 });
+}
+
+async function statsOf(name: Name): Promise<Readonly<Record<string, number>>> {
+  const response = await fetch(`http://${HOST}:${PORT_BASES[name]}/status`);
+  // The cast is safe because the tests of the `status` command check the format.
+  return ((await response.json()) as { stats: { ethereum: Record<string, number> } }).stats
+    .ethereum;
+}
+
+/** Sends one transfer after another through n1, each after the last one has its receipt. */
+class Transfers {
+  readonly confirmed: Hash[] = [];
+  private isStopped = false;
+  private readonly running = this.run();
+
+  /** Waits until a transfer that was sent after this call is confirmed. */
+  async goOn(): Promise<void> {
+    const goal = this.confirmed.length + 2;
+    const reached = until("transfers go on", () => this.confirmed.length >= goal, CHAIN_MS);
+    await Promise.race([reached, this.running]);
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.running;
+  }
+
+  private async run(): Promise<void> {
+    const account = privateKeyToAccount(keyOf(0));
+    const wallet = createWalletClient({ account, transport: transportOf("n1") });
+    while (!this.isStopped) {
+      const hash = await wallet.sendTransaction({
+        to: PAYEE,
+        value: 1n,
+        gas: 21_000n,
+        chain: null,
+      });
+      const waiting = { hash, pollingInterval: 200, timeout: CHAIN_MS, checkReplacement: false };
+      assert.equal((await clientOf("n1").waitForTransactionReceipt(waiting)).status, "success");
+      this.confirmed.push(hash);
+    }
+  }
+}
+
+class Consortium {
+  readonly installed = new InstalledPackage();
+  readonly nodes = new Map<Name, Program>();
+
+  async install(): Promise<void> {
+    await this.installed.install();
+    // Link the packages that the guide has its readers install, because the test has no registry.
+    for (const name of ["@ethereumjs", "classic-level", "secp256k1"]) {
+      const target = path.join(this.installed.directory, "node_modules", name);
+      fs.symlinkSync(path.join(ROOT, "node_modules", name), target);
+    }
+  }
+
+  /** Runs commands and returns their output. It calls the installed command directly, because `npx` is slow. */
+  run(script: string): Promise<string> {
+    return this.installed.succeeds(`set -e\n${script.replaceAll("npx ", "node_modules/.bin/")}`);
+  }
+
+  /** Starts a node, and waits until it serves clients. */
+  async start(name: Name, command: string): Promise<void> {
+    const node = this.installed.start(command);
+    this.nodes.set(name, node);
+    await node.until(
+      `${name} serves`,
+      async () => (await clientOf(name).getChainId()) === 4242,
+      CHAIN_MS,
+    );
+  }
+
+  async kill(...names: readonly Name[]): Promise<void> {
+    for (const name of names) await this.nodes.get(name)!.killed();
+  }
+
+  async hasValidators(...names: readonly Name[]): Promise<void> {
+    const expected = await this.run(`cat ${names.map((name) => `${name}.address`).join(" ")}`);
+    const sorted = (text: string) =>
+      text
+        .match(/0x\w{40}/g)!
+        .toSorted()
+        .join();
+    const listing = commands("Check the network").split("\n")[1]!;
+    const isListed = async () => sorted(await this.run(listing)) === sorted(expected);
+    await until(`the validators are ${names.join()}`, isListed, CHAIN_MS);
+  }
+}
+
+/** Waits until a node has every one of these transfers, and checks the payee's balance after the first. */
+async function hasHistory(name: Name, transfers: readonly Hash[]): Promise<void> {
+  const client = clientOf(name);
+  const receipts = () =>
+    Promise.all(transfers.map((hash) => client.getTransactionReceipt({ hash })));
+  const [first] = await until(`${name} has all receipts`, receipts, CHAIN_MS);
+  assert.equal(await client.getBalance({ address: PAYEE, blockNumber: first!.blockNumber }), 1n);
+}
+
+async function changeValidators(network: Consortium, transfers: Transfers): Promise<void> {
+  await network.run(commands("Expel a validator"));
+  await network.hasValidators("n1", "n2", "n3");
+  await network.run(commands("Expel a validator", 1));
+  await network.nodes.get("n4")!.ended();
+  await transfers.goOn();
+
+  await network.run(commands("Admit a validator"));
+  await network.start("n5", commands("Admit a validator", 1));
+  await hasHistory("n5", transfers.confirmed);
+  await network.run(commands("Admit a validator", 2));
+  await network.hasValidators("n1", "n2", "n3", "n5");
+  await transfers.goOn();
+}
+
+async function replaceDisk(network: Consortium, transfers: Transfers): Promise<void> {
+  await network.kill("n3");
+  await network.run("rm -r n3");
+  // The chain needs the new validator's votes from here on.
+  do await transfers.goOn();
+  while ((await clientOf("n1").getBlockNumber()) < LONG_CHAIN);
+
+  // Without n2 the others have no quorum, so n3 cannot learn that signing is safe, however long it waits.
+  await network.kill("n2");
+  await network.start("n3", commands("Replace a lost disk"));
+  await until("n3 abstains", async () => (await statsOf("n3"))["abstainingPower"] === 1, CHAIN_MS);
+  assert.match(network.nodes.get("n3")!.stderr, /starts from the verified state of block/);
+  await network.start("n2", asOther(commands("Start the validators"), "n2"));
+  await until("n3 signs", async () => (await statsOf("n3"))["ownPower"] === 1, CHAIN_MS);
+  await hasHistory("n3", transfers.confirmed);
+  await network.kill("n2");
+  await transfers.goOn();
+}
+
+async function addFollower(network: Consortium, transfers: Transfers): Promise<void> {
+  await network.start("f1", commands("Add a follower"));
+  const follower = clientOf("f1");
+  const hash = transfers.confirmed.at(-1)!;
+  await until(
+    "it has the latest transfer",
+    () => follower.getTransactionReceipt({ hash }),
+    CHAIN_MS,
+  );
+  await assert.rejects(follower.getLogs({ fromBlock: 0n }), /has not executed blocks 1 to/);
+  await network.kill("f1");
+}
+
+test("four organisations found a network, expel a validator, admit another, replace a disk and restore a backup", async (t) => {
+  const network = new Consortium();
+  t.after(async () => {
+    await network.kill(...network.nodes.keys());
+    network.installed.remove();
+  });
+  await network.install();
+  await network.run(commands("Create the keys") + commands("Agree on the settings"));
+  const founders = ["n1", "n2", "n3", "n4"] as const;
+  const start = commands("Start the validators");
+  await Promise.all(founders.map((name) => network.start(name, asOther(start, name))));
+  const transfers = new Transfers();
+  await transfers.goOn();
+  assert.match(await network.run(commands("Check the network")), /ethereum works/);
+
+  await changeValidators(network, transfers);
+  await replaceDisk(network, transfers);
+  await addFollower(network, transfers);
+
+  const saved = [...transfers.confirmed];
+  assert.match(await network.run(commands("Back up")), /ethereum up to block \d+/);
+  await transfers.goOn();
+  await transfers.stop();
+  await network.kill("n1", "n3", "n5");
+  const members = ["n1", "n2", "n3", "n5"] as const;
+  for (const name of members) {
+    const printed = await network.run(asOther(commands("Restore a backup"), name));
+    assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
+  }
+  const restart = commands("Restore a backup", 1);
+  await Promise.all(members.map((name) => network.start(name, asOther(restart, name))));
+  for (const name of members) await hasHistory(name, saved);
+  await network.hasValidators(...members);
+  const later = new Transfers();
+  await later.goOn();
+
+  // With n2 down, the chain cannot continue without n3, so after another lost disk it takes an operator to resume it.
+  await network.kill("n2", "n3");
+  await network.run("rm -r n3-restored");
+  const rejoin = `${asOther(restart, "n3").trimEnd()} --rejoin --join ${HOST}:7501`;
+  await network.start("n3", rejoin);
+  const isWaiting = async () => {
+    const [own, other] = [await statsOf("n3"), await statsOf("n1")];
+    return own["abstainingPower"] === 1 && own["height"] === other["height"];
+  };
+  await until("n3 has caught up and abstains", isWaiting, CHAIN_MS);
+  await network.run(commands("If the chain has stopped without that validator"));
+  await later.goOn();
+  await later.stop();
+});
