@@ -40,7 +40,7 @@ export class LevelStore implements Store {
         code: "configuration",
         reason:
           `the chain in ${path} cannot be opened: ${reason}. ` +
-          "If it is damaged, move the node's whole data directory away, and start the node with --rejoin",
+          "If it is damaged, start the node with an empty data directory and --rejoin, or replace the chain's directory by a copy from another member, which is stopped while it is copied",
       });
     }
     return new LevelStore(database);

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+
+import { change } from "../node/member-commands.ts";
+
+const CHAIN = ["--chain", "bft", "--empty-block-period", "1"];
+
+test("a cluster that serves only a chain gets a new member, and continues from that member's backup", async () => {
+  await withCluster({ names: ["n1"], services: "ethereum", flags: CHAIN }, async (cluster) => {
+    const blockAt = (name: NodeName, height: number): Promise<string> => {
+      return until(`${name} has block ${height}`, async () => {
+        const endpoints = ["--endpoints", cluster.http(name)];
+        const { status, stdout } = await quorate(
+          "chain",
+          "block",
+          `${height}`,
+          "--json",
+          ...endpoints,
+        );
+        return status === 0 && stdout;
+      });
+    };
+    await change(cluster.http("n1"), "add", "n2", "--address", cluster.peer("n2"));
+    const joining = { "--port-base": String(cluster.base("n2")), "--join": cluster.peer("n1") };
+    cluster.launch("n2", { ...joining, "--cluster": undefined });
+    await cluster.takesPart("n2", "voters");
+    const second = await blockAt("n2", 2);
+
+    const file = path.join(cluster.directory, "backup");
+    const saved = await quorate("backup", file, "--endpoints", cluster.http("n2"));
+    const [, height] = /ethereum up to block (\d+)/.exec(saved.stdout) ?? assert.fail(saved.stderr);
+    await cluster.killAll();
+    fs.rmSync(cluster.dataDir("n1"), { recursive: true });
+    const members = ["--cluster", `n1=${cluster.peer("n1")}`];
+    const restored = await quorate(
+      "restore",
+      file,
+      "--data-dir",
+      cluster.dataDir("n1"),
+      ...members,
+    );
+    assert.match(restored.stdout, /needs --chain bft .*--empty-block-period 1\./, restored.stderr);
+
+    await cluster.start("n1");
+    assert.equal(await blockAt("n1", 2), second);
+    await blockAt("n1", Number(height) + 2);
+  });
+});
