@@ -29,6 +29,7 @@
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
 
+import type { ChainCheckpoint } from "./config.ts";
 import type { Message, Note, Record, Timer } from "./messages.ts";
 import type { Validator } from "./seals.ts";
 import type { Hash, Address } from "./crypto.ts";
@@ -101,6 +102,17 @@ export type EngineRequest =
    * `ChainGossip` here. The list is empty after a restart.
    */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
+  /**
+   * Stops or resumes signing. A node that abstains follows the chain, but proposes no block and casts no vote. Use it
+   * for a validator that has lost its log, because it no longer knows what it has signed. Send it before `clock`, and
+   * again after each restart.
+   */
+  | { readonly type: "abstain"; readonly isAbstaining: boolean }
+  /**
+   * Makes a node that has no blocks yet continue from a final block, without the blocks before it. Execution must have
+   * the state after that block. Send it before `clock`. A node that already has blocks refuses.
+   */
+  | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint }
   /** The answer to `build`, with its `parent` and `timestamp`. */
   | {
       readonly type: "built";
@@ -110,7 +122,8 @@ export type EngineRequest =
     }
   /**
    * The answer to `validate`. Under proof of stake, `updates` lists the new voting power of each validator that the
-   * payload changes; 0 removes a validator. The changes take effect two blocks later.
+   * payload changes; 0 removes a validator. The changes take effect two blocks later, and only for accounts that the
+   * validators have admitted (see `vote`).
    */
   | {
       readonly type: "verdict";
@@ -129,8 +142,13 @@ export type EngineRequest =
    */
   | { readonly type: "propose" }
   /**
-   * Proof of authority: makes this signer vote to add or remove the candidate. It keeps voting until the change has
-   * happened or the node restarts.
+   * Tells the engine that there are transactions for the block of this height, so that it does not wait out
+   * `emptyPeriodS`. The request is ignored unless that block is the next one, so repeat it after each `head`.
+   */
+  | { readonly type: "wanted"; readonly height: number }
+  /**
+   * Makes this validator vote to add or remove the candidate. It keeps voting until the change has happened or the node
+   * restarts. Proof of work refuses the request.
    */
   | { readonly type: "vote"; readonly candidate: Address; readonly authorize: boolean };
 

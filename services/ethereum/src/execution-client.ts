@@ -18,18 +18,17 @@ import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
 import { loadFastHashing } from "./execution/hashing.ts";
 import { Machine, type MachineOptions } from "./execution/machine.ts";
-import { type HardforkName, Rules } from "./execution/rules.ts";
+import { Rules } from "./execution/rules.ts";
 import { StateView } from "./execution/state-view.ts";
 import type { Hex } from "./execution/transactions.ts";
+import type { ExecutionParameters } from "./genesis/parameters.ts";
 import { TransactionPool } from "./pool/pool.ts";
 import { BlockStore } from "./storage/block-store.ts";
 import { type HistoryOptions, StateHistory } from "./storage/state-history.ts";
 import type { Store } from "./storage/store.ts";
 import { TrieNodes } from "./storage/trie-nodes.ts";
 
-export interface ChainSettings {
-  readonly chainId: number;
-  readonly hardfork: HardforkName;
+export interface ChainSettings extends ExecutionParameters {
   readonly genesis: Genesis;
   /** Whether a transaction may come from any account, even a contract, without a valid signature. */
   readonly impersonation?: boolean;
@@ -98,9 +97,8 @@ export class ExecutionClient {
     },
   ) {
     const { rules, chain, store, nodes, machine } = parts;
-    const { chainId, hardfork } = settings;
     this.rules = rules;
-    this.callRules = new Rules({ chainId, hardfork, anyGasLimit: true });
+    this.callRules = new Rules({ ...settings, transactionGasLimit: Number.MAX_SAFE_INTEGER });
     this.chain = chain;
     this.onMessage = settings.onMessage;
     this.store = store;
@@ -147,7 +145,7 @@ export class ExecutionClient {
       onMessage: settings.onMessage,
     });
     const nothing = { hash: "0x", stateRoot: KECCAK256_RLP } as const;
-    const genesis = await machine.run(nothing, true, (vm) => {
+    const genesis = await machine.run(nothing, (vm) => {
       return createGenesis(vm, rules, settings.genesis);
     });
     chain = await Chain.open(blocks, nodes, genesis);
@@ -160,9 +158,17 @@ export class ExecutionClient {
     return { rules, nodes, ancestorOf, limitMs: CALL_MS, pause: () => slices.next() };
   }
 
+  /** Returns an executor for old blocks that keeps their states in `nodes`. It works beside the one for new blocks. */
+  executorOn(nodes: TrieNodes): Executor {
+    const { rules, chain } = this;
+    return this.executor.afresh(
+      new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }),
+    );
+  }
+
   /** The next block's base fee. */
   get baseFee(): bigint {
-    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head);
+    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);
   }
 
   /** The next block's gas limit. */
@@ -192,7 +198,7 @@ export class ExecutionClient {
     if (common === this.rules) return this.calls.run(parent, work);
     // The block belongs to an earlier hardfork, so it needs a machine with its own rules.
     const options = { ...this.callsOn(this.nodes), rules: common };
-    return new Machine(options).run(parent, false, work);
+    return new Machine(options).run(parent, work);
   }
 
   /**
@@ -213,7 +219,7 @@ export class ExecutionClient {
         return hashes.get(number) ?? options.ancestorOf(descendant, number);
       },
     });
-    return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, false, work);
+    return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, work);
   }
 
   /** Returns the `pending` block: what the next block would be if it were proposed now from the pool's transactions. */
@@ -280,7 +286,7 @@ export class ExecutionClient {
   /** Changes the state after the head without a block. Only for development chains. */
   async edit(work: (vm: VM) => Promise<void>): Promise<void> {
     const { head } = this.chain;
-    const stateRoot = await this.machine.run(head, true, async (vm) => {
+    const stateRoot = await this.machine.run(head, async (vm) => {
       await work(vm);
       return vm.stateManager.getStateRoot();
     });

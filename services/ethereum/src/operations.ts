@@ -1,9 +1,11 @@
 /** The operator API of an Ethereum chain, which the `quorate chain` command calls. */
 
+import type { Validator } from "@quorate/blockchain";
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
 
+import { SkippedBlock } from "./chain/chain.ts";
 import type { ChainInspection } from "./consensus/inspection.ts";
 
 const address = v.pipe(v.string(), v.regex(/^0x[0-9a-fA-F]{40}$/, "must be an address, 0x…"));
@@ -30,8 +32,13 @@ export function ethereumOperations(
   ): Operation =>
     operation(path, schema, async (body) => {
       const chain = opened();
-      if (chain !== undefined) return run(chain, body);
-      return refused(503, "starting", "this node is opening its chain; try again later");
+      if (chain === undefined) {
+        return refused(503, "starting", "this node is opening its chain; try again later");
+      }
+      return run(chain, body).catch((error: unknown) => {
+        if (error instanceof SkippedBlock) return refused(404, "unknown", error.message);
+        throw error;
+      });
     });
   return [
     onChain("/ethereum/blocks", v.strictObject({ count: v.number() }), async (chain, { count }) => {
@@ -52,6 +59,9 @@ export function ethereumOperations(
     onChain("/ethereum/validators", v.strictObject({}), async (chain) => {
       return done({ validators: await chain.validators() });
     }),
+    onChain("/ethereum/resume", v.strictObject({}), async (chain) => {
+      return done({ wasAbstaining: await chain.resume() });
+    }),
     onChain("/ethereum/stake", stakeChange, async (chain, { change, wei }) => {
       try {
         const transaction = await chain.stake(change, BigInt(wei));
@@ -70,15 +80,21 @@ export function ethereumOperations(
       v.strictObject({ address, authorize: v.boolean() }),
       async (chain, body) => {
         if (await chain.vote(body.address, body.authorize)) {
-          const { length } = await chain.validators();
-          return done({ votesNeeded: Math.floor(length / 2) + 1 });
+          return done({ votesNeeded: votesNeeded(await chain.validators()) });
         }
         return refused(
           409,
           "refused",
-          "this node is not a validator, or its chain does not use proof of authority",
+          "this node is not a validator, or the account was expelled for a double vote; proof of work has no votes",
         );
       },
     ),
   ];
+}
+
+/** Returns the smallest number of validators that have more than half of the voting power. */
+function votesNeeded(validators: readonly Validator[]): number {
+  const powers = validators.map(({ power }) => power).toSorted((a, b) => b - a);
+  let missing = powers.reduce((sum, power) => sum + power, 0) / 2;
+  return 1 + powers.findIndex((power) => (missing -= power) < 0);
 }

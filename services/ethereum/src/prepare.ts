@@ -4,7 +4,6 @@
  */
 
 import { readFileSync } from "node:fs";
-import path from "node:path";
 
 import { isLoopback } from "@quorate/net";
 import type { ThreadHost, ThreadService } from "@quorate/service";
@@ -14,19 +13,34 @@ import type { EngineKind } from "./consensus/engines.ts";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { readKeystore } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
+import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
+import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
-import { chainKindOf, type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
+import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
+import { chainDirectory, type Founding } from "./sync/backup.ts";
+
+export { restore } from "./sync/backup.ts";
+
+/**
+ * On one machine, the validators' keys are derived from this text and their names. The cluster's token must play no
+ * part, because a restore changes it, and the restored chain still needs the same validators.
+ */
+const KEY_SEED = "quorate";
 
 export function prepare(
   host: ThreadHost,
-  settings: EthereumSettings,
+  given: EthereumSettings,
 ): ThreadService | Promise<ThreadService> {
-  const kind = chainKindOf(settings, host.founders.length);
+  const plan = chainPlanOf(given, host.founders.length);
+  const { kind, validators } = plan;
+  const settings = { ...given, validators };
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
-  return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
+  return kind === "dev"
+    ? prepareDevelopment(host, settings, plan)
+    : prepareNetwork(host, settings, plan, kind);
 }
 
 function followingFault(
@@ -36,8 +50,8 @@ function followingFault(
   if (follow.length > 0 && validators.length === 0) {
     return "--follow needs the --validators of the chain: a node with --accept-followers logs them at its start";
   }
-  if (follow.length > 0 && kind === "proof-of-stake" && validatorKeyFile !== "") {
-    return "a proof-of-stake validator must be a member: give --join instead of --follow, or no --validator-key-file";
+  if (follow.length > 0 && isByzantine(kind) && validatorKeyFile !== "") {
+    return `a ${kind} validator must be a member: give --join instead of --follow, or no --validator-key-file`;
   }
   if (kind !== "dev" || (follow.length === 0 && !acceptFollowers)) return undefined;
   return "a development chain cannot have followers: choose another --chain";
@@ -45,13 +59,16 @@ function followingFault(
 
 function prepareDevelopment(
   { node, logger, tls, listenAt }: ThreadHost,
-  { chainId, ethereumOrigins: origins }: EthereumSettings,
+  { ethereumOrigins: origins }: EthereumSettings,
+  { rules, timing, genesis }: ChainPlan,
 ): ThreadService {
   let chain: DevelopmentNode | undefined;
   return {
     listen: async () => {
       chain = await DevelopmentNode.create({
-        chainId,
+        ...rules,
+        timing,
+        genesis,
         origins,
         tls,
         warnings: node.warnings,
@@ -70,15 +87,16 @@ function prepareDevelopment(
 async function prepareNetwork(
   host: ThreadHost,
   settings: EthereumSettings,
+  plan: ChainPlan,
   kind: EngineKind,
 ): Promise<ThreadService> {
-  const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
+  const { node, founders, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators, follow: contacts } = settings;
   const isDerived = validators.length === 0;
   if (isDerived && !isLoopback(listenAt("ethereum").host)) {
     const reason =
       "an Ethereum chain that other machines can reach needs --validators and --validator-key-file: " +
-      "without them, the cluster's token is enough to sign blocks";
+      "without them, everybody can compute the keys that sign blocks";
     throw new ServerError({ code: "settings", reason });
   }
   const names = founders.map(({ name }) => name);
@@ -87,33 +105,66 @@ async function prepareNetwork(
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
-    dataDir: path.join(dataDir, "ethereum"),
+    dataDir: chainDirectory(dataDir),
     kind,
-    chain: genesisOf(settings),
+    chain: networkChain(plan),
+    timing: plan.timing,
     stateHistory: historyOf(settings),
-    validators: isDerived
-      ? names.map((name) => addressOf(derivedKey(clusterToken, name)))
-      : validators,
+    validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key:
       isDerived && names.includes(node.name)
-        ? derivedKey(clusterToken, node.name)
+        ? derivedKey(KEY_SEED, node.name)
         : await keyOf(settings),
     following: hasNeighbours ? { host: own.host, contacts } : undefined,
+    isNewcomer: () => {
+      if (contacts.length > 0 || !names.includes(node.name)) return true;
+      return node.hasFirstDisk === undefined ? undefined : !node.hasFirstDisk;
+    },
     origins,
     tls,
     version: `quorate/${host.version}`,
     onFatal: host.fail,
   });
-  return {
+  return networkService(chain, host, settings);
+}
+
+function networkService(
+  chain: NetworkNode,
+  { listenAt, founders }: ThreadHost,
+  settings: EthereumSettings,
+): ThreadService {
+  const founding = foundingOf(settings, founders.length);
+  const service = {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
-    close: (graceMs) => chain.close(graceMs),
+    close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
     stall: () => {
-      const { secondsSinceBlock: seconds = 0 } = chain.stats();
-      return seconds > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
+      return secondsOverdue > STALLED_SECONDS
+        ? `ethereum has had no new block for ${seconds} s`
+        : "";
     },
     operations: ethereumOperations(() => chain.inspection),
   };
+  return {
+    ...service,
+    openBackup: async (mayBeStale) => {
+      const stall = mayBeStale ? "" : service.stall();
+      if (stall === "") return chain.openBackup(founding, mayBeStale);
+      return `${stall}, so this node may be behind the others: use another node, or --serializable`;
+    },
+  };
+}
+
+/** Collects the settings that a restored node must be given again. */
+function foundingOf(settings: EthereumSettings, founderCount: number): Founding {
+  const flags = Object.entries(fixedSettings(settings, founderCount)).flatMap(([flag, value]) => {
+    if (value === "" || value === "false") return [];
+    if (flag === "--genesis-file") return `${flag} FILE`;
+    return value === "true" ? flag : `${flag} ${value}`;
+  });
+  const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
+  return { flags: flags.join(" "), genesisFile };
 }
 
 /**
@@ -124,20 +175,6 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
   if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
   const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
-}
-
-/**
- * Returns the chain's settings, using the genesis file if there is one.
- * @throws ServerError if the file cannot be read or is invalid.
- */
-function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeof networkChain> {
-  if (genesisFile === "") return networkChain(chainId);
-  try {
-    return networkChain(chainId, readFileSync(genesisFile, "utf8"));
-  } catch (error) {
-    const reason = `--genesis-file: ${genesisFile} cannot be used: ${reasonOf(error)}`;
-    throw new ServerError({ code: "settings", reason }, error);
-  }
 }
 
 /**

@@ -33,7 +33,7 @@ import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { type Checked, toFile, toStandardOutput } from "./destinations.ts";
 import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
-import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
+import { lacksChain, NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
 export interface BackupFlags extends ClusterFlags {
   readonly serializable?: boolean;
@@ -74,7 +74,7 @@ export async function backup(
   const text = [
     `${isPiped ? "standard output" : file}: saved by ${cluster.node}`,
     ...groups.map(described),
-    ...(cluster.services.includes("ethereum") ? ["Not saved: the Ethereum chain."] : []),
+    ...(lacksChain({ cluster, groups }) ? ["Not saved: the Ethereum development chain."] : []),
   ].join("\n");
   const summary = json ? JSON.stringify({ file, cluster, groups }) : text;
   if (isPiped) terminal.warn(summary);
@@ -141,7 +141,7 @@ export async function restore(
   const lines = [
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
-    ...(restored.cluster.services.includes("ethereum") ? [NEW_CHAIN] : []),
+    ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
     ...aboutRevisions(
       restored.keySpaces,
       bumpRevision,

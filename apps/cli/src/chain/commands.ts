@@ -108,7 +108,8 @@ export async function validators(flags: ClusterFlags, terminal: Terminal): Promi
   const answer = await ask(flags, "/ethereum/validators", {}, validatorsSchema);
   return print(flags, terminal, answer, () => {
     const rows = answer.validators.map(({ address, power, stake, status = "", releasedAt = 0 }) => {
-      const lock = releasedAt === 0 ? "" : `, stake locked until block ${releasedAt}`;
+      const until = new Date(releasedAt * 1000).toISOString();
+      const lock = releasedAt === 0 ? "" : `, stake locked until ${until}`;
       return [address, String(power), stake === undefined ? "" : ether(stake), status + lock];
     });
     const columns = [
@@ -166,6 +167,15 @@ export async function vote(
     const others =
       votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
     return `the node votes to ${change} ${address}; votes needed: ${votesNeeded}${others}\n`;
+  });
+}
+
+export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
+  const answer = await ask(flags, "/ethereum/resume", {}, v.object({ wasAbstaining: v.boolean() }));
+  return print(flags, terminal, answer, () => {
+    return answer.wasAbstaining
+      ? "the node signs from now on\n"
+      : "nothing has changed, because the node was not waiting to sign\n";
   });
 }
 

@@ -67,10 +67,15 @@ Examples:
   overHttp(
     chain
       .command("vote <add|remove> <address>")
-      .description(
-        "proof of authority: make one node vote to add or remove a validator; the change needs a majority",
-      ),
+      .description("make one node vote to add or remove a validator; the change needs a majority"),
   ).action(async (change, address, flags) => {
     onEnd(await (await load()).vote(change, address, flags, terminal));
   });
+  overHttp(
+    chain
+      .command("resume")
+      .description(
+        "let a validator with a new disk sign at once, because the chain has stopped without it",
+      ),
+  ).action(async (flags) => onEnd(await (await load()).resume(flags, terminal)));
 }

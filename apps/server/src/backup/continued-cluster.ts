@@ -40,6 +40,7 @@ import {
   swap,
 } from "./directory-swap.ts";
 import { groupKinds } from "./group-kinds.ts";
+import { keepsOwnData, restoringOwnData } from "./own-data.ts";
 
 export interface RestoreOptions {
   readonly file: BackupSource;
@@ -65,6 +66,8 @@ export interface Restored {
   readonly groups: readonly SavedGroup[];
   /** Names of the groups that are etcd key spaces. */
   readonly keySpaces: readonly string[];
+  /** Sentences that tell the operator which settings the restored services need. */
+  readonly hints: readonly string[];
 }
 
 /**
@@ -102,7 +105,8 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
   const backup = await readBackup(typeof file === "string" ? file : copy);
   const saved = reporting(backup.groups, (bytes) => progress?.("written", bytes, total));
-  const groups = bumpRevisions(saved, keySpaces, bumpRevision);
+  const hints: string[] = [];
+  const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
   fs.rmSync(copy, { force: true });
   const { services, accessFlags } = checked.cluster;
@@ -110,7 +114,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
-  return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
+  return { ...checked, hints, keySpaces: keySpaces.map((group) => group.name) };
 }
 
 /** Passes a stream through unchanged, and writes a copy to `file`, which only its owner may read. */
@@ -286,7 +290,7 @@ async function readRepaired({
 }
 
 function nothingToRecover(dataDir: string): ServerError {
-  const reason = `${dataDir} contains only an Ethereum chain, which a new cluster cannot continue: nothing was changed`;
+  const reason = `${dataDir} contains only an Ethereum chain, which recover cannot take over: nothing was changed. Start the node, and use quorate backup --serializable and quorate restore instead`;
   return new ServerError({ code: "settings", reason });
 }
 
@@ -309,7 +313,8 @@ function formerAddress(
 function enginesOf(
   groups: readonly Pick<SavedGroup, "id" | "engine">[],
 ): ReadonlyMap<string, EngineName> {
-  const engines = catalogue.flatMap(({ groupId, name }) => {
+  const withLogs = catalogue.filter((service) => !keepsOwnData(service));
+  const engines = withLogs.flatMap(({ groupId, name }) => {
     const group = groups.find(({ id }) => id === groupId);
     return group === undefined ? [] : [[name, group.engine] as const];
   });

@@ -27,6 +27,7 @@ import {
   maximumCost,
   tipOf,
 } from "../execution/transactions.ts";
+import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
 
@@ -77,12 +78,6 @@ export type Verdict =
   | { readonly type: "invalid"; readonly reason: string };
 
 /**
- * The floor for the base fee. EIP-1559 cannot lower a fee of 7 wei any further, because the decrease rounds to zero.
- * The floor keeps the fee from ever being 0. Clients would then send legacy transactions, which cannot carry their
- * authorizations.
- */
-const LOWEST_BASE_FEE = 7n;
-/**
  * The maximum size of a block (EIP-7934): the beacon chain's limit of 10 MiB, less 2 MiB for a beacon block's other
  * parts.
  */
@@ -121,6 +116,11 @@ export class Executor {
     return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
   }
 
+  /** Returns an executor on another `Machine` that executes every block, even if the chain has a block with its hash. */
+  afresh(machine: Machine): Executor {
+    return new Executor({ ...this.options, machine, get: () => Promise.resolve(undefined) });
+  }
+
   /**
    * Builds a block on top of `parent`. Normally only gas and size limit what goes into it, however long execution
    * takes.
@@ -146,7 +146,7 @@ export class Executor {
         return execution.seal();
       };
       try {
-        this.built = await machine.run(parent, true, work, signal);
+        this.built = await machine.run(parent, work, signal);
         return this.built;
       } catch (error) {
         signal?.throwIfAborted();
@@ -195,7 +195,7 @@ export class Executor {
         : { type: "invalid", reason: "the transactions are not those of the header" };
     }
     try {
-      const block = await machine.run(parent, true, async (vm) => {
+      const block = await machine.run(parent, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         for (const tx of transactions) {
           if (!execution.hasRoomFor(tx)) throw new Error("the transactions exceed the gas limit");
@@ -252,7 +252,8 @@ export function encodePayload({ block }: ExecutedBlock): Uint8Array {
   return RLP.encode([header, transactions]);
 }
 
-export function nextBaseFee({ block: { header } }: ExecutedBlock): bigint {
+export function nextBaseFee({ block: { header } }: ExecutedBlock, rules: Rules): bigint {
+  if (rules.freeGas) return 0n;
   const fee = header.calcNextBaseFee();
   return fee < LOWEST_BASE_FEE ? LOWEST_BASE_FEE : fee;
 }
@@ -268,7 +269,7 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
     mixHash: proposal.random,
     extraData: new Uint8Array(0),
     gasLimit: proposal.gasLimit ?? header.gasLimit,
-    baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent),
+    baseFeePerGas: proposal.baseFeePerGas ?? nextBaseFee(parent, rules),
     excessBlobGas: header.calcNextExcessBlobGas(rules),
   };
 }

@@ -6,29 +6,37 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import {
+  CHAIN_DEFAULTS,
   type Engine,
   type EngineVocabulary,
   type Hash,
   messageCodec,
   recordCodec,
+  type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
 import { type Address, formatAddress, type PortTls } from "@quorate/net";
+import type { OwnBackup } from "@quorate/service";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
+import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
+import type { BlockTiming } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { LevelStore } from "../storage/level-store.ts";
+import { backupPieces, type Founding } from "../sync/backup.ts";
+import { NodeSync } from "../sync/node-sync.ts";
+import { BlockDemand } from "./block-demand.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
-import { createEngine, type EngineKind } from "./engines.ts";
-import { readGenesis } from "./genesis-file.ts";
+import { checkpointing } from "./engine-blocks.ts";
+import { type CreatedEngine, createEngine, type EngineKind } from "./engines.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -37,6 +45,7 @@ import { Miner } from "./miner.ts";
 import { isOfNode } from "./neighbour-links.ts";
 import { type Following, Overlay } from "./overlay.ts";
 import { OwnTransactions } from "./own-transactions.ts";
+import { isByzantine, overdueS, type Pace, paceOf } from "./pace.ts";
 
 export interface NetworkOptions {
   /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
@@ -47,6 +56,8 @@ export interface NetworkOptions {
   readonly dataDir: string;
   readonly kind: EngineKind;
   readonly chain: ChainSettings;
+  /** When the engine creates blocks. It must be the same on every node. */
+  readonly timing?: BlockTiming;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   /** The addresses of the initial validators. They must be the same on every node. */
@@ -63,6 +74,11 @@ export interface NetworkOptions {
    * members.
    */
   readonly following?: Following | undefined;
+  /**
+   * Whether the chain may have run before this node had its disk, or undefined while that is not known. Such a node
+   * starts from a downloaded state, and waits before it signs. By default, a node counts as a founder with its first disk.
+   */
+  readonly isNewcomer?: () => boolean | undefined;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
@@ -71,22 +87,13 @@ export interface NetworkOptions {
 }
 
 /**
- * Returns the settings of a new chain, which are the same on every node with the same chain id. By default the
- * development accounts are funded. Their keys are public, so the ether on such a chain has no value.
- * @param genesisFile - The contents of a genesis file, to start with other accounts.
+ * Returns the settings of a new chain. Unless a genesis file lists other accounts, the development accounts are funded.
+ * Their keys are public, so the ether on such a chain has no value.
  */
-export function networkChain(chainId: number, genesisFile?: string): ChainSettings {
-  const usual = {
-    accounts: new Map([
-      ...fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys()),
-      CREATEX_DEPLOYER,
-    ]),
-    timestamp: BEGIN,
-    gasLimit: 30_000_000n,
-    baseFeePerGas: 1_000_000_000n,
-  };
-  const genesis = genesisFile === undefined ? usual : readGenesis(genesisFile, usual);
-  return { chainId, hardfork: "osaka", genesis };
+export function networkChain(plan: Pick<ChainPlan, "rules" | "genesis">): ChainSettings {
+  const funded = fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys());
+  const usual = { accounts: new Map([...funded, CREATEX_DEPLOYER]), timestamp: BEGIN };
+  return { ...plan.rules, genesis: genesisOf(plan, usual) };
 }
 
 /**
@@ -104,14 +111,17 @@ const BEGIN = 1_767_225_600;
  */
 const ENVIRONMENT_MS = 5000;
 
+type OpenStore = OpenExecution & { readonly store: LevelStore };
+
 export class NetworkNode {
-  readonly engine: Engine;
+  readonly engine: CreatedEngine["engine"];
   private readonly options: NetworkOptions;
   /** The genesis block's hash in the consensus engine. */
   private readonly genesis: Hash;
   /** The Ethereum address of this node's validator key, if it has one. */
   private readonly address: string | undefined;
-  private readonly expelled: () => readonly string[];
+  private readonly stakeState: () => StakeState | undefined;
+  private readonly pace: Pace;
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
@@ -121,9 +131,13 @@ export class NetworkNode {
   private blocksRejected = 0;
   private readonly miner: Miner;
   private readonly link: ConsensusLink;
+  private readonly sync: NodeSync;
   private endpoint: Endpoint | undefined;
-  private open: OpenExecution | undefined;
+  private open: OpenStore | undefined;
+  private isServing = false;
   private own: OwnTransactions | undefined;
+  /** Asks for blocks when transactions wait. It exists only on a chain that slows down when idle. */
+  private demand: BlockDemand | undefined;
   /** Manages this validator's stake. It exists only under proof of stake, and only if the node has a key. */
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions((...accepted) =>
@@ -140,16 +154,18 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, expelled, headMs } = createEngine({
+    const { engine, genesisHash, stakeState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
+      timing: options.timing,
       signer,
-      first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain) },
+      first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
     });
     this.engine = engine;
     this.genesis = genesisHash;
-    this.expelled = expelled;
+    this.stakeState = stakeState;
+    this.pace = paceOf(kind, options.timing);
     this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
     this.link = new ConsensusLink({
       execution: this.execution,
@@ -170,7 +186,10 @@ export class NetworkNode {
       messages: messageCodec,
       records: recordCodec,
       sendOutside: (to, message) => this.overlay.send(to, { type: "engine", message }),
-      onOutput: (output) => this.link.onOutput(output),
+      onOutput: (output) => {
+        if (output.type === "head") this.sync.onHead(output.head);
+        this.link.onOutput(output);
+      },
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
@@ -191,7 +210,28 @@ export class NetworkNode {
           if (!this.isClosed) onError(error);
         });
       },
+      onDownload: (from, message) => this.sync.downloads.onMessage(from, message),
       onError,
+    });
+    this.sync = this.createSync();
+  }
+
+  private createSync(): NodeSync {
+    const { node, kind, stateHistory, isNewcomer = () => false, onFatal } = this.options;
+    return new NodeSync({
+      node,
+      engine: this.engine,
+      ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
+      link: this.link,
+      address: this.address,
+      // Under proof of work, signatures mean nothing, and no header is proven final: anybody can mine another chain.
+      isNewcomer: kind === "proof-of-work" ? () => false : isNewcomer,
+      depth: CHAIN_DEFAULTS.finalityDepth,
+      prunes: stateHistory > 0,
+      sources: () => this.overlay.sources,
+      send: (to, message) => this.overlay.sendDownload(to, message),
+      onReady: () => this.sendTime(),
+      onFatal,
     });
   }
 
@@ -207,15 +247,17 @@ export class NetworkNode {
     this.open = await openExecution(dataDir, settings, this.genesis);
     const { client } = this.open;
     const storedHeight = numberOf(client.chain.head);
+    await this.sync.start(this.open);
     this.onOpen(this.open);
     const own = new OwnTransactions(client, (transaction) => this.overlay.spread(transaction));
     this.own = own;
+    this.demand = this.demandOf(client);
     const node: RpcNode = {
       client,
       version,
       send: (tx) => own.add(tx),
       peers: () => [...host.peers.values()].filter(Boolean).length + this.overlay.neighbours.length,
-      catchUp: () => this.engine.catchUp,
+      catchUp: () => this.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
@@ -241,7 +283,43 @@ export class NetworkNode {
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
     if (address.port === 0) this.join(bound);
+    this.isServing = true;
     return bound;
+  }
+
+  private demandOf(client: ExecutionClient): BlockDemand | undefined {
+    const { periodS, emptyPeriodS, confirmations } = this.pace;
+    if (emptyPeriodS === periodS) return undefined;
+    const { clock, logger } = this.options.node;
+    return new BlockDemand(client, {
+      confirmations,
+      want: (height) => this.consensus.request({ type: "wanted", height }, () => {}),
+      wallMs: () => clock.wallMs(),
+      onError: (error) => logger.warn({ err: error }, "cannot tell whether a block is needed"),
+    });
+  }
+
+  /** The heights between which this node is catching up, or was when it last did. */
+  private get catchUp(): Engine["catchUp"] {
+    const { downloaded } = this.sync;
+    return downloaded === undefined ? this.engine.catchUp : { from: 0, to: downloaded + 1 };
+  }
+
+  /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */
+  async openBackup(founding: Founding, mayBeStale: boolean): Promise<OwnBackup | string> {
+    const { open, engine } = this;
+    if (open === undefined || !this.isServing || !this.sync.isReady) {
+      return "this node is still opening or downloading the chain: use another node";
+    }
+    if (!mayBeStale && engine.head.height < (engine.catchUp?.to ?? 0)) {
+      return "this node is catching up with the chain: use another node, or --serializable";
+    }
+    return this.link.atHead((hash) => {
+      const head = hash === undefined ? undefined : engine.tree.get(hash);
+      if (head === undefined) return "this node is switching to another branch: try again";
+      const pieces = backupPieces(founding, open.store.entries(), checkpointing(head));
+      return { index: head.block.height, timeMs: head.block.timestamp * 1000, pieces };
+    });
   }
 
   private get isFollower(): boolean {
@@ -265,16 +343,21 @@ export class NetworkNode {
     };
     return inspectionOf(this.open.client, {
       vote,
+      resume: async () => {
+        const { isAbstaining } = this.sync;
+        await this.sync.resumeSigning();
+        return isAbstaining;
+      },
       validators: () => this.validators(),
       stake: async (change, wei) => this.stake?.change(change, wei),
     });
   }
 
   private async validators(): Promise<readonly ValidatorSummary[]> {
-    const { validators } = this.engine;
-    if (this.options.kind !== "proof-of-stake") return validators;
+    const state = this.stakeState();
+    if (state === undefined) return this.engine.validators;
     const { client } = await this.execution;
-    return summariesOf(validators, this.expelled(), client.stateAfter(client.chain.head));
+    return summariesOf(state, client.stateAfter(client.chain.head));
   }
 
   /** Returns the chain's metrics for the node's status report. */
@@ -286,15 +369,18 @@ export class NetworkNode {
     // setting, and says nothing about when the chain began.
     const blockMs =
       height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
+    const { kind, node } = this.options;
+    const ageS = Math.max(0, Math.floor((node.clock.wallMs() - blockMs) / 1000));
+    const waitedS = Math.floor((this.demand?.waitedMs ?? 0) / 1000);
     return {
       height,
-      secondsSinceBlock: Math.max(
-        0,
-        Math.floor((this.options.node.clock.wallMs() - blockMs) / 1000),
-      ),
+      secondsSinceBlock: ageS,
+      secondsOverdue: overdueS(kind, this.pace, ageS, waitedS),
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
       ...(this.blocksRejected > 0 && { blocksRejected: this.blocksRejected }),
+      ...(chain.skipped && { blocksSkipped: chain.skipped.last - chain.skipped.first + 1 }),
+      ...(this.sync.downloaded !== undefined && { blocksDownloaded: this.sync.downloaded }),
       validators: this.engine.validators.length,
       ...this.powers(),
       ...(this.options.following && { neighbours: this.overlay.neighbours.length }),
@@ -311,21 +397,25 @@ export class NetworkNode {
     const { validators } = this.engine;
     if (this.options.kind === "proof-of-work") return {};
     const total = validators.reduce((sum, { power }) => sum + power, 0);
-    const mayFail = this.options.kind === "proof-of-stake" ? (total - 1) / 3 : (total - 1) / 2;
+    const mayFail = isByzantine(this.options.kind) ? (total - 1) / 3 : (total - 1) / 2;
     const ownPower = validators.find(({ address }) => address === this.address)?.power ?? 0;
-    return { ownPower, neededPower: total - Math.floor(mayFail) };
+    const neededPower = total - Math.floor(mayFail);
+    if (ownPower === 0 || !this.sync.isAbstaining) return { ownPower, neededPower };
+    return { ownPower: 0, abstainingPower: ownPower, neededPower };
   }
 
   async close(graceMs: number = 0): Promise<void> {
     this.isClosed = true;
     clearInterval(this.repeating);
     clearTimeout(this.awaitingClock);
+    this.demand?.close();
     this.overlay.links.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
     // If the database was never opened, skip closing `link`. That would hang, because its queued work waits for the
     // database.
     if (this.open === undefined) return;
+    await this.sync.close();
     await this.link.close();
     await this.open.client.close();
   }
@@ -348,14 +438,18 @@ export class NetworkNode {
   /**
    * Waits until the head block is recent. A client that switched to this node could otherwise read an outdated nonce,
    * and use it a second time. If the chain does not advance, the wait times out and the node serves what it has.
+   * The head of an idle chain is old, so the node asks the validators for a block.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !this.isRecent(chain.head)) await pause(POLL_MS);
+    while (performance.now() < deadline && !this.isRecent(chain.head)) {
+      if (!this.isFollower) this.demand?.want();
+      await pause(POLL_MS);
+    }
   }
 
-  private isRecent({ block }: ExecutedBlock): boolean {
-    return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < RECENT_MS;
+  private isRecent({ block }: ExecutedBlock, withinMs: number = RECENT_MS): boolean {
+    return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < withinMs;
   }
 
   /**
@@ -366,6 +460,9 @@ export class NetworkNode {
     this.sendTime();
     this.overlay.setPeers([...this.options.node.peers.keys()]);
     this.own?.sendAgain();
+    // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
+    if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
+    this.demand?.checkSoon();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)
         this.options.node.logger.warn(
@@ -383,6 +480,8 @@ export class NetworkNode {
   private sendTime(): void {
     const { clock } = this.options.node;
     clearTimeout(this.awaitingClock);
+    // An engine that does not know the time neither accepts nor signs blocks, which holds it back until the node is ready.
+    if (!this.sync.isReady || this.isClosed) return;
     if (clock.isUnchecked && this.engine.validators.length > 1 && !this.isFollower) {
       this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
     } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
@@ -391,13 +490,14 @@ export class NetworkNode {
   private async rejoin(): Promise<void> {
     // Wait until the chain has caught up. An outdated state may list this node as an active validator although it has
     // been jailed.
-    if (this.stake === undefined || !this.isRecent(this.open!.client.chain.head)) return;
-    await this.stake.rejoin(this.engine.validators);
+    const withinMs = this.pace.emptyPeriodS * 1000 + RECENT_MS;
+    if (!this.isRecent(this.open!.client.chain.head, withinMs)) return;
+    await this.stake?.rejoin(this.stakeState()!);
   }
 
   private async receive(from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
     // Drop transactions that arrive before the chain is open. Their sender will send them again.
-    if (this.open !== undefined) {
+    if (this.open !== undefined && this.sync.isReady) {
       await this.incoming.receive(this.open.client, from, transactions);
     }
   }
@@ -417,7 +517,7 @@ async function openExecution(
   dataDir: string,
   chain: ChainSettings,
   genesis: Hash,
-): Promise<OpenExecution> {
+): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkOrigin(store, genesis);
@@ -433,17 +533,17 @@ async function openExecution(
  */
 function flagsOf({ kind, chain, validators }: NetworkOptions): string {
   const flags = `--chain ${kind} --chain-id ${chain.chainId} --validators ${validators.join(",")}`;
-  return `${flags}, and the same --genesis-file if there is one`;
+  return `${flags}, and the same --genesis-file and chain parameters, if there are any`;
 }
 
 /**
- * Serializes the chain's rules and initial accounts. The result goes into the engine's genesis block, so that chains
+ * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
  * with different settings get different hashes.
  */
-function fingerprintOf({ chainId, hardfork, genesis }: ChainSettings): Uint8Array {
+function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
   const text = JSON.stringify(
-    { chainId, hardfork, ...genesis, accounts },
+    { ...rules, ...timing, ...genesis, accounts },
     (_key, value: unknown) => {
       return typeof value === "bigint" ? value.toString() : value;
     },

@@ -41,6 +41,9 @@ export interface Message {
   readonly hasBlobs?: boolean;
 }
 
+/** Caches the results of {@link blockFor}, because creating a header costs as much as a short call. */
+const withoutBaseFee = new WeakMap<Block, Block>();
+
 const DELEGATION = Uint8Array.of(0xef, 0x01, 0x00);
 
 /**
@@ -90,12 +93,21 @@ function created(message: Message, gasLimit: bigint, common: Rules): TypedTransa
  */
 export function blockFor(message: Message, block: Block, common: Rules): Block {
   const paid = message.gasPrice ?? message.maxFeePerGas ?? 0n;
-  return paid === 0n ? emptyBlock(block, { baseFeePerGas: 0n }, common) : block;
+  if (paid !== 0n) return block;
+  const free = withoutBaseFee.get(block) ?? emptyBlock(block, { baseFeePerGas: 0n }, common);
+  withoutBaseFee.set(block, free);
+  return free;
 }
 
 /** Returns a block without transactions, whose header is the given block's with `changes` applied. */
 export function emptyBlock({ header }: Block, changes: HeaderData, common: Rules): Block {
-  const data = { ...valuesArrayToHeaderData(header.raw()), ...changes };
+  // A genesis file may give block 0 values that the header of a later block must not have.
+  const reset = header.isGenesis() && {
+    difficulty: 0n,
+    nonce: new Uint8Array(8),
+    extraData: new Uint8Array(0),
+  };
+  const data = { ...valuesArrayToHeaderData(header.raw()), ...reset, ...changes };
   const options = { common };
   return new Block(createBlockHeader(data, options), [], [], [], options);
 }
