@@ -1,8 +1,10 @@
 /** Tests what happens when the client is closed during a call. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 
+import type { Lock } from "./index.ts";
 import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
@@ -50,4 +52,15 @@ test("work that waits for close keeps its lock, and does not wait for ever", asy
     await Promise.all([q.close({ timeoutMs: 1 }), waiting]);
     assert.equal((await client().locks("job"))[0]?.holders.length, 1);
   });
+});
+
+test("a leader that only waits for its signal keeps the process running", async (t) => {
+  const q = (await startNode(t)).client();
+  const resigning = new AbortController();
+  const work = async ({ signal }: Lock): Promise<void> => {
+    // Neither this timer nor the node keeps the process running, so without the client the test would be cancelled.
+    setTimeout(() => resigning.abort(), 200).unref();
+    await once(signal, "abort");
+  };
+  await assert.rejects(q.lead("job", work, { signal: resigning.signal }), { name: "AbortError" });
 });

@@ -5,7 +5,7 @@
 
 import { hostname } from "node:os";
 
-import { hasCode, QuorateError } from "@quorate/calls";
+import { hasCode, pause, QuorateError } from "@quorate/calls";
 
 import { checkKey, type Keys } from "./keys.ts";
 import { awaitMarkers, putMarker } from "./lock-delay.ts";
@@ -201,6 +201,7 @@ export class Holder {
       if (!this.isHeld()) throw lostLock(name);
       const lock = this.lockAt(this.place!);
       holders.set(lock, this);
+      void keepProcessRunning(lock.signal);
       const result = await work(lock);
       if (!this.isHeld()) throw lostMeanwhile(name);
       return result;
@@ -268,6 +269,15 @@ export class Holder {
     this.loss.abort(lostMeanwhile(name));
     if (delay > 0) this.timer ??= setTimeout(() => void this.release(), 1000 * delay).unref();
   }
+}
+
+/**
+ * Keeps Node from exiting until the signal aborts. A lease is renewed in the background, so a leader that only waits for
+ * its signal would otherwise leave Node with nothing to do, and its process would end without a word.
+ */
+async function keepProcessRunning(signal: AbortSignal): Promise<void> {
+  const DAY_MS = 86_400_000;
+  while (!signal.aborted) await pause(DAY_MS, { signal });
 }
 
 /**
