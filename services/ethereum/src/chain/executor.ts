@@ -52,11 +52,13 @@ export interface Proposal {
 export interface BuildOptions {
   /** Aborts the build, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /**
-   * A time budget for previews (blocks built only to answer a query). No further transaction is started after this many
-   * milliseconds.
-   */
+  /** No further transaction is started after this many milliseconds. */
   readonly beginMs?: number;
+  /**
+   * The time limit for a transaction with more gas than Ethereum allows. A chain can allow so much that an endless loop
+   * would run for years. A transaction that exceeds the limit is dropped.
+   */
+  readonly largeMs?: number;
 }
 
 export interface ExecutorOptions {
@@ -85,6 +87,8 @@ const BLOCK_BYTES = 8 << 20;
 /** The space that is reserved in a block for its header and its length prefixes. */
 const HEADER_BYTES = 2048;
 const EXTRA_BYTES = 32;
+/** The most gas that a transaction may have on Ethereum (EIP-7825). It bounds the execution to some seconds. */
+const USUAL_GAS = 2n ** 24n;
 
 /**
  * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
@@ -122,15 +126,14 @@ export class Executor {
   }
 
   /**
-   * Builds a block on top of `parent`. Normally only gas and size limit what goes into it, however long execution
-   * takes.
+   * Builds a block on top of `parent`. Gas and size limit what goes into it, and so does time if the options say so.
    * @param candidates - The transactions in order of preference. Each sender's must be in nonce order.
    */
   async build(
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    { signal, beginMs = Infinity }: BuildOptions = {},
+    { signal, beginMs = Infinity, largeMs }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { rules, machine, impersonation } = this.options;
     const start = startOf(parent, proposal, rules);
@@ -139,7 +142,9 @@ export class Executor {
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
-          const run = () => execution.include(tx);
+          const execute = () => execution.include(tx);
+          const isLimited = largeMs !== undefined && tx.gasLimit > USUAL_GAS;
+          const run = isLimited ? () => machine.within(largeMs, execute) : execute;
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
         await fill(vm, execution, accepted, include, performance.now() + beginMs);
@@ -153,9 +158,14 @@ export class Executor {
         if (!(error instanceof Unacceptable)) throw error;
         const { transaction, cause } = error;
         const index = accepted.findIndex((tx) => hashOf(tx) === transaction);
-        // A timeout can only happen while building a preview of the next block. The preview then ends just before the
-        // slow transaction.
         const isLate = cause instanceof ExecutionTimeout;
+        if (isLate && largeMs !== undefined) {
+          // Leave the later large transactions to another block, because each of them might waste as much time.
+          accepted = accepted.filter((tx, i) => i < index || tx.gasLimit <= USUAL_GAS);
+          this.options.onUnacceptable(transaction, `execution takes more than ${largeMs} ms`);
+          continue;
+        }
+        // Any other timeout is that of a preview of the next block, which then ends just before the slow transaction.
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;

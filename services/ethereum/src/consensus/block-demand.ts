@@ -4,6 +4,7 @@
  */
 
 import { numberOf } from "../chain/executed-block.ts";
+import { blobFeeCapOf, blobGasOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 
@@ -75,10 +76,14 @@ export class BlockDemand {
     if (isWanted && next === this.next && !this.isClosed) this.want();
   }
 
-  /** A transaction that cannot pay today's base fee counts too, because only further blocks lower that fee. */
+  /**
+   * A transaction that cannot pay today's base fee counts too, because only further blocks lower that fee. One that
+   * offers nothing for its blobs does not count, because their price is at least 1 wei.
+   */
   private hasTransactions(): boolean {
     const { pool, baseFee } = this.client;
-    return pool.executable(baseFee < LOWEST_BASE_FEE ? baseFee : LOWEST_BASE_FEE).length > 0;
+    const waiting = pool.executable(baseFee < LOWEST_BASE_FEE ? baseFee : LOWEST_BASE_FEE);
+    return waiting.some((tx) => blobGasOf(tx) === 0n || blobFeeCapOf(tx) > 0n);
   }
 
   /** Whether one of the last blocks has transactions, or is the genesis block. */

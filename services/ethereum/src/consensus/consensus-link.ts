@@ -43,6 +43,11 @@ export interface LinkOptions {
 
 /** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
+/**
+ * A proposer stops adding transactions to its block after this time, and drops a large one that needs as long on its
+ * own. Gas alone does not bound the time, because a genesis file may set a nearly unlimited gas limit.
+ */
+const BUILD_MS = 10_000;
 
 interface ValidBlock {
   /** The block's hash in the consensus engine. */
@@ -156,7 +161,11 @@ export class ConsensusLink {
     const base = await this.executed(parent);
     const coinbase = createAddressFromString(proposer);
     const proposal = { ...proposalOf(parent, timestamp, coinbase), offenders };
-    const block = await client.executor.build(base, proposal, client.candidates(), { signal });
+    const block = await client.executor.build(base, proposal, client.candidates(), {
+      signal,
+      beginMs: BUILD_MS,
+      largeMs: BUILD_MS,
+    });
     return encodePayload(block);
   }
 

@@ -77,10 +77,13 @@ export class Machine {
   private units = 0;
   private work = new Stopwatch();
   private isLate = false;
+  /** The time limit of the current run, which {@link within} can lower for a while. */
+  private limitMs: number;
   private signal: AbortSignal | undefined;
 
   constructor(options: MachineOptions) {
     this.options = options;
+    this.limitMs = options.limitMs ?? Infinity;
   }
 
   /**
@@ -99,6 +102,21 @@ export class Machine {
         throw error;
       }
     });
+  }
+
+  /**
+   * Gives a part of the current run a time limit of its own.
+   * @throws ExecutionTimeout if `work` needs more processor time than `ms`.
+   */
+  async within<T>(ms: number, work: () => Promise<T>): Promise<T> {
+    const { limitMs } = this;
+    this.limitMs = Math.min(limitMs, this.work.spentMs + this.work.sliceMs + ms);
+    try {
+      return await work();
+    } finally {
+      this.limitMs = limitMs;
+      this.isLate = false;
+    }
   }
 
   private async prepare({ hash, stateRoot }: Base): Promise<VM> {
@@ -132,8 +150,7 @@ export class Machine {
     });
     if (this.options.onMessage !== undefined)
       vm.evm.events?.on("beforeMessage", this.options.onMessage);
-    const { limitMs = Infinity } = this.options;
-    const leftMs = (): number => limitMs - this.work.spentMs - this.work.sliceMs;
+    const leftMs = (): number => this.limitMs - this.work.spentMs - this.work.sliceMs;
     interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
     return { vm, precompiles: new Precompiles(vm) };
   }
@@ -167,11 +184,11 @@ export class Machine {
   }
 
   private async pause(): Promise<void> {
-    const { pause = otherEvents, limitMs = Infinity } = this.options;
+    const { pause = otherEvents } = this.options;
     this.work.stop();
     await pause();
     this.work.start();
-    this.isLate = this.work.spentMs > limitMs;
+    this.isLate = this.work.spentMs > this.limitMs;
   }
 }
 
