@@ -7,12 +7,13 @@ import { addDefault } from "../default-command.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
+const load = () => import("./commands.ts");
+
 export function addChain(
   root: Command,
   terminal: Terminal,
   onEnd: (status: ExitStatus) => void,
 ): void {
-  const load = () => import("./commands.ts");
   const chain = root
     .command("chain")
     .description("show an Ethereum chain, and change its validators")
@@ -50,6 +51,14 @@ Examples:
   overHttp(chain.command("validators").description("list the validators")).action(async (flags) =>
     onEnd(await (await load()).validators(flags, terminal)),
   );
+  addValidatorCommands(chain, terminal, onEnd);
+}
+
+function addValidatorCommands(
+  chain: Command,
+  terminal: Terminal,
+  onEnd: (status: ExitStatus) => void,
+): void {
   chain
     .command("key <file>")
     .description("create the key of a validator, in an encrypted keystore, and print its address")

@@ -6,7 +6,6 @@
 
 import type { StateMachine } from "@quorate/consensus";
 import type { GroupOptions } from "@quorate/host";
-import { uint } from "@quorate/kernel";
 
 import { needMajority, servicesNamed } from "../catalogue.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
@@ -22,7 +21,7 @@ export function needsMemberList({ services, ofService, founders }: CompleteSetti
   });
 }
 
-export function memberList(): GroupOptions<number> {
+export function memberList(): GroupOptions<void> {
   return { id: ID, name: "members", machine: new NoState() };
 }
 
@@ -30,12 +29,10 @@ export function isMemberList({ id }: { readonly id: number }): boolean {
   return id === ID;
 }
 
-class NoState implements StateMachine<number> {
-  readonly results = uint;
+class NoState implements StateMachine<void> {
+  readonly results = { write: () => {}, read: () => {} };
 
-  apply(): number {
-    return 0;
-  }
+  apply(): void {}
 
   snapshot() {
     return { next: () => undefined, close: () => {} };

@@ -62,7 +62,11 @@ export function backupPieces(
     [Symbol.asyncIterator]: () => pieces,
     next: () => generated.next(),
     // A `finally` in the generator would not do, because it does not run if no piece was ever read.
-    return: () => generated.return().finally(() => entries.close()),
+    return: async () => {
+      await generated.return();
+      await entries.close();
+      return { done: true, value: undefined };
+    },
   };
   return pieces;
 }

@@ -121,13 +121,15 @@ function withBlock(change: (block: Block) => Block): Lie {
 
 /** Replaces a block's signature with a correct one by a key that was never a validator. */
 function signedByOutsider(block: Block): Block {
-  const { address: signer, sign } = signerOf(keyOf("outsider"));
-  const signatures = [{ signer, signature: sign(hashOf(crypto, block)) }];
+  const outsider = signerOf(keyOf("outsider"));
+  const signatures = [
+    { signer: outsider.address, signature: outsider.sign(hashOf(crypto, block)) },
+  ];
   return { ...block, proof: { ...block.proof, signatures } };
 }
 
 function flipped(bytes: Uint8Array): Uint8Array {
-  return bytes.with(-1, bytes.at(-1)! ^ 1);
+  return bytes.with(bytes.length - 1, bytes.at(-1)! ^ 1);
 }
 
 const LIES: readonly (readonly [string, Lie, RegExp])[] = [

@@ -134,8 +134,8 @@ export class NodeSync {
     const { engine, ask, isNewcomer, prunes, onReady, node } = this.options;
     const { signal } = this.stopping;
     const isEmpty = engine.tree.isEmpty;
-    while ((isEmpty || this.isAbstaining) && isNewcomer() === undefined && !signal.aborted) {
-      await pause(POLL_MS);
+    if (isEmpty || this.isAbstaining) {
+      while (isNewcomer() === undefined && !signal.aborted) await pause(POLL_MS);
     }
     if (isNewcomer() === false) await this.resumeSigning();
     if (isNewcomer() === true && isEmpty) await this.download(execution);
@@ -176,8 +176,8 @@ export class NodeSync {
         return await this.skipTo(checkpoint);
       } catch (error) {
         if (!(error instanceof SourceFailure)) throw error;
-        if (!signal.aborted)
-          node.warnings.warn(source, `cannot download its chain: ${error.message}`);
+        if (this.stopping.signal.aborted) return;
+        node.warnings.warn(source, `cannot download its chain: ${error.message}`);
       }
     }
   }
