@@ -5,6 +5,7 @@ import path from "node:path";
 import { Worker } from "node:worker_threads";
 
 import { endThread } from "@quorate/host/end-thread";
+import { threadArguments } from "@quorate/host/thread-arguments";
 import type { Addresses, Leadership } from "@quorate/server";
 
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
@@ -78,7 +79,7 @@ export class TestNode {
       ([name]) => !/^(NODE|QUORATE)_/.test(name),
     );
     const env = Object.fromEntries(variables);
-    const worker = new Worker(file, { workerData: plan, execArgv: [], env });
+    const worker = new Worker(file, { workerData: plan, execArgv: threadArguments(), env });
     this.worker = worker;
     this.thread = worker;
     worker.on("message", (message: FromNode) => this.receive(message));

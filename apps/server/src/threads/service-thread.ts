@@ -9,6 +9,7 @@ import { Worker } from "node:worker_threads";
 import { pause } from "@quorate/calls";
 import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
 import { endThread } from "@quorate/host/end-thread";
+import { threadArguments } from "@quorate/host/thread-arguments";
 import { type AcceptUpgrade, json, type Route } from "@quorate/http";
 import { connectionDescriptors, lendDescriptors, memoryBytes, RenewableTls } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
@@ -90,8 +91,7 @@ class ServiceThread {
     const plan = planOf(definition, host, settings);
     this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
       workerData: plan,
-      // Do not pass the program's Node options, such as loaders, on to the service's thread.
-      execArgv: [],
+      execArgv: threadArguments(),
       resourceLimits: {
         maxOldGenerationSizeMb: heapBytes / 2 ** 20,
         maxYoungGenerationSizeMb: YOUNG_MB,

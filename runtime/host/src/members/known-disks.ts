@@ -3,9 +3,10 @@
  * directory was wiped, replaced or restored from an older copy (kernel K21).
  */
 
-import { readFileSync, renameSync } from "node:fs";
+import { fsync, readFileSync, renameSync } from "node:fs";
 import { open } from "node:fs/promises";
 import path from "node:path";
+import { promisify } from "node:util";
 
 import { crc32c, type SeenDisk, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
 import { replaceFile } from "@quorate/storage";
@@ -78,7 +79,8 @@ export class RecordedDisks implements KnownDisks {
     const handle = await open(aside, "w");
     try {
       await handle.writeFile(this.content());
-      await handle.sync();
+      // `handle.sync()` is not implemented under Yarn's Plug'n'Play, which replaces Node's file handles.
+      await promisify(fsync)(handle.fd);
     } finally {
       await handle.close();
     }

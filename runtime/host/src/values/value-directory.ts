@@ -100,7 +100,7 @@ export class ValueDirectory implements ValueDisk {
       return "";
     } catch (error) {
       const [cause] = (error instanceof Error ? error.message : String(error)).trim().split("\n");
-      return `the package lmdb cannot be loaded (${cause}): install Quorate with its optional dependencies`;
+      return `the package lmdb cannot be loaded (${cause}): install Quorate with its optional dependencies, and keep it out of bundles`;
     }
   }
 
