@@ -12,7 +12,7 @@ export {
   connect,
   type ConnectOptions,
   connectThrough,
-  type Quorate,
+  Quorate,
   type WatchOptions,
 } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";

@@ -109,7 +109,12 @@ export function connectThrough(
   return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs);
 }
 
-/** The client that `connect` returns: keys, watches, locks and leaders. */
+/**
+ * The client that {@link connect} returns: keys, watches, locks and leaders. The class is exported for `instanceof`,
+ * and as a token for dependency injection. Always create a client with `connect`.
+ * @example
+ * const provider = { provide: Quorate, useFactory: () => connect() }; // in a NestJS module
+ */
 export class Quorate {
   private readonly service: Service;
   private readonly writes: Writes;

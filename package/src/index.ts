@@ -21,7 +21,7 @@ export {
   type LockOptions,
   type LockStatus,
   type OnChange,
-  type Quorate,
+  Quorate,
   QuorateError,
   type QuorateErrorCode,
   type RegisterOptions,

@@ -2,7 +2,7 @@
 
 import type { ClientTls } from "@quorate/calls";
 import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
-import { type ClientOptions, WebSocket } from "ws";
+import type { ClientOptions, WebSocket } from "ws";
 
 export interface CallResponse {
   /** An HTTP status code. */
@@ -35,7 +35,8 @@ export class CallSocket {
   readonly endpoint: string;
   /** Whether the node has accepted the connection. No request is sent before. */
   wasAccepted = false;
-  private readonly socket: WebSocket;
+  /** The connection. It is undefined while the `ws` package is being loaded. */
+  private socket: WebSocket | undefined;
   private readonly pending = new Map<number, Pending>();
   /** Requests that are queued until the connection is open. */
   private early: string[] = [];
@@ -44,8 +45,16 @@ export class CallSocket {
   private answeredAt = -Infinity;
   private fault: Error | undefined;
 
-  constructor(endpoint: string, { tls, token }: CallSocketOptions) {
+  constructor(endpoint: string, options: CallSocketOptions) {
     this.endpoint = endpoint;
+    this.open(options).catch((error: Error) => this.end(error));
+  }
+
+  private async open({ tls, token }: CallSocketOptions): Promise<void> {
+    // `ws` is loaded on demand, because every client imports this file, but few of them connect to Chubby.
+    const ws = await import("ws");
+    if (this.fault !== undefined) return;
+    const { endpoint } = this;
     const secure = tls && { ...tls, checkServerIdentity };
     const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
     const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
@@ -54,29 +63,30 @@ export class CallSocket {
     // client's.
     const options = { ...common, ...secure } as unknown as ClientOptions;
     const scheme = tls === undefined ? "ws" : "wss";
-    this.socket = new WebSocket(`${scheme}://${endpoint}/chubby`, options);
+    const socket = new ws.WebSocket(`${scheme}://${endpoint}/chubby`, options);
+    this.socket = socket;
     const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
       this.end(slowLookup ?? new Error(`${endpoint} does not answer within ${CONNECT_MS} ms`));
     });
-    this.socket.once("close", () => {
+    socket.once("close", () => {
       endLimit();
       if (!this.wasAccepted) attempt.fail();
     });
-    this.socket.on("open", () => {
+    socket.on("open", () => {
       endLimit();
       this.wasAccepted = true;
-      for (const request of this.early.splice(0)) this.socket.send(request);
+      for (const request of this.early.splice(0)) socket.send(request);
     });
-    this.socket.on("message", (data: Buffer) => this.onMessage(data));
-    this.socket.on("unexpected-response", (_request, { statusCode = 0 }) => {
+    socket.on("message", (data: Buffer) => this.onMessage(data));
+    socket.on("unexpected-response", (_request, { statusCode = 0 }) => {
       const what =
         statusCode === 404
           ? "does not run the service chubby"
           : `answers with status ${statusCode}`;
       this.end(new Error(`${endpoint} ${what}`));
     });
-    this.socket.on("error", (error) => this.end(error));
-    this.socket.on("close", () => this.end(new Error(`${endpoint} has closed the connection`)));
+    socket.on("error", (error) => this.end(error));
+    socket.on("close", () => this.end(new Error(`${endpoint} has closed the connection`)));
   }
 
   get isOpen(): boolean {
@@ -106,7 +116,7 @@ export class CallSocket {
       this.pending.set(number, { resolve, reject, timer });
       const more = authorization === undefined ? [] : [authorization];
       const request = JSON.stringify([number, name, body, ...more]);
-      if (this.socket.readyState === WebSocket.OPEN) this.socket.send(request);
+      if (this.wasAccepted) this.socket?.send(request);
       else this.early.push(request);
     });
   }
@@ -119,7 +129,7 @@ export class CallSocket {
   private end(fault: Error): void {
     if (this.fault !== undefined) return;
     this.fault = fault;
-    this.socket.terminate();
+    this.socket?.terminate();
     for (const { reject, timer } of this.pending.values()) {
       clearTimeout(timer);
       reject(fault);
