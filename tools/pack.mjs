@@ -25,7 +25,9 @@ import { fileURLToPath } from "node:url";
 
 import { writeBrowserCode } from "./pack/browser-code.mjs";
 import { cachedTarball } from "./pack/cache.mjs";
+import { writeDocumentation } from "./pack/documentation.mjs";
 import { licences } from "./pack/licences.mjs";
+import { lmdbBinaries } from "./pack/lmdb.mjs";
 import { writeServerCode } from "./pack/server-code.mjs";
 import { writeTypeFiles } from "./pack/type-files.mjs";
 import { workspaces } from "./workspaces.mjs";
@@ -44,6 +46,10 @@ const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 const PORTABLE =
   /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
 
+const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
+/** The repository's address. Only a GitHub workflow knows it, so a package that is made elsewhere has no links to it. */
+const REPOSITORY = server && repository ? `${server}/${repository}` : undefined;
+
 const manifest = readManifest("package");
 const entries = Object.entries(manifest.exports).flatMap(([subpath, files]) => {
   if (files.types === undefined) return [];
@@ -61,7 +67,7 @@ else {
   mkdirSync(OUTPUT, { recursive: true });
   if (mode === "--fresh") await pack(OUTPUT);
   else if (mode === "--cached") {
-    copyFileSync(await cachedTarball(pack, repositoryFields()), path.join(OUTPUT, TARBALL));
+    copyFileSync(await cachedTarball(pack, [REPOSITORY]), path.join(OUTPUT, TARBALL));
   } else throw new Error(`there is no option ${mode}, only --cached and --publish`);
   console.log(TARBALL);
 }
@@ -105,26 +111,21 @@ async function assemble(stage) {
   writeTypeFiles(`${stage}/types`, entries, Object.keys(peers));
   writeFileSync(`${stage}/THIRD-PARTY-LICENSES`, licences(inputs));
   copyFileSync("LICENSE", `${stage}/LICENSE`);
-  // Ship the kernel's contract, which anyone who writes a process, a transport or a storage needs.
-  copyFileSync("kernel/PROTOCOL.md", `${stage}/PROTOCOL.md`);
+  for (const folder of ["dist", "types"]) {
+    writeFileSync(`${stage}/${folder}/package.json`, '{ "type": "commonjs" }\n');
+  }
   // A tarball of npm cannot hold symbolic links, so they are replaced by their targets.
   cpSync("deploy", `${stage}/deploy`, { recursive: true, dereference: true });
-  copyFileSync("client/README.md", `${stage}/README.md`);
+  writeDocumentation(stage, REPOSITORY && `${REPOSITORY}/blob/v${manifest.version}`);
   writeFileSync(`${stage}/package.json`, `${JSON.stringify(packedManifest(), undefined, 2)}\n`);
 }
 
-/**
- * Returns the manifest's links to the repository. Only a GitHub workflow knows where the repository is, so a package
- * that is made elsewhere has none.
- */
 function repositoryFields() {
-  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
-  if (!server || !repository) return {};
-  const url = `${server}/${repository}`;
+  if (REPOSITORY === undefined) return {};
   return {
-    repository: { type: "git", url: `git+${url}.git` },
-    homepage: `${url}#readme`,
-    bugs: { url: `${url}/issues` },
+    repository: { type: "git", url: `git+${REPOSITORY}.git` },
+    homepage: `${REPOSITORY}#readme`,
+    bugs: { url: `${REPOSITORY}/issues` },
   };
 }
 
@@ -152,15 +153,17 @@ function packedManifest() {
     // `default`.
     return [subpath, isPortable ? { node: server, import: browser, default: server } : server];
   });
-  const { name, version, description, license, engines } = manifest;
+  const { name, version, description, keywords, license, engines } = manifest;
   return {
     name,
     version,
     description,
+    keywords,
     license,
     engines,
     ...repositoryFields(),
-    type: "commonjs",
+    // Yarn lets a project `import` packages only if one of them has this type. Our own files declare theirs per folder.
+    type: "module",
     bin: { quorate: "dist/quorate.js" },
     exports: { ...Object.fromEntries(exported), "./package.json": "./package.json" },
     // For tools that do not read `exports`, such as TypeScript 5 with its default settings for CommonJS.
@@ -169,8 +172,9 @@ function packedManifest() {
     typesVersions: {
       "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])),
     },
-    // lmdb is native code, so it stays a dependency. `loadLmdb` requires it when a node needs it.
-    optionalDependencies: readManifest("runtime/storage").optionalDependencies,
+    // Yarn would otherwise keep the package in a zip file, where users cannot read its guides and deployment files.
+    preferUnplugged: true,
+    optionalDependencies: lmdbBinaries(),
     peerDependencies: peers,
     peerDependenciesMeta: Object.fromEntries(
       Object.keys(peers).map((peer) => [peer, { optional: true }]),

@@ -33,6 +33,7 @@ declare -A recipes=(
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
+  [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
@@ -50,7 +51,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests redis spark windows)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf

@@ -99,6 +99,8 @@ const SUITES = {
         "ethereum/tools-by-stake.",
         "ethereum/tools-by-work.",
         "package/chat.",
+        "package/nextjs.",
+        "package/package-managers.",
         "participants/mariadb-engines.",
         "transactions/nestjs.",
         "zookeeper/applications/flink.",

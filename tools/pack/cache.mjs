@@ -19,7 +19,7 @@ import { workspaces } from "../workspaces.mjs";
 
 const CACHE = "node_modules/.cache/quorate-pack";
 /** What the package is made from, besides the workspaces. The lock file stands for all third-party code. */
-const OTHER_INPUTS = ["tools", "deploy", "docs", "package-lock.json", "LICENSE", "README.md"];
+const OTHER_INPUTS = ["tools", "deploy", "docs", "examples", "package-lock.json", "LICENSE"];
 /** Files that never go into the package, so that work on a test does not invalidate the cache. */
 const IGNORED =
   /^(tests|bench|testkit)$|\bnode_modules$|\.(test|fixture)\.|\.tsbuildinfo$|\bdist[\\/](bundle|site)/;
@@ -57,7 +57,8 @@ export async function cachedTarball(pack, settings) {
 /** Hashes the names and contents of all inputs. Modification times would miss a file that was restored from a copy. */
 function hashOfInputs(settings) {
   const hash = createHash("sha256").update(JSON.stringify(settings));
-  for (const file of [...workspaces(), ...OTHER_INPUTS].flatMap(filesAt)) {
+  const pages = readdirSync(".").filter((name) => name.endsWith(".md"));
+  for (const file of [...workspaces(), ...OTHER_INPUTS, ...pages].flatMap(filesAt)) {
     const content = readFileSync(file);
     hash.update(`${file}\0${content.length}\0`).update(content);
   }

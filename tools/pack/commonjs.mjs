@@ -11,14 +11,18 @@ import path from "node:path";
 import hostGlobals from "./host-globals.cjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
+/** The replacement for `import.meta.url`. A user's bundle has no `__filename` if it is an ES module. */
+const OWN_URL = `${load("node:url")}.pathToFileURL(typeof __filename==="string"?__filename:"bundle.js").href`;
+
 /**
  * Converts one chunk to CommonJS.
  *
  * @param isProgram - Whether the chunk is a program. No other file imports a program, so it may use top-level `await`.
  * @param shared - The exported names of each chunk that is not an entry point, keyed by file name. Such a chunk exports
  *   an array.
+ * @param prologue - Code that runs before the chunk loads anything.
  */
-export function toCommonJs(file, text, isProgram, shared) {
+export function toCommonJs(file, text, isProgram, shared, prologue) {
   if (text.includes("__esm(")) throw new Error(`${file}: CommonJS requires a bundled ES module`);
   const statements = statementsOf(file, text);
   const imports = [];
@@ -45,8 +49,8 @@ export function toCommonJs(file, text, isProgram, shared) {
     .replaceAll(/\b__require\("([^"]+)"\)/g, (call, name) => (isBuiltin(name) ? load(name) : call))
     .replaceAll("Date.now()", "realDateNow()")
     .replaceAll(/\binstanceof Error\b/g, "instanceof AnyError")
-    .replaceAll("import.meta.url", `${load("node:url")}.pathToFileURL(__filename).href`);
-  const start = `${shebang}"use strict";${hostImport(code, statements)}${imports.join("")}`;
+    .replaceAll("import.meta.url", OWN_URL);
+  const start = `${shebang}"use strict";${prologue}${hostImport(code, statements)}${imports.join("")}`;
   if (isProgram) return `${start}(async()=>{${code}})();`;
   if (declaredIn(statements).has("module")) throw new Error(`${file} declares the name module`);
   const locals = new Map(exported.map((each) => [each.exported.name, each.local.name]));
@@ -94,8 +98,6 @@ function load(name) {
   // Avoid `require` for built-in modules, because a user's bundle has none if it is an ES module.
   if (isBuiltin(name)) return `globalThis.process.getBuiltinModule("${name}")`;
   if (name.startsWith(".")) return `require("${name}")`;
-  // Anything else is an optional peer dependency. Bundlers tolerate a missing package inside `try`, and we change the
-  // error's code to the one that `import` would give.
-  const rethrow = 'if(e.code==="MODULE_NOT_FOUND")e.code="ERR_MODULE_NOT_FOUND";throw e';
-  return `(()=>{try{return require("${name}")}catch(e){${rethrow}}})()`;
+  // Anything else is an optional peer dependency. Bundlers tolerate a missing package only inside `try`.
+  return `(()=>{try{return require("${name}")}catch(e){throw e}})()`;
 }

@@ -1,6 +1,6 @@
 /**
  * Builds the package's code for Node, Bun and Deno. The entry points, the command and the worker threads share common
- * chunks, so that each class exists only once. The output is CommonJS, because `import`, `require` and Jest can all
+ * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can all
  * load that.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -11,6 +11,8 @@ import { minifySync } from "oxc-minify";
 
 import { walk, workspaces } from "../workspaces.mjs";
 import { toCommonJs } from "./commonjs.mjs";
+import { lmdbBinaries, writeLmdb } from "./lmdb.mjs";
+import { prologueOf, writeNodeFiles } from "./node-files.mjs";
 import { inShortLines } from "./syntax.mjs";
 
 /**
@@ -21,22 +23,58 @@ const RESTORE_NAMES =
   'for(const[value,each]of Object.entries(module.exports))if(typeof each==="function")Object.defineProperty(each,"name",{value});';
 
 /**
+ * The modules that are built on their own, before everything else, by the name of their file in the package.
+ *
+ * Most applications load only the client. If it shared chunks with the server, it would load every chunk from which it
+ * needs a single function, which is several times its own size. So the client is one file, with its own copy of the few
+ * stateless helpers that the server also uses. The other entry points import that file and the one with `QuorateError`,
+ * so that `instanceof` works across them.
+ */
+const SEPARATE = { errors: "runtime/calls/dist/errors.js", client: "client/dist/index.js" };
+
+/**
  * Writes the server code into `directory`, and returns the source files that went into it.
  *
  * @param external - Names of the packages that are not bundled.
  */
 export async function writeServerCode(directory, entries, external, version) {
   const libraries = Object.fromEntries(entries.map(({ name, code }) => [name, code]));
-  const programs = {
-    ...threads(),
-    quorate: "apps/cli/bin/quorate.mjs",
-    "node-worker": "package/bin/node-worker.mjs",
-  };
-  const { metafile, outputFiles } = await build({
+  const workers = { ...threads(), "node-worker": "package/bin/node-worker.mjs" };
+  const programs = { ...workers, quorate: "apps/cli/bin/quorate.mjs" };
+  const plugins = [
+    { name: "separate", setup: importSeparate },
+    { name: "flatten", setup: (hooks) => flatten(hooks, programs, version) },
+  ];
+  // The main entry point only re-exports from the client. It has its own build, so that it loads no common chunk.
+  const { index, ...others } = libraries;
+  const alone = Object.entries({ ...SEPARATE, index }).map(([name, file]) => ({ [name]: file }));
+  mkdirSync(directory, { recursive: true });
+  const inputs = await writeLmdb(`${directory}/lmdb`);
+  for (const entryPoints of [...alone, { ...others, ...programs }]) {
+    const { metafile, outputFiles } = await bundle(entryPoints, directory, external, plugins);
+    const shared = new Map(
+      Object.entries(metafile.outputs)
+        .filter(([, { entryPoint }]) => entryPoint === undefined)
+        .map(([file, { exports }]) => [path.basename(file), exports]),
+    );
+    for (const { path: file, text } of outputFiles) {
+      const name = path.basename(file, ".js");
+      const code = toCommonJs(file, text, name in programs, shared, prologueOf(name));
+      writeFileSync(file, minified(file, name in libraries ? code + RESTORE_NAMES : code));
+    }
+    inputs.push(...Object.keys(metafile.inputs));
+  }
+  copyFileSync("tools/pack/host-globals.cjs", `${directory}/host-globals.cjs`);
+  writeNodeFiles(directory, Object.keys(workers), Object.keys(lmdbBinaries()));
+  return inputs;
+}
+
+function bundle(entryPoints, outdir, external, plugins) {
+  return build({
     // Set this explicitly, because esbuild would otherwise use the directory from which the script was started.
     absWorkingDir: process.cwd(),
-    entryPoints: { ...libraries, ...programs },
-    outdir: directory,
+    entryPoints,
+    outdir,
     bundle: true,
     splitting: true,
     chunkNames: "[hash]",
@@ -47,24 +85,21 @@ export async function writeServerCode(directory, entries, external, version) {
     // Licence comments are dropped, because THIRD-PARTY-LICENSES has the licences.
     legalComments: "none",
     external: external.flatMap((name) => [name, `${name}/*`]),
-    plugins: [{ name: "quorate", setup: (hooks) => flatten(hooks, programs, version) }],
+    plugins,
     logLevel: "warning",
     metafile: true,
     write: false,
   });
-  mkdirSync(directory, { recursive: true });
-  copyFileSync("tools/pack/host-globals.cjs", `${directory}/host-globals.cjs`);
-  const shared = new Map(
-    Object.entries(metafile.outputs)
-      .filter(([, { entryPoint }]) => entryPoint === undefined)
-      .map(([file, { exports }]) => [path.basename(file), exports]),
-  );
-  for (const { path: file, text } of outputFiles) {
-    const name = path.basename(file, ".js");
-    const code = toCommonJs(file, text, name in programs, shared);
-    writeFileSync(file, minified(file, name in libraries ? code + RESTORE_NAMES : code));
-  }
-  return Object.keys(metafile.inputs);
+}
+
+/** An esbuild plugin that imports the modules of {@link SEPARATE} from their own files, instead of bundling them again. */
+function importSeparate({ onResolve }) {
+  onResolve({ filter: /^@quorate\/client$/ }, () => ({ path: "./client.js", external: true }));
+  onResolve({ filter: /^\..*\/errors\.js$/ }, ({ path: module, resolveDir, kind }) => {
+    if (kind === "entry-point") return undefined;
+    const isShared = path.resolve(resolveDir, module) === path.resolve(SEPARATE.errors);
+    return isShared ? { path: "./errors.js", external: true } : undefined;
+  });
 }
 
 /** Returns the entry points of the worker threads (the files `*-worker.ts`), by name. */
@@ -98,7 +133,8 @@ function flatten({ onLoad }, programs, version) {
       if (!(name in programs)) throw new Error(`${file} needs the program ${name}`);
       return `new URL("./${name}.js", import`;
     });
-    return { contents };
+    // The package has its own copy of lmdb's JavaScript: see lmdb.mjs.
+    return { contents: contents.replace('url)("lmdb")', 'url)("./lmdb/index.js")') };
   });
 }
 

@@ -35,7 +35,8 @@ export async function load(service: Service): Promise<ServiceModule> {
   try {
     return await service.load();
   } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === "ERR_MODULE_NOT_FOUND";
+    // `import` reports ERR_MODULE_NOT_FOUND, and the packed package's `require` reports MODULE_NOT_FOUND.
+    const isMissing = String((error as NodeJS.ErrnoException).code).endsWith("MODULE_NOT_FOUND");
     if (!isMissing || service.packages === undefined) throw error;
     const reason = `${service.name} needs packages that are not installed: npm install ${service.packages.join(" ")}`;
     throw new ServerError({ code: "settings", reason }, error);

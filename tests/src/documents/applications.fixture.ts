@@ -26,7 +26,7 @@ export class Application extends Servers<string> {
     fs.cpSync(path.join(installed.directory, "node_modules/quorate"), `${modules}/quorate`, {
       recursive: true,
     });
-    fs.symlinkSync(path.join(ROOT, "node_modules/lmdb"), `${modules}/lmdb`);
+    fs.symlinkSync(path.join(ROOT, "node_modules/@lmdb"), `${modules}/@lmdb`);
     const others = peerFile(peer, "node_modules");
     for (const name of fs.readdirSync(others))
       fs.symlinkSync(`${others}/${name}`, `${modules}/${name}`);

@@ -56,3 +56,13 @@ export function guideExamples(): ReadonlyMap<string, string> {
     blocks.map((code) => [`${/quorate\/(\w+)/.exec(code)![1]}.mjs`, withChecks(code)]),
   );
 }
+
+/** The files of a recipe: the code blocks of a page that begin with their path in a comment, keyed by that path. */
+export function filesOf(page: string): ReadonlyMap<string, string> {
+  return new Map(
+    blocksOf(page).flatMap((code) => {
+      const [, file] = /^\/\/ (\S+\.\w+)\n/.exec(code) ?? [];
+      return file === undefined ? [] : [[file, code]];
+    }),
+  );
+}

@@ -12,18 +12,22 @@ export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** Timeout of a command. It is long because a command may start several programs on a busy machine. */
 export const COMMAND_MS = 120_000;
 
+/** Writes a tarball of the current build into a directory, and returns its path. */
+export async function packInto(directory: string): Promise<string> {
+  const packer = path.join(ROOT, "tools/pack.mjs");
+  const packed = await run("node", [packer, "--cached", directory], "", COMMAND_MS);
+  assert.equal(packed.status, 0, packed.stderr);
+  return path.join(directory, packed.stdout.trim());
+}
+
 export class InstalledPackage {
   readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
 
-  /** Packs the current build and installs it offline, which leaves out `lmdb`. */
+  /** Packs the current build and installs it offline, which leaves out lmdb's binary. */
   async install(): Promise<void> {
-    const packer = path.join(ROOT, "tools/pack.mjs");
-    const packed = await run("node", [packer, "--cached", this.directory], "", COMMAND_MS);
-    assert.equal(packed.status, 0, packed.stderr);
+    const tarball = path.basename(await packInto(this.directory));
     this.write("package.json", "{}");
-    await this.succeeds(
-      `npm install --no-audit --no-fund --offline --omit=optional ./${packed.stdout.trim()}`,
-    );
+    await this.succeeds(`npm install --no-audit --no-fund --offline --omit=optional ./${tarball}`);
   }
 
   /** Runs a shell command in the folder, and returns its output. Fails unless its status is 0. */
@@ -35,6 +39,7 @@ export class InstalledPackage {
 
   write(file: string, text: string): string {
     const target = path.join(this.directory, file);
+    fs.mkdirSync(path.dirname(target), { recursive: true });
     fs.writeFileSync(target, text);
     return target;
   }

@@ -40,14 +40,6 @@ test("the package has the licences of what it bundles", () => {
   }
 });
 
-test("no link in the package's page leads out of the package", () => {
-  const page = fs.readFileSync(
-    path.join(installed.directory, "node_modules/quorate/README.md"),
-    "utf8",
-  );
-  assert.doesNotMatch(page, /\]\((?!#)/);
-});
-
 test("the watchdog ends the command of a killed lock holder", async (t) => {
   const flags = "--name n1 --data-dir locks --port-base 0 --services etcd";
   const node = installed.start(`npx quorate serve ${flags}`);
@@ -60,10 +52,10 @@ test("the watchdog ends the command of a killed lock holder", async (t) => {
   assert.equal(stdout, "ended\n");
 });
 
-test("large values are on disk where lmdb is installed, and in memory where it is not", async (t) => {
+test("large values are on disk where lmdb's binary is installed, and in memory where it is not", async (t) => {
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { optionalDependencies } = JSON.parse(fs.readFileSync(file, "utf8"));
-  assert.deepEqual(Object.keys(optionalDependencies), ["lmdb"]);
+  assert.ok(`@lmdb/lmdb-${process.platform}-${process.arch}` in optionalDependencies);
   const flags =
     "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
   const serve = () => {
@@ -87,8 +79,9 @@ test("large values are on disk where lmdb is installed, and in memory where it i
   };
   assert.match(await fill(), /large values stay in memory, since the package lmdb cannot be/);
 
-  const link = path.join(installed.directory, "node_modules/lmdb");
-  fs.symlinkSync(path.join(ROOT, "node_modules/lmdb"), link);
+  const link = path.join(installed.directory, "node_modules/@lmdb");
+  fs.rmSync(link, { recursive: true, force: true });
+  fs.symlinkSync(path.join(ROOT, "node_modules/@lmdb"), link);
   assert.doesNotMatch(await fill().finally(() => fs.rmSync(link)), /lmdb/);
   const refusing = serve();
   const refusal = /the values in \S+ cannot be read, since the package lmdb/;
@@ -148,7 +141,7 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
   assert.equal(tested.status, 0, tested.stdout + tested.stderr);
 });
 
-test("the examples of the package's own page run", async () => {
+test("the examples of the client's guide run", async () => {
   const page = "client/README.md";
   installed.write("faults.mjs", exampleOf("Clusters for tests", page));
   const faults = await installed.shell("node faults.mjs");

@@ -1,0 +1,130 @@
+/** Checks what someone gets who has nothing but the package: its README, its guides, and the cost of its client. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import { Program } from "@quorate/testkit/programs";
+import { build } from "esbuild";
+
+import { blocksOf } from "./documented-code.ts";
+import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
+
+const installed = new InstalledPackage();
+const PACKAGE = path.join(installed.directory, "node_modules/quorate");
+before(() => installed.install());
+after(() => installed.remove());
+
+function read(file: string): string {
+  return fs.readFileSync(path.resolve(PACKAGE, file), "utf8");
+}
+
+function filesIn(directory: string): readonly string[] {
+  return fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
+}
+
+test("the README's code runs on the README's cluster, and prints what its comments say", async (t) => {
+  const command = exampleOf("Start a cluster", "package/README.md").trim();
+  const up = installed.start(`${command} --port-base 0 --json`);
+  t.after(() => up.interrupt());
+  const [ready] = await up.prints(/^.*"event":"ready".*\n/m, COMMAND_MS);
+  const [{ etcd }] = JSON.parse(ready).nodes;
+  const examples = blocksOf("package/README.md");
+  assert.ok(examples.length >= 3);
+  for (const code of examples) {
+    installed.write("example.mjs", code);
+    const output = await installed.succeeds(`QUORATE_ENDPOINTS=${etcd} node example.mjs`);
+    const stated = Array.from(code.matchAll(/console\.log.*; \/\/ (.*\n)/g), ([, line]) => line);
+    if (stated.length > 0) assert.equal(output, stated.join(""));
+    else assert.match(output, /pass 1/);
+  }
+});
+
+test("the README names every entry point", () => {
+  for (const subpath of Object.keys(JSON.parse(read("package.json")).exports)) {
+    const name = `\`quorate${subpath.slice(1)}\``;
+    assert.ok(subpath === "./package.json" || read("README.md").includes(name), name);
+  }
+});
+
+test("the package has the guides and the deployment files, and no link in them is broken", () => {
+  for (const file of filesIn(path.join(ROOT, "deploy"))) {
+    assert.ok(fs.existsSync(path.join(PACKAGE, "deploy", file)), file);
+  }
+  assert.match(read("README.md"), /\]\(docs\/operating\/deployment\.md\)/);
+  const pages = filesIn(PACKAGE).filter(
+    (file) => file.endsWith(".md") && !file.startsWith("deploy"),
+  );
+  for (const page of pages) {
+    const prose = read(page).replaceAll(/^```[^]*?^```|`[^`\n]*`/gm, "");
+    for (const [, target] of prose.matchAll(/\]\((?!\w+:)([^)#\s]+)/g)) {
+      const file = path.join(PACKAGE, path.dirname(page), target!);
+      assert.ok(file.startsWith(PACKAGE) && fs.existsSync(file), `${page} links to ${target}`);
+    }
+  }
+});
+
+test("neither the package nor a dependency has an install script", () => {
+  const { scripts, dependencies, optionalDependencies } = JSON.parse(read("package.json"));
+  assert.deepEqual([scripts, dependencies], [undefined, undefined]);
+  const { packages } = JSON.parse(read(path.join(ROOT, "package-lock.json")));
+  for (const name of Object.keys(optionalDependencies)) {
+    const locked = packages[`node_modules/${name}`];
+    const needs = [locked.hasInstallScript, locked.dependencies, locked.optionalDependencies];
+    assert.deepEqual(needs, [undefined, undefined, undefined], name);
+  }
+});
+
+test("importing the client loads a small part of the package", async () => {
+  installed.write(
+    "loaded.cjs",
+    `require("quorate");
+    const files = Object.keys(require.cache).filter((file) => file !== __filename);
+    const bytes = files.reduce((sum, file) => sum + require("node:fs").statSync(file).size, 0);
+    console.log(JSON.stringify({ bytes, files: files.length }));`,
+  );
+  const { bytes, files } = JSON.parse(await installed.succeeds("node loaded.cjs"));
+  assert.ok(bytes < 160_000 && files <= 6, `${bytes} bytes in ${files} files`);
+});
+
+test("every way to get a client gives an instance of the exported class", async () => {
+  installed.write(
+    "class.mjs",
+    `import { connect, Quorate } from "quorate";
+    import { Cluster } from "quorate/testing";
+    const cluster = await Cluster.start({ nodes: 1, services: ["etcd", "chubby"] });
+    const chubby = connect("chubby://" + cluster.address("n1", "http"));
+    await chubby.put("a", "1");
+    console.log(Quorate.name, chubby instanceof Quorate, cluster.connect() instanceof Quorate);
+    await chubby.close();
+    await cluster.stop();`,
+  );
+  assert.equal(await installed.succeeds("node class.mjs"), "Quorate true true\n");
+});
+
+for (const [format, outfile] of [
+  ["esm", "server.mjs"],
+  ["cjs", "server.cjs"],
+] as const) {
+  test(`a bundle with a node (${format}) says what to do, and that advice works`, async () => {
+    const contents = `import { Node } from "quorate/node";
+      const node = new Node({ name: "n1", dataDir: "${format}" });
+      node.start().then(() => node.stop());`;
+    const stdin = { contents, resolveDir: installed.directory };
+    const options = { stdin, absWorkingDir: installed.directory, format, outfile, bundle: true };
+    await build({ ...options, platform: "node" });
+    const { stderr } = await installed.shell(`node ${outfile}`);
+    assert.match(stderr, /Error: quorate\/node cannot run from a bundle.*--external:quorate/);
+    await build({ ...options, platform: "node", external: ["quorate"] });
+    await installed.succeeds(`node ${outfile}`);
+  });
+}
+
+test("a release is refused if its tag names another version", async () => {
+  const args = [path.join(ROOT, "tools/pack.mjs"), "--publish", "--dry-run"];
+  const variables = { GITHUB_REF_TYPE: "tag", GITHUB_REF_NAME: "v0.0.0" };
+  const { status, stderr } = await new Program("node", args, variables).complete("", COMMAND_MS);
+  assert.equal(status, 1);
+  assert.match(stderr, /the tag is v0\.0\.0, but/);
+});

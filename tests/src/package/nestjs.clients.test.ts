@@ -1,0 +1,66 @@
+/** Compiles the code of docs/guides/nestjs.md with the packed package, and runs two instances of it. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+import { filesOf } from "./documented-code.ts";
+import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
+
+const NODE = peerFile("node-24", "env/bin/node");
+const installed = new InstalledPackage();
+
+before(async () => {
+  await installed.install();
+  const modules = peerFile("nestjs", "node_modules");
+  for (const name of ["@nestjs", "@types"]) {
+    fs.symlinkSync(path.join(modules, name), path.join(installed.directory, "node_modules", name));
+  }
+  for (const [file, code] of filesOf("docs/guides/nestjs.md")) installed.write(file, code);
+  installed.write("package.json", '{ "type": "module" }');
+  await installed.succeeds("cp node_modules/quorate/examples/nestjs/tsconfig.json .");
+  await installed.succeeds(`${NODE} ${modules}/typescript/bin/tsc`);
+});
+after(() => installed.remove());
+
+test("two instances get the client injected, share a lock and a job, and release them on SIGTERM", async (t) => {
+  const node = installed.start(
+    "npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd",
+  );
+  atEnd(t, () => node.killed());
+  const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
+  const instances = [1, 2].map(() => {
+    const variables = { PORT: "0", QUORATE_ENDPOINTS: endpoint };
+    const instance = new Program(NODE, ["dist/main.js"], variables, { cwd: installed.directory });
+    atEnd(t, () => instance.killed());
+    return instance;
+  });
+  const numbers = await Promise.all(
+    [...instances, ...instances].map(async (instance) => {
+      const [, url] = await instance.prints(/listening at (\S+)\n/, COMMAND_MS);
+      const request = { method: "POST", headers: { connection: "close" } };
+      return (await fetch(`${url}/invoices`, request)).text();
+    }),
+  );
+  assert.deepEqual(
+    new Set(numbers),
+    new Set([1, 2, 3, 4].map((number) => JSON.stringify({ number }))),
+  );
+
+  const runs = () => instances.flatMap(({ stdout }) => stdout.match(/cleaning up for \d+/g) ?? []);
+  await until("the job has run", () => runs().length > 0, COMMAND_MS);
+  await Promise.all(instances.map((instance) => instance.terminate()));
+  assert.deepEqual(runs(), [...new Set(runs())]);
+  installed.write(
+    "locks.mjs",
+    `import { connect } from "quorate";
+    console.log(await connect("${endpoint}").locks({ prefix: "" }));`,
+  );
+  assert.equal(await installed.succeeds("node locks.mjs"), "[]\n");
+});
