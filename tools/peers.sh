@@ -12,6 +12,7 @@ cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit
 
 # The recipe of each peer: the command that installs it into the working directory.
 declare -A recipes=(
+  [actionlint]="from_conda actionlint=1 shellcheck" # Checks the GitHub workflows, and with shellcheck their scripts.
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
@@ -54,7 +55,7 @@ declare -A recipes=(
 on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows)
 
 debian_packages=(
-  chromium-headless-shell clickhouse-server openssl procps serf
+  chromium-headless-shell clickhouse-server iproute2 openssl procps serf
   patroni python3-etcd python3-etcd3 python3-etcd3gw
   mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server pgbouncer postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper

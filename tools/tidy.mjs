@@ -161,7 +161,14 @@ const LAYERS = {
 };
 
 const PURE = ["kernel", "protocols/", "lab", "specs"];
-const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", ".ci/run"];
+const ROOT_FILES = [
+  "README.md",
+  "LICENSE",
+  "CONTRIBUTING.md",
+  "CHANGELOG.md",
+  "SECURITY.md",
+  ".ci/run",
+];
 
 const problems = [];
 const directories = workspaces();
