@@ -51,6 +51,7 @@ const SUITES = {
         "ethereum/forks.",
         "gossip/experiments/",
         "lab-memory.",
+        "hosts/deployment-guide.",
         "mesh/crowd.",
         "mesh/dist/rolling.",
         "models/lock-models.",

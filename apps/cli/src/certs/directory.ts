@@ -1,7 +1,7 @@
 /**
  * The directory in which `quorate certs` keeps an authority and everything that it has issued:
  *
- *     authority/   ca.pem, ca-key.pem, gossip.key, and in issued/ a copy of every certificate, for revoking it later
+ *     authority/   ca.pem, ca-key.pem, gossip.key, and in issued/NAME/ a copy of every certificate, for revoking it later
  *     NAME/        ca.pem, cert.pem, key.pem, and for a node gossip.key
  *
  * Each holder gets a directory with the same file names, so that all hosts can use the same settings.
@@ -51,7 +51,7 @@ export class CertificateDirectory {
     }
     const { certificate, key } = newAuthority();
     const directory = path.join(root, AUTHORITY);
-    fs.mkdirSync(path.join(directory, "issued"), { recursive: true, mode: 0o700 });
+    fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     const gossipKey = randomBytes(GOSSIP_KEY_BYTES).toString("base64");
     writeNew(path.join(directory, "gossip.key"), `${gossipKey}\n`, SECRET);
     writeNew(path.join(directory, "ca.pem"), certificate.toString(), PUBLIC);
@@ -114,7 +114,9 @@ export class CertificateDirectory {
 
   /** Records a certificate in `issued`, and then makes it the holder's current one. */
   private save(name: string, certificate: X509Certificate): void {
-    const record = this.pathOf(AUTHORITY, "issued", `${name}.${certificate.serialNumber}.pem`);
+    const records = this.pathOf(AUTHORITY, "issued", name);
+    fs.mkdirSync(records, { recursive: true });
+    const record = path.join(records, `${certificate.serialNumber}.pem`);
     writeNew(record, certificate.toString(), PUBLIC);
     // Rename the file into place, because a node on this machine may read it at any moment.
     const file = this.pathOf(name, "cert.pem");

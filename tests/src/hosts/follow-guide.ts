@@ -1,0 +1,158 @@
+/**
+ * Follows docs/operating/deployment.md as a reader would: it types the page's own code blocks on a workstation and four
+ * hosts, and checks what the text promises. The programs in tests/stand-ins replace SSH and systemd.
+ *
+ * This program must run in new namespaces: see `deployment-guide.long.test.ts`. Its argument is an empty directory.
+ */
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+
+import { Hosts } from "@quorate/testkit/hosts";
+import { until } from "@quorate/testkit/wait";
+
+import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
+import { Machine } from "./machine.ts";
+
+/** The part of the output of `quorate status --json` that is checked here. */
+interface Status {
+  readonly groups: readonly { readonly leader?: string; readonly able: readonly string[] }[];
+}
+
+const GUIDE = fs.readFileSync(path.join(ROOT, "docs/operating/deployment.md"), "utf8");
+
+/** Returns the code blocks of a section. It fails if their number has changed, so that no new block goes untested. */
+function blocksOf(heading: string, count: number): readonly string[] {
+  const section = GUIDE.split(/^## /m).find((each) => each.startsWith(`${heading}\n`)) ?? "";
+  const blocks = Array.from(section.matchAll(/^```\w+\n(.*?)^```/gms), ([, code = ""]) => code);
+  assert.equal(blocks.length, count, `code blocks in "${heading}"`);
+  return blocks;
+}
+
+const [INSTALL = ""] = blocksOf("1. Install Quorate", 1);
+const [CREATE = "", COPY = ""] = blocksOf("2. Create the certificates", 2);
+const [CONFIGURE = ""] = blocksOf("3. Configure each host", 1);
+const [START = ""] = blocksOf("4. Start the nodes", 1);
+const [STATUS = "", GREET = ""] = blocksOf("5. Check the cluster", 2);
+const [KILL = "", WRITE = "", RESTART = ""] = blocksOf("6. Test a failover", 3);
+const [CERTIFY = "", APPLICATION = ""] = blocksOf("7. Connect your application", 2);
+const [BACKUP = ""] = blocksOf("8. Take a backup", 1);
+const [COPY_N4 = "", JOIN = "", ADD = ""] = blocksOf("Add a host later", 3);
+
+const directory = process.argv[2]!;
+const hosts = new Hosts();
+await hosts.open(directory);
+fs.chmodSync(directory, 0o755);
+// The user may have no right to read the clone, so the programs are copied.
+fs.cpSync(path.join(ROOT, "tests/stand-ins"), path.join(directory, "stand-ins"), {
+  recursive: true,
+});
+const desk = new Machine(hosts, directory, "desk", "10.0.0.100");
+const founders = [1, 2, 3].map((i) => new Machine(hosts, directory, `n${i}`, `10.0.0.${i}`));
+const n4 = new Machine(hosts, directory, "n4", "10.0.0.4");
+
+try {
+  await deploy();
+  await failOver();
+  await use();
+  await grow();
+} catch (error) {
+  for (const { name, journal } of [...founders, n4]) console.log(`log of ${name}:\n${journal}`);
+  throw error;
+} finally {
+  hosts.close();
+}
+
+async function deploy(): Promise<void> {
+  const packer = [path.join(ROOT, "tools/pack.mjs"), "--cached", directory];
+  const tarball = execFileSync(process.execPath, packer, { encoding: "utf8" }).trim();
+  for (const machine of [desk, ...founders, n4]) {
+    await machine.type(`test "$(id -u)" != 0; cp ../${tarball} .`);
+    await machine.type(INSTALL);
+  }
+  for (const [file] of GUIDE.matchAll(/deploy\/[\w.-]+/g)) {
+    await desk.type(`test -f .local/lib/node_modules/quorate/${file}`);
+  }
+  await desk.type(CREATE);
+  await desk.type(COPY);
+  for (const host of founders) {
+    await configure(host);
+    await host.type(START);
+  }
+  await eventually(desk, STATUS);
+  await leaderOf(3);
+  assert.match(await eventually(desk, GREET), /^hello$/m);
+}
+
+async function failOver(): Promise<void> {
+  const leader = await leaderOf(3);
+  await leader.type(KILL);
+  await eventually(desk, WRITE);
+  assert.notEqual(await leaderOf(2), leader);
+  await leader.type(RESTART);
+  await leaderOf(3);
+  await hasGreeting(leader);
+}
+
+async function use(): Promise<void> {
+  await desk.type(CERTIFY);
+  fs.writeFileSync(path.join(desk.home, "app.mjs"), APPLICATION);
+  await desk.type("ln -s .local/lib/node_modules .");
+  assert.equal(await eventually(desk, "node app.mjs"), "still here\n");
+  assert.match(await eventually(desk, BACKUP), /first\.backup: saved by n\d/);
+
+  await eventually(desk, "quorate kv get greeting ${CLUSTER//operator/billing}");
+  const asClient = await desk.try("quorate backup stolen ${CLUSTER//operator/billing}");
+  assert.match(asClient.stderr, /only with a certificate for DNS:operator/);
+  const anonymous = await desk.try(
+    "quorate status --endpoints 10.0.0.1:7500 --cacert certs/n1/ca.pem",
+  );
+  assert.notEqual(anonymous.status, 0, "a client without a certificate is served");
+}
+
+/** Adds a host. Before that, it checks the guide's claim that a node rejoins by itself after it has lost its disk. */
+async function grow(): Promise<void> {
+  const n2 = founders[1]!;
+  await n2.type(
+    "systemctl --user stop quorate; rm -r quorate/data; systemctl --user start quorate",
+  );
+  await hasGreeting(n2);
+  await leaderOf(3);
+
+  await desk.type(COPY_N4);
+  await configure(n4);
+  await n4.type(JOIN);
+  await n4.type(START);
+  // An election on a busy machine can interrupt the command, so it is repeated until the member is listed.
+  await eventually(desk, `${ADD.trim()} || quorate members $CLUSTER | grep n4`);
+  await hasGreeting(n4);
+  await leaderOf(4);
+}
+
+function configure(host: Machine): Promise<string> {
+  return host.type(CONFIGURE.replace(/^.*/, `NAME=${host.name} ADDRESS=${host.address}`));
+}
+
+/** Repeats commands until they succeed, because they may meet an election. Returns their output. */
+function eventually(machine: Machine, commands: string): Promise<string> {
+  return until(commands, () => machine.type(commands), COMMAND_MS);
+}
+
+/** Waits until this host's own replica has the value that was written during the failover. */
+async function hasGreeting({ address }: Machine): Promise<void> {
+  const get = `quorate kv get greeting --serializable $CLUSTER --endpoints ${address}:7502`;
+  await eventually(desk, `test "$(${get})" = "still here"`);
+}
+
+/** Waits until exactly `count` voters answer, and returns the machine of their leader. */
+function leaderOf(count: number): Promise<Machine> {
+  const attempt = async (): Promise<Machine | undefined> => {
+    const { stdout } = await desk.try("quorate status --json $CLUSTER");
+    const { leader, able } = (JSON.parse(stdout) as Status).groups[0]!;
+    assert.equal(able.length, count, stdout);
+    return [...founders, n4].find(({ name }) => name === leader);
+  };
+  return until(`${count} voters have a leader`, attempt, COMMAND_MS);
+}
