@@ -37,14 +37,12 @@ export class Machine {
       "/usr/bin",
       "/bin",
     ];
-    this.login = [
-      ...hosts.runOn(name),
-      ...["setpriv", `--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"],
-      ...["env", "-i", `HOME=${this.home}`, `HOMES=${directory}`, `PATH=${search.join(":")}`],
-      // The machine has no route to a registry, so npm must not wait for one.
-      "npm_config_offline=true",
-      ...["bash", "--norc", "-euo", "pipefail", "-c"],
-    ];
+    const asUser = ["setpriv", `--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"];
+    const variables = [`HOME=${this.home}`, `HOMES=${directory}`, `PATH=${search.join(":")}`];
+    // The machine has no route to a registry, so npm must not wait for one.
+    const environment = ["env", "-i", ...variables, "npm_config_offline=true"];
+    const shell = ["bash", "--norc", "-euo", "pipefail", "-c"];
+    this.login = [...hosts.runOn(name), ...asUser, ...environment, ...shell];
   }
 
   /** Runs shell commands in the home directory. The guide's variables last until the next call, as in one terminal. */
