@@ -48,8 +48,18 @@ export function testFiles(kinds, only = [], except = []) {
     .filter((file) => !except.some((part) => file.includes(part)));
 }
 
-/** Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process. */
-export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce }) {
+/**
+ * Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process. `node`
+ * is the function that starts Node.
+ */
+export function runFiles({
+  files,
+  flags,
+  env: defaults,
+  inGroups = false,
+  atOnce,
+  node = ownNode,
+}) {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {
     console.error(`${missing} is not built: run "npm run build"`);
@@ -67,8 +77,12 @@ export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce
   return withFolder((folder) => {
     const programs = inGroups ? grouped(files, folder) : files;
     const args = ["--enable-source-maps", "--test", ...limits, ...flags, ...programs];
-    return spawnSync(process.execPath, args, { stdio: "inherit", env }).status ?? 1;
+    return node(args, env);
   });
+}
+
+function ownNode(args, env) {
+  return spawnSync(process.execPath, args, { stdio: "inherit", env }).status ?? 1;
 }
 
 /** Runs every suite, whatever fails, and prints a summary. Resolves to the exit status. */
@@ -86,7 +100,9 @@ export async function runSuites(suites, flags) {
   return results.some(({ failed }) => failed.length > 0) ? 1 : 0;
 }
 
-async function runSuite({ files, env = {}, atOnce }, flags) {
+async function runSuite({ files, env = {}, atOnce, prepareNode, skipped = [] }, given) {
+  const flags = [...skipped.map((name) => `--test-skip-pattern=${name}`), ...given];
+  const node = await prepareNode?.();
   const variables = typeof env === "function" ? await env() : env;
   return withFolder((folder) => {
     const report = path.join(folder, "report");
@@ -96,7 +112,13 @@ async function runSuite({ files, env = {}, atOnce }, flags) {
         return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
       },
     );
-    const status = runFiles({ files, flags: [...reporters, ...flags], env: variables, atOnce });
+    const status = runFiles({
+      files,
+      flags: [...reporters, ...flags],
+      env: variables,
+      atOnce,
+      node,
+    });
     const lines = readFileSync(report, "utf8").split("\n").slice(0, -1);
     const records = lines.map((line) => JSON.parse(line));
     const failed = records

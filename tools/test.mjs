@@ -15,10 +15,20 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 import { runFiles, runSuites, testFiles } from "./test-runner.mjs";
+import { windowsNode } from "./wine.mjs";
 
 const FEW_SEEDS = { QUORATE_SEEDS: "2" };
 const ETCD_CLIENTS = ["etcd/etcd3.", "etcd/etcdctl.", "etcd/python."];
 const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
+const WINDOWS_FILES = [
+  "runtime/",
+  "apps/cli/",
+  "apps/server/",
+  "client/dist/",
+  "package/dist/",
+  "serf/dist/agent/",
+  "zookeeper/dist/compat/",
+];
 
 /**
  * The suites that `--full` and `--sample` run. Each has these fields:
@@ -28,6 +38,8 @@ const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
  * - `env`: environment variables, or a function that resolves to them. The caller's variables take precedence, except
  *   for PATH.
  * - `atOnce`: number of files that run at the same time.
+ * - `skipped`: regular expressions for the names of single tests that do not run. This needs Node 22.
+ * - `prepareNode`: resolves to a function that starts another Node than this one.
  * - `sample`: the fields that `--sample` overrides. A suite without it runs only with `--full`.
  * - `isOnRequest`: the suite runs only if it is named.
  */
@@ -137,6 +149,30 @@ const SUITES = {
   zab: onEngine("zab", ETCD_CLIENTS, "etcd/etcd3."),
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."], "node-zookeeper."),
   "newest-node": { kind: "long", only: ["package/package."], env: withNewestNode, sample: {} },
+  // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
+  // left out, because Wine is slow. What Windows itself cannot do is marked in the tests (testkit/src/platform.ts). The
+  // exceptions here are Wine's.
+  windows: {
+    kind: "unit",
+    prepareNode: windowsNode,
+    env: FEW_SEEDS,
+    atOnce: 2,
+    only: WINDOWS_FILES,
+    except: [
+      "/simulation/",
+      "apps/cli/dist/lab/",
+      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for Linux.
+      "values/lmdb-file.",
+      "portable/browser.",
+      // Wine cannot create junctions.
+      "storage/dist/log-directory.",
+    ],
+    skipped: [
+      "^lmdb: ",
+      // Under Wine, 2,000 concurrent streams stall even between Node's own HTTP/2 client and server.
+      "many concurrent calls each get their own answer",
+    ],
+  },
   // This suite's data is not in this repository: see tests/README.md.
   "execution-apis": { kind: "external", only: ["execution-apis"], isOnRequest: true },
 };
@@ -163,13 +199,12 @@ function chosenSuites() {
       kind,
       only = [],
       except = [],
-      env,
-      atOnce,
+      ...settings
     } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
     // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its suite.
     const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
     if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);
-    return { name, files: testFiles([kind], only, except), env, atOnce };
+    return { name, files: testFiles([kind], only, except), ...settings };
   });
 }
 

@@ -21,6 +21,7 @@ export function atEnd(t: TestContext, end: () => unknown): void {
 /** A directory that is removed at the end of the test. */
 export function temporaryDirectory(t: TestContext): string {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
-  atEnd(t, () => fs.rmSync(directory, { recursive: true, force: true }));
+  // Retry, because Windows keeps the files of a killed process open for a moment.
+  atEnd(t, () => fs.rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }

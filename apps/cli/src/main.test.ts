@@ -75,12 +75,10 @@ test("a rejected request gives one line without a stack, and status 2 if a setti
   assert.match(await refused("status", "--endpoints", "x"), /--endpoints is "x"/);
   assert.match(await refused("status", "--endpoints", "127.0.0.1:1"), /no answer from 127.0.0.1:1/);
   assert.match(await refused("kv", "get", "a", "--endpoints", "127.0.0.1:1"), /connection refused/);
-  assert.match(
-    await refused("up", "--data-dir", "/dev/null"),
-    /^quorate: cannot use \/dev\/null: /,
-  );
+  const onFile = await refused("up", "--data-dir", process.execPath);
+  assert.ok(onFile.startsWith(`quorate: cannot use ${process.execPath}: `), onFile);
   const trace = ["simulate", "raft", "--seed", "1", "--trace", "/nowhere/trace"];
-  assert.match(await refused(...trace), /^quorate: cannot use \/nowhere\/trace: ENOENT/);
+  assert.match(await refused(...trace), /^quorate: cannot use \S*nowhere.trace: ENOENT/);
   const nowhere = ["members", "add", "n4", "--address", "nowhere"];
   assert.match(await refused(...nowhere), /--address is "nowhere", but must be HOST:PORT with the/);
 });

@@ -73,7 +73,8 @@ type Settings = Partial<OpenOptions<Journal>>;
 export class Members {
   readonly addresses: Record<string, string>;
   readonly failures = new Map<string, Error>();
-  private readonly host = ownAddress();
+  /** macOS has only one loopback address. That is enough for the quick tests, which use these ports one at a time. */
+  private readonly host = process.platform === "darwin" ? "127.0.0.1" : ownAddress();
   private readonly replicas = new Map<string, RunningReplica<Journal>>();
   private readonly machines = new Map<string, Journal>();
   private readonly directory: string;

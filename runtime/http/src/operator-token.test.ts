@@ -28,7 +28,7 @@ test("a token is created once, for its owner only", () => {
   createOperatorToken(file);
   assert.ok(isOperatorToken(token, file));
   assert.ok(!isOperatorToken(token.slice(1), file));
-  assert.equal(fs.statSync(file).mode & 0o777, 0o600);
+  if (process.platform !== "win32") assert.equal(fs.statSync(file).mode & 0o777, 0o600);
   assert.deepEqual(fs.readdirSync(path.dirname(file)), ["operator-token"]);
 });
 
@@ -37,6 +37,8 @@ test("a token that was replaced, is empty, or is readable for all is not accepte
   fs.writeFileSync(file, "\n");
   assert.ok(!isOperatorToken(token, file));
   assert.ok(!isOperatorToken("", file));
+  // Windows has no permission bits.
+  if (process.platform === "win32") return;
   fs.writeFileSync(file, token);
   fs.chmodSync(file, 0o644);
   assert.ok(!isOperatorToken(token, file));

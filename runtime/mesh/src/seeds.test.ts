@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
+import { NEEDS_OWN_ADDRESS } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
 import { mockName } from "./mesh.fixture.ts";
@@ -19,29 +20,37 @@ async function join(t: TestContext, host: string, seed: string): Promise<Mesh> {
   return mesh;
 }
 
-test("a member joins through every address of a seed's name, although its own comes first", async (t) => {
-  const [first, second] = [ownAddress(), ownAddress()];
-  mockName(t, "web.test", () => [second, first]);
-  const early = await Mesh.join({ name: "first", host: first, secret: "s" });
-  t.after(() => early.leave());
-  early.counter("visits").increment();
-  const late = await join(t, second, "web.test");
-  assert.equal(late.members.length, 2);
-  assert.equal(late.counter("visits").value, 1);
-});
+test(
+  "a member joins through every address of a seed's name, although its own comes first",
+  NEEDS_OWN_ADDRESS,
+  async (t) => {
+    const [first, second] = [ownAddress(), ownAddress()];
+    mockName(t, "web.test", () => [second, first]);
+    const early = await Mesh.join({ name: "first", host: first, secret: "s" });
+    t.after(() => early.leave());
+    early.counter("visits").increment();
+    const late = await join(t, second, "web.test");
+    assert.equal(late.members.length, 2);
+    assert.equal(late.counter("visits").value, 1);
+  },
+);
 
-test("members find each other when the name of their seed resolves only later", async (t) => {
-  const hosts = [ownAddress(), ownAddress()];
-  let published: readonly string[] = [];
-  mockName(t, "late.test", () => published);
-  const warnings: string[] = [];
-  const meshes = await Promise.all(
-    hosts.map(async (host) => {
-      const mesh = await join(t, host, "late.test");
-      return mesh.on("warning", ({ message }) => warnings.push(message));
-    }),
-  );
-  await until(() => warnings.some((text) => text.includes("late.test does not resolve")));
-  published = hosts;
-  await until(() => meshes.every(({ members }) => members.length === 2));
-});
+test(
+  "members find each other when the name of their seed resolves only later",
+  NEEDS_OWN_ADDRESS,
+  async (t) => {
+    const hosts = [ownAddress(), ownAddress()];
+    let published: readonly string[] = [];
+    mockName(t, "late.test", () => published);
+    const warnings: string[] = [];
+    const meshes = await Promise.all(
+      hosts.map(async (host) => {
+        const mesh = await join(t, host, "late.test");
+        return mesh.on("warning", ({ message }) => warnings.push(message));
+      }),
+    );
+    await until(() => warnings.some((text) => text.includes("late.test does not resolve")));
+    published = hosts;
+    await until(() => meshes.every(({ members }) => members.length === 2));
+  },
+);

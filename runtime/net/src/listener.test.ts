@@ -9,6 +9,7 @@ import tls from "node:tls";
 
 import { localCredentials } from "@quorate/testkit/authority";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { NEEDS_SOCKET_FILES } from "@quorate/testkit/platform";
 
 import { formatAddress, formatUrl, parseAddress, parseUrl, socketAddress } from "./address.ts";
 import { openSslCipher } from "./cipher-names.ts";
@@ -70,18 +71,34 @@ test("a Unix socket has a URL and an address, but a host may be called unix", ()
   assert.deepEqual(parseAddress("unix:2379"), { host: "unix", port: 2379 });
 });
 
-test("a Unix socket may have a long path, and replaces only that of an ended process", async (t) => {
-  const directory = path.join(temporaryDirectory(t), "d".repeat(120));
+test(
+  "a Unix socket may have a long path, and replaces only that of an ended process",
+  NEEDS_SOCKET_FILES,
+  async (t) => {
+    const directory = path.join(temporaryDirectory(t), "d".repeat(120));
+    fs.mkdirSync(directory);
+    const [first, second] = [path.join(directory, "first"), path.join(directory, "second")];
+    const former = echo(t);
+    await former.listen(socketAddress(first));
+    await assert.rejects(echo(t).listen(socketAddress(first)), /is in use/);
+    // Rename the socket file to leave a stale one behind. A closing port only deletes the file under its original name.
+    fs.renameSync(first, second);
+    await former.close();
+    const address = await echo(t).listen(socketAddress(second));
+    assert.equal(await ask(net.connect(netOptions(address))), "plain hello");
+  },
+);
+
+test("a socket with a long path also works without /proc, as on macOS and Windows", async (t) => {
+  const { existsSync } = fs;
+  t.mock.method(fs, "existsSync", (file: string) => !file.startsWith("/proc") && existsSync(file));
+  const directory = path.join(temporaryDirectory(t), "e".repeat(120));
   fs.mkdirSync(directory);
-  const [first, second] = [path.join(directory, "first"), path.join(directory, "second")];
-  const former = echo(t);
-  await former.listen(socketAddress(first));
-  await assert.rejects(echo(t).listen(socketAddress(first)), /is in use/);
-  // Rename the socket file to leave a stale one behind. A closing port only deletes the file under its original name.
-  fs.renameSync(first, second);
-  await former.close();
-  const address = await echo(t).listen(socketAddress(second));
-  assert.equal(await ask(net.connect(netOptions(address))), "plain hello");
+  const address = await echo(t).listen(socketAddress(path.join(directory, "socket")));
+  const options = netOptions(address);
+  assert.doesNotMatch(JSON.stringify(options), /\/proc\//);
+  assert.equal(await ask(net.connect(options)), "plain hello");
+  await assert.rejects(echo(t).listen(address), /is in use/);
 });
 
 test("a client with a trusted certificate is served only after a further check", async (t) => {

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import tls from "node:tls";
 
 import { localCredentials } from "@quorate/testkit/authority";
+import { NEEDS_SHELL } from "@quorate/testkit/platform";
 
 import type { Address } from "./address.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
@@ -176,9 +177,12 @@ test("close drains connections, and destroys them after the timeout", async () =
   assert.deepEqual(drained, ["drain", "drain"]);
 });
 
-test("a flood of connections without messages leaves file descriptors for the log", async () => {
-  // Run the port in a separate process that is limited to 300 open files.
-  const script = `
+test(
+  "a flood of connections without messages leaves file descriptors for the log",
+  NEEDS_SHELL,
+  async () => {
+    // Run the port in a separate process that is limited to 300 open files.
+    const script = `
     import { openSync } from "node:fs";
     import net from "node:net";
     import { Port } from ${JSON.stringify(import.meta.resolve("./port.js"))};
@@ -193,20 +197,24 @@ test("a flood of connections without messages leaves file descriptors for the lo
       process.exit();
     };
     process.stdin.once("data", openFiles);`;
-  const child = spawn(
-    "sh",
-    ["-c", 'ulimit -n 300; exec "$0" --input-type=module -e "$1"'].concat(process.execPath, script),
-    {
-      stdio: ["pipe", "pipe", "inherit"],
-    },
-  );
-  const [line] = (await once(child.stdout, "data")) as [Buffer];
-  const sockets = Array.from({ length: 400 }, () => {
-    return net.connect(Number(line), "127.0.0.1").on("error", () => {});
-  });
-  await Promise.all(sockets.map((socket) => once(socket, "connect")));
-  child.stdin.write("now");
-  const [answer] = (await once(child.stdout, "data")) as [Buffer];
-  assert.match(answer.toString(), /^ok 1\d\d$/m);
-  for (const socket of sockets) socket.destroy();
-});
+    const child = spawn(
+      "sh",
+      ["-c", 'ulimit -n 300; exec "$0" --input-type=module -e "$1"'].concat(
+        process.execPath,
+        script,
+      ),
+      {
+        stdio: ["pipe", "pipe", "inherit"],
+      },
+    );
+    const [line] = (await once(child.stdout, "data")) as [Buffer];
+    const sockets = Array.from({ length: 400 }, () => {
+      return net.connect(Number(line), "127.0.0.1").on("error", () => {});
+    });
+    await Promise.all(sockets.map((socket) => once(socket, "connect")));
+    child.stdin.write("now");
+    const [answer] = (await once(child.stdout, "data")) as [Buffer];
+    assert.match(answer.toString(), /^ok 1\d\d$/m);
+    for (const socket of sockets) socket.destroy();
+  },
+);

@@ -4,6 +4,7 @@ import net from "node:net";
 import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
+import { NEEDS_OWN_ADDRESS } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
 import { connectFault } from "./connect-faults.ts";
@@ -89,32 +90,40 @@ test("a look-up takes no time from the handshake, and a slow one is named as the
   assert.deepEqual(causes, [SLOW_LOOKUP, "handshake"]);
 });
 
-test("attempts pass a dead address and a stranger, and keep the good address after the name has changed", async (t) => {
-  const [dead, stranger, good] = [ownAddress(), ownAddress(), ownAddress()];
-  const port = await listenAt(t, stranger, good);
-  let answer = [dead, stranger, good];
-  const resolver = new Resolver(async () => answer);
-  const reachGood = async (): Promise<number> => {
-    for (let count = 1; ; count++) {
-      assert.ok(count <= 3, "every address has had its turn");
-      const attempt = resolver.attempt({ host: "a.test", port });
-      if ((await reach(attempt, port)) === good) {
-        attempt.confirm(good);
-        return count;
+test(
+  "attempts pass a dead address and a stranger, and keep the good address after the name has changed",
+  NEEDS_OWN_ADDRESS,
+  async (t) => {
+    const [dead, stranger, good] = [ownAddress(), ownAddress(), ownAddress()];
+    const port = await listenAt(t, stranger, good);
+    let answer = [dead, stranger, good];
+    const resolver = new Resolver(async () => answer);
+    const reachGood = async (): Promise<number> => {
+      for (let count = 1; ; count++) {
+        assert.ok(count <= 3, "every address has had its turn");
+        const attempt = resolver.attempt({ host: "a.test", port });
+        if ((await reach(attempt, port)) === good) {
+          attempt.confirm(good);
+          return count;
+        }
+        attempt.fail();
       }
-      attempt.fail();
-    }
-  };
-  assert.ok((await reachGood()) > 1);
-  assert.equal(await reachGood(), 1);
-  answer = [stranger];
-  await until(async () => (await resolver.addressesOf("a.test")).length === 1);
-  assert.equal(await reachGood(), 2);
-});
+    };
+    assert.ok((await reachGood()) > 1);
+    assert.equal(await reachGood(), 1);
+    answer = [stranger];
+    await until(async () => (await resolver.addressesOf("a.test")).length === 1);
+    assert.equal(await reachGood(), 2);
+  },
+);
 
-test("the error of a name with several addresses gives the cause for each", async () => {
-  const [a, b] = [ownAddress(), ownAddress()];
-  const attempt = new Resolver(async () => [a, b]).attempt({ host: "a.test", port: 1 });
-  const fault = await reach(attempt, 1).catch(connectFault);
-  assert.equal(fault, `connection refused at ${a}, connection refused at ${b}`);
-});
+test(
+  "the error of a name with several addresses gives the cause for each",
+  NEEDS_OWN_ADDRESS,
+  async () => {
+    const [a, b] = [ownAddress(), ownAddress()];
+    const attempt = new Resolver(async () => [a, b]).attempt({ host: "a.test", port: 1 });
+    const fault = await reach(attempt, 1).catch(connectFault);
+    assert.equal(fault, `connection refused at ${a}, connection refused at ${b}`);
+  },
+);

@@ -20,8 +20,9 @@ const USE = `
   await node.start();
   await group.read("linearizable");
   const address = await serve(node, group).listen({ host: "127.0.0.1", port: 0 });
-  net.connect(address).on("data", (answer) => {
+  net.connect(address).on("data", async (answer) => {
     console.log(answer[4]);
+    await node.stop();
     rmSync(dataDir, { recursive: true });
     process.exit();
   }).write(Buffer.from([0, 0, 0, 2, 104, 105]));`;

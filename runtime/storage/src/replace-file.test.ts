@@ -14,6 +14,6 @@ test("a replaced file keeps its permissions, also after an interrupted attempt",
   fs.writeFileSync(`${file}.tmp`, "interrupted", { mode: 0o644 });
   replaceFile(file, "new");
   assert.equal(fs.readFileSync(file, "utf8"), "new");
-  assert.equal(fs.statSync(file).mode & 0o777, 0o600);
+  if (process.platform !== "win32") assert.equal(fs.statSync(file).mode & 0o777, 0o600);
   assert.deepEqual(fs.readdirSync(directory), ["keys"]);
 });

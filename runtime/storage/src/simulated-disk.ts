@@ -128,7 +128,7 @@ export class SimulatedDisk implements Disk {
   }
 
   names(path: string): string[] {
-    return [...(this.directories.get(path)?.current.keys() ?? [])].toSorted();
+    return [...(this.directories.get(withSlashes(path))?.current.keys() ?? [])].toSorted();
   }
 
   open(path: string, mode: OpenMode, done: Got<DiskFile>): void {
@@ -171,9 +171,10 @@ export class SimulatedDisk implements Disk {
   /** Directories survive without a sync, since only their content matters here. */
   makeDirectory(path: string, done: Done): void {
     this.run("makeDirectory", path, done, () => {
-      if (this.directories.has(path)) return done(systemError("EEXIST", path));
-      if (!this.directories.has(dirname(path))) return done(systemError("ENOENT", path));
-      this.directories.set(path, { current: new Map(), durable: new Map() });
+      if (this.directories.has(withSlashes(path))) return done(systemError("EEXIST", path));
+      if (!this.directories.has(withSlashes(dirname(path))))
+        return done(systemError("ENOENT", path));
+      this.directories.set(withSlashes(path), { current: new Map(), durable: new Map() });
       done(null);
     });
   }
@@ -181,16 +182,18 @@ export class SimulatedDisk implements Disk {
   list(path: string, done: Got<readonly string[]>): void {
     const finish = answer(done);
     this.run("list", path, finish.fail, () => {
-      if (!this.directories.has(path)) return finish.fail(systemError("ENOENT", path));
+      if (!this.directories.has(withSlashes(path))) return finish.fail(systemError("ENOENT", path));
       const inner = [...this.directories.keys()].filter((each) => each !== "/");
-      const folders = inner.filter((each) => dirname(each) === path).map((each) => basename(each));
+      const folders = inner
+        .filter((each) => dirname(each) === withSlashes(path))
+        .map((each) => basename(each));
       finish.give([...this.names(path), ...folders]);
     });
   }
 
   syncDirectory(path: string, done: Done): void {
     this.run("syncDirectory", path, done, () => {
-      const entries = this.directories.get(path);
+      const entries = this.directories.get(withSlashes(path));
       if (entries === undefined) return done(systemError("ENOENT", path));
       entries.durable.clear();
       for (const [name, node] of entries.current) entries.durable.set(name, node);
@@ -212,7 +215,7 @@ export class SimulatedDisk implements Disk {
   ): void {
     setImmediate(() => {
       if (this.crashed) return;
-      const fault = this.fault({ type, path, index: this.operations++ });
+      const fault = this.fault({ type, path: withSlashes(path), index: this.operations++ });
       if (fault === undefined) return effect();
       if (fault !== "crash") {
         if (type === "sync" || type === "writeDurably") torn();
@@ -234,7 +237,7 @@ export class SimulatedDisk implements Disk {
   }
 
   private entries(path: string): Entries | undefined {
-    return this.directories.get(dirname(path));
+    return this.directories.get(withSlashes(dirname(path)));
   }
 
   private survivor(node: Node, powerCut: boolean, known: Map<Node, Node>): Node {
@@ -388,4 +391,9 @@ function answer<T>(done: Got<T>): { fail: Done; give: (value: T) => void } {
     fail: (error) => done(error, undefined),
     give: (value) => done(null, value),
   };
+}
+
+/** Spells a path the same way on every system. On Windows, `path.join` turns the tests' slashes into backslashes. */
+function withSlashes(path: string): string {
+  return path.replaceAll("\\", "/");
 }

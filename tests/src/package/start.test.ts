@@ -7,9 +7,11 @@ import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { NEEDS_SIGNALS } from "@quorate/testkit/platform";
+
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
-test("SIGTERM to npm start ends the whole cluster", async (t) => {
+test("SIGTERM to npm start ends the whole cluster", NEEDS_SIGNALS, async (t) => {
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-start-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true, force: true }));
   // `--ignore-scripts` skips the build, because other tests are using its output.

@@ -52,7 +52,8 @@ test("only their owner can read keys", { skip: process.platform === "win32" }, a
   const secrets = files().filter((file) => file.includes("key"));
   assert.equal(secrets.length, 5);
   for (const each of [...secrets, ".", "authority", "n1"]) {
-    assert.equal(fs.statSync(path.join(dir, each)).mode & 0o077, 0, each);
+    if (process.platform !== "win32")
+      assert.equal(fs.statSync(path.join(dir, each)).mode & 0o077, 0, each);
   }
 });
 

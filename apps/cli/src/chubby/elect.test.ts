@@ -12,7 +12,7 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
   const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
   const at = ["--endpoints", `chubby://${endpoint}`];
   const elect = (name: string) =>
-    ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", "true");
+    ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", process.execPath, "-e", "");
   /**
    * Faults that take the client's lock away, keyed by the name of a Chubby call. Each fault runs once, just before the
    * client next makes that call.

@@ -15,6 +15,7 @@ import { clusterIdOf } from "@quorate/host";
 import { hasNodeData, saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { IS_WINDOWS } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
 import { ask, run, Running } from "../harness.fixture.ts";
@@ -46,7 +47,7 @@ test("the settings of a member keep their meaning", async () => {
   const { flags } = await translated(...text.split(/\s+/));
   assert.deepEqual(flags, {
     name: "infra0",
-    dataDir: "/nowhere/x/member",
+    dataDir: path.normalize("/nowhere/x/member"),
     etcdAdvertiseUrls: "http://10.0.1.10:2379,http://127.0.0.1:2379",
     heartbeatMs: "50",
     electionMs: "1000",
@@ -283,8 +284,9 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   await until(async () => (await fetch(`http://${address}/health`)).ok);
   await until(async () => member.stderr.includes("ready to serve client requests"));
   await until(async () => /NotifyAccess=all[^]*systemd was not notified/.test(member.stderr));
-  member.child.kill("SIGTERM");
-  assert.equal(await member.exited, 0);
+  assert.match((await ask("status", "--data-dir", dataDir)).stdout, /etcd works/);
+  // Windows can only kill the member, which then has no exit status.
+  assert.equal(await member.terminate(), IS_WINDOWS ? null : 0);
   // Tools that generate unit files also list members that were added later, and switch the state to `existing` after
   // the first start.
   const later = ["--initial-cluster", `default=${any},other=http://127.0.0.1:1`];

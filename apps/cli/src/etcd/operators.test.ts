@@ -22,7 +22,7 @@ test("an http port that is opened for an etcd member gives a backup and changes 
   const backup = ["backup", file, "--endpoints", http];
   const add = ["members", "add", "n2", "--address", "127.0.0.1:9", "--endpoints", http];
   for (const command of [backup, add]) {
-    const ofOtherUser = await run(command, { env: { HOME: directory } });
+    const ofOtherUser = await run(command, { env: { HOME: directory, USERPROFILE: directory } });
     assert.match(ofOtherUser.stderr, /only with the operator token/);
   }
   assert.ok(!fs.existsSync(file));

@@ -4,6 +4,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { NEEDS_SHELL } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
 import { Job } from "./job.ts";
@@ -41,7 +42,7 @@ for (const script of ['timeout 100 "$@"; true', 'setsid "$@" &', 'env -i setsid 
 
 test(
   "ps finds the processes on a system without /proc",
-  { skip: !fs.existsSync("/bin/ps") && "needs ps" },
+  { skip: NEEDS_SHELL.skip || (!fs.existsSync("/bin/ps") && "needs ps") },
   async (t) => {
     const { existsSync } = fs;
     t.mock.method(
@@ -55,6 +56,6 @@ test(
   },
 );
 
-test("a job can leave processes in the background", async (t) => {
+test("a job can leave processes in the background", NEEDS_SHELL, async (t) => {
   assert.equal(await (await start(t, '"$@" &', true)).state, "");
 });

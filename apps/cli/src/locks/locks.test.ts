@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { connect } from "@quorate/client";
+import { NEEDS_SIGNALS } from "@quorate/testkit/platform";
 
 import { ask, Running } from "../harness.fixture.ts";
 import { startNode } from "./locks.fixture.ts";
@@ -9,7 +10,7 @@ import { startNode } from "./locks.fixture.ts";
 /** Prints its process id and its sequencer, and ignores SIGTERM. */
 const STUBBORN = `trap "echo stopping" TERM; echo $$ $QUORATE_SEQUENCER; while :; do sleep 0.1; done`;
 
-test("commands under a lock", async (t) => {
+test("commands under a lock", NEEDS_SIGNALS, async (t) => {
   const { urls } = await startNode(t);
   for (const [service, url] of Object.entries(urls)) {
     await t.test(

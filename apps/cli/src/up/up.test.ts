@@ -4,6 +4,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { IS_WINDOWS, NEEDS_SIGNALS } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
 import { alive, ask, run, Running } from "../harness.fixture.ts";
@@ -104,8 +105,8 @@ test("a cluster of three", async (t) => {
       "delete\tjobs/1",
       "delete\tjobs/2",
     ]);
-    watcher.child.kill("SIGINT");
-    assert.equal(await watcher.exited, 0);
+    // Windows can only kill the watcher, which then has no exit status.
+    assert.equal(await watcher.interrupt(), IS_WINDOWS ? null : 0);
     const lease = await ask("kv", "put", "x", "y", "--lease", "beef", ...etcd);
     assert.equal(lease.status, 1);
     assert.match(
@@ -123,7 +124,7 @@ test("a cluster of three", async (t) => {
   await t.test("a node that is killed is restarted and serves again", async () => {
     process.kill(nodes[0]!.pid, "SIGKILL");
     const exited = await up.event("exited");
-    assert.deepEqual([exited["name"], exited["signal"]], ["n1", "SIGKILL"]);
+    assert.deepEqual([exited["name"], exited["signal"]], ["n1", IS_WINDOWS ? null : "SIGKILL"]);
     const restarted = await up.event("restarted");
     assert.equal(restarted["name"], "n1");
     assert.notEqual(restarted["pid"], nodes[0]!.pid);
@@ -142,7 +143,7 @@ test("a cluster of three", async (t) => {
     assert.ok(!members.stdout.includes("n3"), members.stdout);
   });
 
-  await t.test("SIGINT stops every node, also if npm repeats it", async () => {
+  await t.test("SIGINT stops every node, also if npm repeats it", NEEDS_SIGNALS, async () => {
     up.child.kill("SIGINT");
     await new Promise(setImmediate);
     up.child.kill("SIGINT");
@@ -151,7 +152,7 @@ test("a cluster of three", async (t) => {
     await up.event("stopped");
   });
 
-  await t.test("the other members restart without the removed one", async (t) => {
+  await t.test("the other members restart without the removed one", NEEDS_SIGNALS, async (t) => {
     const again = new Running(t, ["up", "--json", "--data-dir", dataDir, "--port-base", "0"]);
     const present = (await again.event("ready"))["nodes"] as readonly ReadyNode[];
     assert.deepEqual(

@@ -47,7 +47,7 @@ test("a keyring file is a JSON array with the primary key first, readable by its
     encodeBase64(key(1)),
     encodeBase64(key(2)),
   ]);
-  assert.equal(fs.statSync(file).mode & 0o777, 0o600);
+  if (process.platform !== "win32") assert.equal(fs.statSync(file).mode & 0o777, 0o600);
   assert.deepEqual(readKeyring(file).list(), [key(1), key(2)]);
   fs.writeFileSync(file, `${encodeBase64(key(3))}\n`);
   assert.deepEqual(readKeyring(file).list(), [key(3)], "a file may contain a single key");

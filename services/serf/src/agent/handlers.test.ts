@@ -7,6 +7,7 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 
 import type { Member } from "@quorate/gossip";
+import { NEEDS_SHELL } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
 
@@ -78,7 +79,7 @@ test("filters have Serf's syntax", () => {
   ]);
 });
 
-test("a script receives a user event in its environment and its input", async (t) => {
+test("a script receives a user event in its environment and its input", NEEDS_SHELL, async (t) => {
   const { handlers, lines } = rig(
     t,
     'echo "$SERF_EVENT $SERF_SELF_NAME $SERF_SELF_ROLE $SERF_TAG_DATA_CENTER $SERF_USER_EVENT $SERF_USER_LTIME $(cat)" >> FILE',
@@ -88,7 +89,7 @@ test("a script receives a user event in its environment and its input", async (t
   assert.deepEqual(lines(), ["user me web east deploy 7 v1"]);
 });
 
-test("a script receives one line per member, with tabs", async (t) => {
+test("a script receives one line per member, with tabs", NEEDS_SHELL, async (t) => {
   const { handlers, lines } = rig(t, "member-join=cat >> FILE");
   const other: Member = { ...self, name: "o\tther", address: "[fe80::2]:1", tags: {} };
   handlers.handle({ type: "members", change: "join", members: [self, other] });
@@ -99,21 +100,25 @@ test("a script receives one line per member, with tabs", async (t) => {
   ]);
 });
 
-test("the output of a query's handler is the response, unless it fails or is empty", async (t) => {
-  const { handlers, answers } = rig(
-    t,
-    'query:load=echo "$SERF_QUERY_NAME $SERF_QUERY_LTIME"; cat',
-    "query=echo not this; exit 3",
-    "query:load=true",
-    "user=echo not this either",
-  );
-  handlers.handle(query);
-  handlers.handle(user("x"));
-  await until("it answered", () => answers.length === 1);
-  assert.deepEqual(answers, ["load 8\nnow\n"]);
-});
+test(
+  "the output of a query's handler is the response, unless it fails or is empty",
+  NEEDS_SHELL,
+  async (t) => {
+    const { handlers, answers } = rig(
+      t,
+      'query:load=echo "$SERF_QUERY_NAME $SERF_QUERY_LTIME"; cat',
+      "query=echo not this; exit 3",
+      "query:load=true",
+      "user=echo not this either",
+    );
+    handlers.handle(query);
+    handlers.handle(user("x"));
+    await until("it answered", () => answers.length === 1);
+    assert.deepEqual(answers, ["load 8\nnow\n"]);
+  },
+);
 
-test("a response has the last 8 KiB of the output", async (t) => {
+test("a response has the last 8 KiB of the output", NEEDS_SHELL, async (t) => {
   const { handlers, answers } = rig(t, "head -c 100000 /dev/zero | tr '\\0' x; printf end");
   handlers.handle(query);
   await until("it answered", () => answers.length === 1);
@@ -121,7 +126,7 @@ test("a response has the last 8 KiB of the output", async (t) => {
   assert.ok(answers[0]!.endsWith("xend"));
 });
 
-test("events are handled one after the other, in order", async (t) => {
+test("events are handled one after the other, in order", NEEDS_SHELL, async (t) => {
   const { handlers, lines } = rig(
     t,
     'echo "in $SERF_USER_EVENT" >> FILE; sleep 0.02; echo "out $SERF_USER_EVENT" >> FILE',
@@ -131,13 +136,20 @@ test("events are handled one after the other, in order", async (t) => {
   assert.deepEqual(lines(), ["in a", "out a", "in b", "out b", "in c", "out c"]);
 });
 
-test("events are dropped if a handler hangs and its queue is full", async (t) => {
+test("events are dropped if a handler hangs and its queue is full", NEEDS_SHELL, async (t) => {
   const { handlers, lines, file } = rig(t, "echo $$ >> FILE; exec sleep 1000");
   for (let i = 0; i < 3000; i++) handlers.handle(user("x"));
   assert.equal(handlers.dropped, 3000 - 1024 - 1);
   await until("the first runs", () => lines().length === 1);
   handlers.stop();
   process.kill(Number(fs.readFileSync(file, "utf8")));
+});
+
+test("a script runs in the system's own shell", async (t) => {
+  const { handlers, answers } = rig(t, "query=echo hello");
+  handlers.handle(query);
+  await until(() => answers.length > 0);
+  assert.equal(answers[0]?.trim(), "hello");
 });
 
 test("a webhook receives the event as JSON, and its answer to a query is the response", async (t) => {

@@ -61,7 +61,9 @@ test("zoo.cfg stays readable only by its owner", async (t) => {
   const file = configure(t);
   chmodSync(file, 0o600);
   await writeDynamicConfig(file, 2, `${LINES}\nversion=10000000a`);
-  for (const written of [file, `${file}.bak`]) assert.equal(statSync(written).mode & 0o777, 0o600);
+  // Windows has no permission bits.
+  const checked = process.platform === "win32" ? [] : [file, `${file}.bak`];
+  for (const written of checked) assert.equal(statSync(written).mode & 0o777, 0o600);
 });
 
 test("a server that is removed keeps the members that can add it again", async (t) => {

@@ -8,6 +8,7 @@ import { inspect } from "node:util";
 
 import { Authority } from "@quorate/testkit/authority";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { NEEDS_SHELL } from "@quorate/testkit/platform";
 
 import { jvmOptions } from "./jvm-options.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
@@ -181,31 +182,35 @@ test("what ZooKeeper would not read has no effect, and is reported", (t) => {
   }
 });
 
-test("options of the JVM come from the variables and scripts of zkServer.sh, in its order", (t) => {
-  const directory = temporaryDirectory(t);
-  const file = path.join(directory, "zoo.cfg");
-  writeFileSync(file, `dataDir=${directory}\nclientPort=1\nmaxCnxns=4`);
-  const script =
-    'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
-  writeFileSync(path.join(directory, "java.env"), script);
-  const options = jvmOptions(file, {
-    PATH: process.env["PATH"],
-    SERVER_JVMFLAGS: "-XX:+UseG1GC -Dzookeeper.maxCnxns=1",
-    JVMFLAGS: " -Djute.maxbuffer=3\n-javaagent:exporter.jar=7071:rules.yml",
-    ZK_SERVER_HEAP: "512",
-    JMXPORT: "9999",
-  });
-  const { flags, notes } = readZooConfig(file, options);
-  const { zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections } = flags;
-  assert.deepEqual(
-    [zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections],
-    [3, true, 4],
-  );
-  assert.match(
-    notes.join(),
-    /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
-  );
-});
+test(
+  "options of the JVM come from the variables and scripts of zkServer.sh, in its order",
+  NEEDS_SHELL,
+  (t) => {
+    const directory = temporaryDirectory(t);
+    const file = path.join(directory, "zoo.cfg");
+    writeFileSync(file, `dataDir=${directory}\nclientPort=1\nmaxCnxns=4`);
+    const script =
+      'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
+    writeFileSync(path.join(directory, "java.env"), script);
+    const options = jvmOptions(file, {
+      PATH: process.env["PATH"],
+      SERVER_JVMFLAGS: "-XX:+UseG1GC -Dzookeeper.maxCnxns=1",
+      JVMFLAGS: " -Djute.maxbuffer=3\n-javaagent:exporter.jar=7071:rules.yml",
+      ZK_SERVER_HEAP: "512",
+      JMXPORT: "9999",
+    });
+    const { flags, notes } = readZooConfig(file, options);
+    const { zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections } = flags;
+    assert.deepEqual(
+      [zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections],
+      [3, true, 4],
+    );
+    assert.match(
+      notes.join(),
+      /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
+    );
+  },
+);
 
 test("options also come from the variables of Kafka's script, of Debian's service and of Java", (t) => {
   const directory = temporaryDirectory(t);
