@@ -20,3 +20,8 @@ export const NEEDS_OWN_ADDRESS: Needs = {
   skip: process.platform === "darwin" && "macOS has no loopback address but 127.0.0.1",
 };
 export const NEEDS_WINDOWS: Needs = { skip: !IS_WINDOWS && "only Windows behaves like this" };
+
+/** Escapes a path for a Java properties file such as `zoo.cfg`, in which a single backslash begins an escape sequence. */
+export function inProperties(file: string): string {
+  return file.replaceAll("\\", "\\\\");
+}

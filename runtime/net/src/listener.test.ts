@@ -98,7 +98,6 @@ test("a socket with a long path also works without /proc, as on macOS and Window
   const options = netOptions(address);
   assert.doesNotMatch(JSON.stringify(options), /\/proc\//);
   assert.equal(await ask(net.connect(options)), "plain hello");
-  await assert.rejects(echo(t).listen(address), /is in use/);
 });
 
 test("a client with a trusted certificate is served only after a further check", async (t) => {

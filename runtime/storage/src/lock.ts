@@ -208,6 +208,8 @@ function bootOf(): string {
 }
 
 function readText(path: string): string | undefined {
+  // On Windows, `/proc` would be an ordinary folder on the current drive.
+  if (process.platform === "win32") return undefined;
   try {
     return fs.readFileSync(path, "utf8");
   } catch {

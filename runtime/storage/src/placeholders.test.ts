@@ -218,7 +218,7 @@ function unreadable(disk: SimulatedDisk, path: string, from: number, to: number)
   return {
     open: (name, mode, done) =>
       disk.open(name, mode, (error, file) => {
-        if (file !== undefined && name === path) {
+        if (file !== undefined && name.replaceAll("\\", "/") === path) {
           const read = file.read.bind(file);
           file.read = (into, length, position, got) => {
             if (position >= to || position + length <= from) read(into, length, position, got);

@@ -9,6 +9,7 @@ import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
 import { Authority } from "@quorate/testkit/authority";
+import { inProperties } from "@quorate/testkit/platform";
 import { run } from "@quorate/testkit/programs";
 
 import { mutualTls } from "../../../runtime/host/dist/index.js";
@@ -51,11 +52,16 @@ async function configure(
   const { status, stderr } = await run("openssl", ["pkcs12", "-export", ...files, ...flags]);
   assert.equal(status, 0, stderr);
   const stores = ["ssl", "ssl.quorum"].flatMap((prefix) => [
-    `${prefix}.keyStore.location=${directory}/keys.p12`,
-    `${prefix}.keyStore.passwordPath=${directory}/password`,
-    `${prefix}.trustStore.location=${directory}/trust.pem`,
+    `${prefix}.keyStore.location=${inProperties(directory)}/keys.p12`,
+    `${prefix}.keyStore.passwordPath=${inProperties(directory)}/password`,
+    `${prefix}.trustStore.location=${inProperties(directory)}/trust.pem`,
   ]);
-  const lines = [`dataDir=${directory}`, "secureClientPort=2281", "sslQuorum=true", ...stores];
+  const lines = [
+    `dataDir=${inProperties(directory)}`,
+    "secureClientPort=2281",
+    "sslQuorum=true",
+    ...stores,
+  ];
   writeFileSync(path.join(directory, "zoo.cfg"), lines.join("\n"));
   return readZooConfig(path.join(directory, "zoo.cfg"));
 }

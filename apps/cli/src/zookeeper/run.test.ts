@@ -8,6 +8,7 @@ import { test, type TestContext } from "node:test";
 import { setImmediate } from "node:timers/promises";
 
 import { Group } from "@quorate/host";
+import { inProperties } from "@quorate/testkit/platform";
 import { readZooConfig } from "@quorate/zookeeper";
 
 import type { Terminal } from "../terminal/terminal.ts";
@@ -25,7 +26,7 @@ function prepare(t: TestContext, ...lines: readonly string[]) {
     "root.logger=OFF",
     "standaloneEnabled=false",
   ];
-  writeFileSync(file, [`dataDir=${dataDir}`, ...usual, ...lines].join("\n"));
+  writeFileSync(file, [`dataDir=${inProperties(dataDir)}`, ...usual, ...lines].join("\n"));
   writeFileSync(path.join(dataDir, "myid"), "1");
   const run = (stop: AbortController, print: (line: string) => void = () => {}) => {
     // The cast is safe because the server only calls `write` and `warn`.

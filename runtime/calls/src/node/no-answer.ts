@@ -27,6 +27,9 @@ interface Attempt {
   readonly tls?: object | undefined;
 }
 
+/** The first byte of a TLS record that holds an alert. */
+const TLS_ALERT = 21;
+
 /** Errors that occur before the request is sent. */
 const UNSENT = new Set([
   "ECONNREFUSED",
@@ -52,9 +55,18 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   // The server closed the connection during the TLS handshake. The client's certificate cannot be the cause, because
   // the server checks it only after the handshake.
   if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
-  if (code === "ECONNRESET")
+  if (code === "ECONNRESET" || isTlsAlert(error))
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
   return because(error instanceof Error ? connectFault(error) : String(error), UNSENT.has(code));
+}
+
+/**
+ * Whether a plain HTTP request was answered with a TLS alert. Servers with a recent OpenSSL send one before they close the
+ * connection, and Node's parser then reports only that the response is not HTTP.
+ */
+function isTlsAlert(error: unknown): boolean {
+  const packet = error instanceof Error && "rawPacket" in error ? error.rawPacket : undefined;
+  return packet instanceof Uint8Array && packet[0] === TLS_ALERT;
 }
 
 /**

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
 
 import type { SerfVocabulary } from "@quorate/gossip";
 import { encode, MalformedInput } from "@quorate/kernel";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
 
@@ -28,14 +28,12 @@ const RECORDS: readonly Line[] = [
 const silent = pino({ level: "silent" });
 
 function place(t: TestContext): string {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-snapshot-"));
-  t.after(() => fs.rmSync(directory, { recursive: true }));
-  return path.join(directory, "serf.snapshot");
+  return path.join(temporaryDirectory(t), "serf.snapshot");
 }
 
 function open(t: TestContext, file: string): SnapshotFile {
   const snapshot = new SnapshotFile(file, silent, () => {});
-  t.after(() => snapshot.close());
+  atEnd(t, () => snapshot.close());
   return snapshot;
 }
 
@@ -131,4 +129,6 @@ test("a restarted agent rejoins the members of its snapshot", async (t) => {
     () => again.service.agent.members().length === 2,
     20_000,
   );
+  // Close the snapshot before its directory is removed, which Windows would refuse otherwise.
+  again.service.stop();
 });

@@ -12,6 +12,8 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { inProperties } from "@quorate/testkit/platform";
+
 import { writeDynamicConfig } from "./dynamic-config.ts";
 import { readZooConfig } from "./zoo-config.ts";
 
@@ -29,7 +31,7 @@ function configure(t: TestContext): string {
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(path.join(directory, "myid"), "2");
   const file = path.join(directory, "zoo.cfg");
-  writeFileSync(file, STATIC.replace("DIR", directory));
+  writeFileSync(file, STATIC.replace("DIR", inProperties(directory)));
   return file;
 }
 
@@ -41,7 +43,9 @@ test("a change of the members is written to a dynamic file, from which the next 
   assert.equal(readFileSync(dynamic, "utf8"), LINES);
   assert.equal(readFileSync(`${file}.bak`, "utf8"), original);
   const kept = original.split("\n").slice(0, 3).join("\n");
-  assert.equal(readFileSync(file, "utf8"), `${kept}\n\ndynamicConfigFile=${dynamic}\n`);
+  // The colon after a drive letter is escaped, too.
+  const written = readFileSync(file, "utf8").replace("\\:", ":");
+  assert.equal(written, `${kept}\n\ndynamicConfigFile=${inProperties(dynamic)}\n`);
   const { servers, client, notes } = readZooConfig(file);
   assert.deepEqual(
     servers.map(({ id, host, isObserver }) => [id, host, isObserver]),

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 
 import { Authority } from "@quorate/testkit/authority";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
-import { NEEDS_SHELL } from "@quorate/testkit/platform";
+import { NEEDS_SHELL, inProperties } from "@quorate/testkit/platform";
 
 import { jvmOptions } from "./jvm-options.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
@@ -188,7 +188,7 @@ test(
   (t) => {
     const directory = temporaryDirectory(t);
     const file = path.join(directory, "zoo.cfg");
-    writeFileSync(file, `dataDir=${directory}\nclientPort=1\nmaxCnxns=4`);
+    writeFileSync(file, `dataDir=${inProperties(directory)}\nclientPort=1\nmaxCnxns=4`);
     const script =
       'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
     writeFileSync(path.join(directory, "java.env"), script);
@@ -227,7 +227,7 @@ test("options also come from the variables of Kafka's script, of Debian's servic
 test("ZOO_LOG_DIR is named as having no effect", (t) => {
   const directory = temporaryDirectory(t);
   const file = path.join(directory, "zoo.cfg");
-  writeFileSync(file, `dataDir=${directory}\nclientPort=1`);
+  writeFileSync(file, `dataDir=${inProperties(directory)}\nclientPort=1`);
   const { notes } = readZooConfig(file, jvmOptions(file, { ZOO_LOG_DIR: "/my logs" }));
   assert.match(notes.join("\n"), /^\S*log\.dir: no effect: .*$/);
 });

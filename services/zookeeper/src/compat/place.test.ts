@@ -5,6 +5,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { HttpPort } from "@quorate/http";
+import { inProperties } from "@quorate/testkit/platform";
 
 import { markConverted } from "../migration/conversion.ts";
 import { type ServerPlacement, queryPlace, savedPlace } from "./place.ts";
@@ -34,7 +35,7 @@ function configure(t: TestContext, electionPorts: readonly number[]): ZooConfig 
     (port, i) => `server.${i + 1}=${HOST}:${i + 10}:${port}`,
   );
   const file = path.join(dataDir, "zoo.cfg");
-  writeFileSync(file, [`dataDir=${dataDir}`, "clientPort=1", ...servers].join("\n"));
+  writeFileSync(file, [`dataDir=${inProperties(dataDir)}`, "clientPort=1", ...servers].join("\n"));
   return readZooConfig(file);
 }
 

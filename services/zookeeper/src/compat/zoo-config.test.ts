@@ -5,6 +5,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { Authority } from "@quorate/testkit/authority";
+import { inProperties } from "@quorate/testkit/platform";
 
 import { ZooConfigError } from "./config-error.ts";
 import { parseJaasUsers } from "./jaas.ts";
@@ -23,7 +24,7 @@ function configure(t: TestContext, text: string, id: string = "2"): string {
   writeFileSync(path.join(directory, "myid"), id);
   writeFileSync(path.join(directory, "store"), key + cert);
   const file = path.join(directory, "zoo.cfg");
-  writeFileSync(file, text.replaceAll("DIR", directory));
+  writeFileSync(file, text.replaceAll("DIR", inProperties(directory)));
   return file;
 }
 
