@@ -59,6 +59,7 @@ class FakeMember {
     stats: {},
     counters: {},
   };
+  onOperation: () => void = () => {};
   private contact = "";
 
   async listen(t: TestContext): Promise<void> {
@@ -67,6 +68,7 @@ class FakeMember {
         if (request.method === "GET") return void response.end(JSON.stringify(this.report));
         this.received.push(`${request.url} ${await text(request)}`);
         this.add(listed("n4", "127.0.0.1:7561"));
+        this.onOperation();
         response.end("{}");
       },
     });
@@ -80,12 +82,18 @@ class FakeMember {
   }
 
   /** Starts a join with two contacts: first an address that is down, and then this member. */
-  join(name: string, onWait: (what: string) => void = () => {}, host: string = self.host) {
+  join(
+    name: string,
+    onWait: (what: string) => void = () => {},
+    host: string = self.host,
+    joinAs?: string,
+  ) {
     const stop = new AbortController();
     const joining = join({
       self: { ...self, name, host },
       contacts: ["127.0.0.1:2", this.contact],
       request: { timeoutMs: 60_000 },
+      joinAs,
       onWait,
       signal: stop.signal,
     });
@@ -180,4 +188,21 @@ test("a waiting node can be stopped, and asks for an address if it listens on al
   const { joining, stop } = member.join("n4", onWait, "0.0.0.0");
   assert.equal(await joining, undefined);
   assert.match(wait, / --address HOST:7561 /);
+});
+
+test("with --join-as a node adds itself, and repeats that while a group lacks it", async (t) => {
+  const member = new FakeMember();
+  await member.listen(t);
+  const [without, within] = [[], ["n4"]].map((promotable) => (name: string) => {
+    return { ...group(name), voters: ["n1"], promotable };
+  });
+  const steps = [
+    [within!("etcd"), without!("chubby")],
+    [within!("etcd"), within!("chubby")],
+  ];
+  member.onOperation = () => (member.report = { ...member.report, groups: steps.shift()! });
+  await member.join("n4", undefined, "0.0.0.0", "127.0.0.1:7561").joining;
+  const request = '/members/add {"name":"n4","address":"127.0.0.1:7561"}';
+  assert.deepEqual(member.received, [request, request]);
+  await assert.rejects(member.join("old", undefined, "0.0.0.0", "a:7561").joining, /was removed/);
 });

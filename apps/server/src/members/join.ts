@@ -4,6 +4,8 @@
  *
  * An operator may have added a member by address only (an "unstarted member"). The node with that address then claims
  * the slot. This is the only way to join under the name of a removed member.
+ *
+ * With `--join-as`, the node acts as its own operator and adds itself. That is how the Helm chart grows a cluster.
  */
 
 import os from "node:os";
@@ -33,13 +35,16 @@ export interface JoinOptions extends WaitOptions {
    * lost its disk.
    */
   readonly mayRejoin?: boolean;
+  /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
+  readonly joinAs?: string | undefined;
 }
 
 export interface JoinedCluster extends SavedCluster {
   readonly kept: KeptSettings;
 }
 
-const CLAIM_MS = 10_000;
+/** Timeout for a request that changes the members. */
+const CHANGE_MS = 10_000;
 
 /**
  * Resolves to the cluster's description once the node is a member, or to undefined if the signal aborts first.
@@ -68,11 +73,8 @@ async function attempt(options: JoinOptions): Promise<Step> {
 }
 
 /** Decides how to continue, given the report of a member at `http`. */
-async function proceed(
-  report: NodeReport,
-  http: string,
-  { self, request, mayRejoin = false }: JoinOptions,
-): Promise<Step> {
+async function proceed(report: NodeReport, http: string, options: JoinOptions): Promise<Step> {
+  const { self, request, mayRejoin = false, joinAs } = options;
   const { name, port } = self;
   const refuse = (reason: string) => new ServerError({ code: "node", node: name, reason });
   const founders = report.founders.map((founder) => founder.name);
@@ -83,10 +85,14 @@ async function proceed(
     );
   }
   if (own !== undefined) {
-    if (parseAddress(own.peer)?.port === port) return { type: "done", value: report };
-    throw refuse(
-      `was added at ${own.peer}, but its peer port is ${port}: start it with another --port-base, or remove it and add it under another name`,
-    );
+    if (parseAddress(own.peer)?.port !== port) {
+      throw refuse(
+        `was added at ${own.peer}, but its peer port is ${port}: start it with another --port-base, or remove it and add it under another name`,
+      );
+    }
+    // A member is added to one group after another, so an earlier request may have stopped halfway.
+    const isHalfAdded = joinAs !== undefined && isMissingFromGroup(own.name, report);
+    return isHalfAdded ? addSelf(http, options) : { type: "done", value: report };
   }
   const unstarted = await unstartedMemberFor(self, report.members);
   const inLog = unusedName(name, [...founders, ...report.removed]);
@@ -96,6 +102,7 @@ async function proceed(
     );
   }
   if (unstarted === undefined) {
+    if (joinAs !== undefined) return addSelf(http, options);
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
     const command = `quorate members add ${name} --address ${address} --endpoints ${http}`;
     return waiting(`being added: ${command}`);
@@ -104,7 +111,7 @@ async function proceed(
     http,
     "/members/claim",
     { name: inLog, unstarted },
-    { ...request, timeoutMs: CLAIM_MS },
+    { ...request, timeoutMs: CHANGE_MS },
   );
   // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
   return waiting(
@@ -112,6 +119,26 @@ async function proceed(
       ? "the cluster to accept it"
       : `its place in the cluster: ${http}: ${claimed.reason}`,
   );
+}
+
+function isMissingFromGroup(name: string, { groups }: NodeReport): boolean {
+  return groups.some(({ voters, learners, promotable }) => {
+    return voters.length > 0 && ![...voters, ...learners, ...promotable].includes(name);
+  });
+}
+
+/**
+ * Asks the member at `http` to add this node, as `quorate members add` does. The node begins as a learner, and the
+ * leader makes it a voter once it has caught up. The next status report shows whether the request succeeded.
+ */
+async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Promise<Step> {
+  const body = { name: self.name, address: joinAs };
+  const added = await callOperation(http, "/members/add", body, {
+    ...request,
+    timeoutMs: CHANGE_MS,
+  });
+  const failure = added.type === "done" ? "" : ` (${http}: ${added.reason})`;
+  return waiting(`the cluster to add it${failure}`);
 }
 
 /**

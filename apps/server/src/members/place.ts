@@ -41,7 +41,8 @@ export async function findPlace(
   if (settings.membership !== "joining") return settings;
   const { name, host, portOf, join: contacts } = settings;
   const self = { name, host, port: portOf(PEER) };
-  const cluster = await join({ self, contacts, request, mayRejoin, ...waiting });
+  const joinAs = settings.joinAs || undefined;
+  const cluster = await join({ self, contacts, request, mayRejoin, joinAs, ...waiting });
   if (cluster === undefined) return undefined;
   return {
     ...withKept(joined(settings, cluster), cluster.kept, "the cluster"),
@@ -73,8 +74,14 @@ async function readyToRejoin(
   if (aside !== undefined) onWait(`a new copy of its data; the rejected one is now in ${aside}`);
   // Skip the search for the cluster if the node runs with etcd's or ZooKeeper's flags. Such a node cannot query the
   // other members' HTTP ports, and its start command has already found the cluster.
-  if (membership === "joining" || settings.listeners !== undefined) return settings;
-  if ((await DataDirectory.identityOf(dataDir)) !== undefined) return settings;
+  if (settings.listeners !== undefined) return settings;
+  const hasData = (await DataDirectory.identityOf(dataDir)) !== undefined;
+  // An initial member can be given `--join` as well as `--cluster`, so that it never founds a second cluster after
+  // losing its disk. While it has its data it must not wait for the others, because after a power cut all would wait.
+  if (hasData && membership === "joining" && settings.cluster.length > 1) {
+    return { ...settings, membership: "founder" };
+  }
+  if (hasData || membership === "joining") return settings;
   const contacts = await membersOfOtherCluster(settings, request);
   return contacts.length === 0 ? settings : { ...settings, join: contacts, membership: "joining" };
 }

@@ -3,7 +3,7 @@
 import { isIP } from "node:net";
 
 import { givenName, type NodeOptions, type PeerTls, type SharedSetting } from "@quorate/host";
-import { isLoopback } from "@quorate/net";
+import { isLoopback, parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
@@ -106,6 +106,7 @@ export function nodeSettings(
   const alone = { name: values.name, host: ofOriginal.host ?? values.host, port: portOf(PEER) };
   const cluster = values.cluster.length === 0 ? [alone] : values.cluster;
   checkMembership(resolved, cluster, ofOriginal.listeners === undefined ? alone.port : undefined);
+  checkJoinAs(resolved, alone.port, isFounder);
   checkTimes(resolved);
   const [lonely] = servicesForOneNode(values.services, sources);
   if (lonely !== undefined && cluster.length > 1) {
@@ -144,6 +145,19 @@ export function nodeSettings(
     if (!given("host")) checkReach(complete);
   }
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
+}
+
+/** Refuses a `--join-as` that would have no effect, or that would add a member at a port where nothing listens. */
+function checkJoinAs({ values, sourceOf }: ResolvedNode, port: number, isFounder: boolean): void {
+  if (values.joinAs === "") return;
+  const source = sourceOf("joinAs");
+  if (isFounder) {
+    const reason = `${source} also needs --join, with the addresses of some members`;
+    throw new ServerError({ code: "settings", reason });
+  }
+  if (parseAddress(values.joinAs)?.port === port) return;
+  const allowed = `an address with this node's peer port, which is ${port}`;
+  throw new ServerError({ code: "setting", source, value: values.joinAs, allowed });
 }
 
 function checkAddresses(members: readonly Member[], { name, host, port }: Member): void {

@@ -304,3 +304,11 @@ test("all services can be selected at once, and each has its own settings", () =
   assert.deepEqual(settings.ofService.get("serf"), { gossipKeyFile: "" });
   assert.match(refusedNode({ quotaBytes: "few" }), /^--quota-bytes is "few", but must be a whole/);
 });
+
+test("--join-as needs --join, an address that others can use, and the node's peer port", () => {
+  const refusalOf = (flags: object) =>
+    refusal(() => nodeSettings({ flags: { ...base, ...flags } }));
+  assert.match(refusalOf({ joinAs: "a:7501" }), /--join-as also needs --join/);
+  assert.match(refusalOf({ join: "b:7501", joinAs: "0.0.0.0:7501" }), /other members can connect/);
+  assert.match(refusalOf({ join: "b:7501", joinAs: "a:7601" }), /peer port, which is 7501/);
+});

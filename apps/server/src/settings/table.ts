@@ -25,7 +25,7 @@ import {
   serviceChoices,
   USUAL_SERVICES,
 } from "../catalogue.ts";
-import { NODE_NAME, parseCluster } from "../members/members.ts";
+import { isAnyAddress, NODE_NAME, parseCluster } from "../members/members.ts";
 import { LAST_PORT_BASE, NODE_PORTS } from "../ports.ts";
 
 const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
@@ -38,6 +38,7 @@ export interface NodeSettings {
   readonly portBase: number;
   readonly cluster: readonly Member[];
   readonly join: readonly string[];
+  readonly joinAs: string;
   readonly rejoin: boolean;
   readonly clusterToken: string;
   readonly services: readonly string[];
@@ -130,6 +131,17 @@ export const nodeTable: SettingTable<NodeSettings> = {
       return areAddresses ? contacts : undefined;
     }),
     fallback: [],
+    isPerNode: true,
+  },
+  joinAs: {
+    argument: "<address>",
+    description:
+      "with --join, add this node to the cluster at this peer address (HOST:PEERPORT) instead of waiting for quorate members add; needs the operator token",
+    ...text("HOST:PEERPORT, at which the other members can connect to this node", (address) => {
+      const host = parseAddress(address)?.host;
+      return host !== undefined && !isAnyAddress(host);
+    }),
+    fallback: "",
     isPerNode: true,
   },
   rejoin: {
