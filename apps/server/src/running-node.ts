@@ -521,6 +521,7 @@ export class RunningNode {
       let { members } = group;
       const report = (): void => {
         const { name, leader, term } = group.status();
+        if (leader !== undefined) this.reporter.availability.sawLeader(name, leader, term);
         this.options.onLeader?.({ group: name, leader: leader ?? null, term });
       };
       group.listen((output) => {

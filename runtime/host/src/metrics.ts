@@ -9,6 +9,7 @@ import type { ClusterClock } from "./cluster-clock.ts";
 import type { GroupStatus } from "./group/group.ts";
 import type { Probes } from "./health/probes.ts";
 import type { ScrubStatus } from "./health/scrub.ts";
+import { DISK_HANGS } from "./health/stall-watch.ts";
 import type { NodeGroup } from "./group/node-group.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -66,7 +67,7 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   [
     "quorate_group_differs",
     "Whether this node refuses clients because its state differs or is being replaced.",
-    ({ fault }) => (fault === "" ? 0 : 1),
+    ({ fault }) => (fault === "" || fault === DISK_HANGS ? 0 : 1),
   ],
   [
     "quorate_group_snapshot_received_bytes",

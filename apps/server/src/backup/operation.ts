@@ -13,6 +13,7 @@ import {
   type SavedState,
   yieldToRequests,
 } from "@quorate/host";
+import { SampledMetrics } from "@quorate/net/metrics";
 import { type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
@@ -25,11 +26,17 @@ import { writeBackup } from "./backup.ts";
 const SNAPSHOT_POLL_MS = 10;
 
 export function backupOperation(
-  node: Pick<Node, "groups" | "name" | "clusterId">,
+  node: Pick<Node, "groups" | "name" | "clusterId" | "metrics">,
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
   members: () => readonly KnownMember[],
 ): Operation {
   let isRunning = false;
+  let completed = 0;
+  new SampledMetrics(node.metrics.registry).counter(
+    "quorate_backups_total",
+    "Backups that this node has sent to their end.",
+    () => completed,
+  );
   async function* inBackground(
     frames: AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array, void> {
@@ -41,6 +48,7 @@ export function backupOperation(
         await yieldToRequests(node.groups, sliceMs);
         startMs = performance.now();
       }
+      completed++;
     } finally {
       isRunning = false;
     }

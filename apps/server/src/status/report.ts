@@ -9,6 +9,7 @@ import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
+import { Availability } from "./availability.ts";
 import { CertificateEnds } from "./certificate-ends.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
 import { Resources } from "./resources.ts";
@@ -28,6 +29,7 @@ const COUNTERS = {
 
 export class Reporter {
   phase: Phase = "starting";
+  readonly availability: Availability;
   readonly certificates: CertificateEnds;
   readonly resources: Resources;
   private readonly syncs = new RecentSyncs();
@@ -58,6 +60,7 @@ export class Reporter {
     this.definitions = definitions;
     this.services = supervisor.services;
     this.supervisor = supervisor;
+    this.availability = new Availability(node);
     this.certificates = new CertificateEnds(node);
     this.resources = new Resources(node, settings.dataDir, () => this.sizes().values());
     node.metrics.syncListeners.add(this.syncs.add);

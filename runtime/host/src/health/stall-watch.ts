@@ -11,6 +11,9 @@ const TICK_MS = 500;
  */
 const STALLED_TICKS = 6;
 
+/** The reason that a group gives for refusing clients while its disk hangs. */
+export const DISK_HANGS = "the disk of this node is not completing writes";
+
 export class StallWatch {
   /** The reason why the process cannot serve clients, or "" if it can. */
   fault = "";
@@ -24,8 +27,7 @@ export class StallWatch {
   start(isWaiting: () => boolean, onChange: () => void): void {
     this.timer = setInterval(() => {
       this.ticks = isWaiting() ? this.ticks + 1 : 0;
-      const fault =
-        this.ticks > STALLED_TICKS ? "the disk of this node is not completing writes" : "";
+      const fault = this.ticks > STALLED_TICKS ? DISK_HANGS : "";
       if (fault === this.fault) return;
       this.fault = fault;
       onChange();
