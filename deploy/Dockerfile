@@ -7,19 +7,25 @@ RUN rm -rf node_modules && npm run pack
 
 FROM node:22-bookworm-slim
 COPY --from=build /source/quorate-*.tgz /tmp/
-RUN npm install --global --no-audit --no-fund /tmp/quorate-*.tgz \
-  && rm -r /tmp/quorate-*.tgz /root/.npm \
-  && install -d -o node -g node -m 700 /var/lib/quorate /etc/quorate
+# The package's optional peer dependencies are Ethereum's libraries and the database drivers for transactions. With them,
+# the image can run every service. They come with prebuilt binaries, so no install script has to run.
+RUN peers=$(tar -xOf /tmp/quorate-*.tgz package/package.json \
+    | node -p 'Object.entries(JSON.parse(fs.readFileSync(0)).peerDependencies).map((peer) => peer.join("@")).join(" ")') \
+  && npm install --global --ignore-scripts --no-audit --no-fund --cache /tmp/npm /tmp/quorate-*.tgz $peers \
+  && rm -r /tmp/quorate-*.tgz /tmp/npm
+RUN install -d -o node -g node -m 700 /var/lib/quorate /etc/quorate
+COPY deploy/single-node.json /usr/local/etc/single-node.json
 USER 1000
 VOLUME /var/lib/quorate
 ENV QUORATE_DATA_DIR=/var/lib/quorate
 # The node creates the operator token at its first start, unless a file is mounted at this path.
 ENV QUORATE_OPERATOR_TOKEN_FILE=/etc/quorate/operator-token
 ENV QUORATE_HOST=0.0.0.0
-# Port 7500 serves status and operations, 7501 the other members, and 7502 etcd clients.
-EXPOSE 7500 7501 7502
+# docs/operating/containers.md says which port belongs to which service.
+EXPOSE 7500 7501 7502 7503 7505 7505/udp 7507 7508 7509/udp
 # The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["quorate"]
-CMD ["serve"]
+# Without arguments, the image runs a single node with every service. Variables override the settings in this file.
+CMD ["serve", "--config", "/usr/local/etc/single-node.json"]

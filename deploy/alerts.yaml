@@ -1,5 +1,67 @@
-# Rules for Prometheus, which scrapes /metrics at the HTTP port of each node. Give each cluster a job of its own.
+# Alerting rules for Prometheus, which scrapes /metrics at the HTTP port of each node. The rules tell clusters apart by the
+# `job` label, so give each cluster a job of its own. docs/operating/monitoring.md has a runbook entry for each alert.
 groups:
+  - name: quorate-availability
+    rules:
+      # This rule finds a cluster by the metrics that it used to report, so that it works whatever you have named the job.
+      - alert: QuorateClusterDown
+        expr: count by (job) (last_over_time(quorate_service_up[1d])) unless on (job) quorate_service_up
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus reaches no member of {{ $labels.job }}"
+      # The best-connected member decides, so that one isolated member does not report an outage of the whole cluster.
+      - alert: QuorateNoQuorum
+        expr: max by (job, group) (quorate_group_reachable_voters / quorate_group_voters) <= 0.5
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.group }} in {{ $labels.job }} accepts no writes, because no member reaches a majority of the voters"
+      - alert: QuorateNoLeader
+        expr: max by (job, group) (quorate_group_has_leader) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.group }} in {{ $labels.job }} accepts no writes, because it has no leader"
+      # The other members' view also covers a pod that no longer exists, for which Prometheus has no target. The delay
+      # is longer than an ordinary restart.
+      - alert: QuorateMemberDown
+        expr: max by (job, peer) (quorate_peer_up) == 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "no other member of {{ $labels.job }} can connect to {{ $labels.peer }}"
+      # While the group has no leader at all, QuorateNoLeader already says so for all members.
+      - alert: QuorateMemberNotServing
+        expr: quorate_group_serving == 0 and on (job, group) quorate_group_has_leader == 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot serve {{ $labels.group }}; its /health says why"
+      # A rolling restart of five members can move the leadership five times.
+      - alert: QuorateFrequentElections
+        expr: max by (job, group) (increase(quorate_group_leader_changes_total[15m])) >= 6
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }} in {{ $labels.job }} keeps changing its leader"
+      # These limits are a fifth of the default election timeout for the median, and all of it for the 99th percentile.
+      - alert: QuorateDiskSlow
+        expr: >-
+          histogram_quantile(0.5, rate(quorate_log_sync_duration_seconds_bucket[5m])) > 0.1
+          or histogram_quantile(0.99, rate(quorate_log_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to sync its log"
+      # The window suits one backup a day. The second line spares a cluster that is younger than the window.
+      - alert: QuorateBackupOld
+        expr: >-
+          sum by (job) (increase(quorate_backups_total[26h])) == 0
+          and on (job) last_over_time(quorate_backups_total[1d] offset 26h)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has not been backed up for more than a day"
+
   - name: quorate
     rules:
       - alert: QuorateServiceFailed

@@ -7,6 +7,8 @@ x-member: &member
   build:
     context: ..
     dockerfile: deploy/Dockerfile
+  # The image's default command runs a single node, so replace it.
+  command: [serve]
   restart: unless-stopped
   stop_grace_period: 15s
   # Allow three times the member's memory quota, plus 512 MiB.

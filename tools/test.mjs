@@ -100,6 +100,9 @@ const SUITES = {
       env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20", QUORATE_SECRETS_MB: "20" },
       except: [
         "client/dist/restores.",
+        "deploy/chart-lifecycle.",
+        "deploy/image.",
+        "deploy/outages.",
         "etcd/bump-revision.",
         "etcd/etcdctl-commands.",
         "etcd/kubernetes/isolated-leader.",

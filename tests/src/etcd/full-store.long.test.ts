@@ -12,13 +12,15 @@ import { until } from "@quorate/testkit/wait";
 const QUOTA = 1 << 20;
 const VALUE = Buffer.alloc(300_000);
 
-/** Returns the health probes in the Dockerfile and the Kubernetes manifest, as pairs of a port's name and a path. */
+/** Returns the health probes in the Dockerfile and the Helm chart, as pairs of a port's name and a path. */
 function probes(): readonly (readonly ["http" | "etcd", string])[] {
   const read = (file: string): string => {
     return fs.readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8");
   };
   const [, container = ""] = /:7500(\/health[^']*)'/.exec(read("Dockerfile")) ?? assert.fail();
-  const pod = read("kubernetes.yaml").matchAll(/httpGet: \{ path: "?([^\s"]+)"?, port: (\w+) \}/g);
+  const pod = read("chart/templates/members.yaml").matchAll(
+    /httpGet: \{ path: "?([^\s"]+)"?, port: (\w+) \}/g,
+  );
   return [
     ["http", container],
     ...Array.from(pod, ([, path = "", port]) => [port === "http" ? port : "etcd", path] as const),

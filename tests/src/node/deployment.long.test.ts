@@ -7,42 +7,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Etcd3 } from "etcd3";
-import { parse, parseAllDocuments } from "yaml";
+import { parse } from "yaml";
 
+import { IMAGE } from "../deploy/image.ts";
 import { connect } from "../etcd/client.ts";
 import { type Contained, Deployment, readDeployment } from "./deployment.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
-
-/** The last stage of the Dockerfile. */
-const IMAGE = snapshotOf(readDeployment("Dockerfile"));
-
-interface Image {
-  readonly entrypoint: readonly string[];
-  readonly command: readonly string[];
-  readonly healthCheck: readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
-  readonly volume: string;
-}
-
-function snapshotOf(file: string): Image {
-  const text = file
-    .replaceAll("\\\n", "")
-    .split(/^FROM /m)
-    .at(-1)!;
-  const argumentsOf = (instruction: string): readonly string[] => {
-    const [, list] = new RegExp(`^${instruction} .*?(\\[.*\\])$`, "m").exec(text) ?? [];
-    return JSON.parse(list ?? assert.fail(instruction)) as readonly string[];
-  };
-  const variables = text.matchAll(/^ENV (\w+)=(\S+)$/gm);
-  return {
-    entrypoint: argumentsOf("ENTRYPOINT"),
-    command: argumentsOf("CMD"),
-    healthCheck: argumentsOf("HEALTHCHECK"),
-    environment: Object.fromEntries(Array.from(variables, ([, name, value]) => [name, value])),
-    volume: /^VOLUME (\S+)$/m.exec(text)?.[1] ?? assert.fail("no volume"),
-  };
-}
 
 /** Writes a key, and retries while a leader is being elected. */
 function write(endpoint: string, key: string): Promise<boolean> {
@@ -116,21 +87,29 @@ async function rolesAt(http: string): Promise<Readonly<Record<string, Roles>>> {
 
 interface ComposeFile {
   readonly services: Readonly<
-    Record<string, { readonly environment: Readonly<Record<string, string>> }>
+    Record<
+      string,
+      {
+        readonly command: readonly string[];
+        readonly environment: Readonly<Record<string, string>>;
+      }
+    >
   >;
 }
 
 test("the members of the Compose file serve, and one returns after the loss of its volume", async () => {
   const { services } = parse(readDeployment("compose.yaml"), { merge: true }) as ComposeFile;
-  const contained = Object.entries(services).map(([name, { environment }]): [string, Contained] => [
-    name,
-    {
-      command: [...IMAGE.entrypoint, ...IMAGE.command],
-      environment: { ...IMAGE.environment, ...environment },
-      hostName: name,
-      mount: IMAGE.volume,
-    },
-  ]);
+  const contained = Object.entries(services).map(
+    ([name, { command, environment }]): [string, Contained] => [
+      name,
+      {
+        command: [...IMAGE.entrypoint, ...command],
+        environment: { ...IMAGE.environment, ...environment },
+        hostName: name,
+        mount: IMAGE.volume,
+      },
+    ],
+  );
   const deployment = new Deployment(new Map(contained));
   const isReady = async (name: string): Promise<boolean> => {
     return (await deployment.run(name, IMAGE.healthCheck)).status === 0;
@@ -139,81 +118,6 @@ test("the members of the Compose file serve, and one returns after the loss of i
     for (const [name] of contained) deployment.start(name);
     for (const [name] of contained) await deployment.ready(name, () => isReady(name));
     await losesVolume(deployment, ["n2", "n1", "n3"], isReady);
-  } finally {
-    await deployment.stop();
-  }
-});
-
-interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
-}
-
-interface StatefulSet {
-  readonly kind: string;
-  readonly metadata: { readonly name: string };
-  readonly spec: {
-    readonly replicas: number;
-    readonly serviceName: string;
-    readonly template: { readonly spec: { readonly containers: readonly [Container] } };
-  };
-}
-
-interface Container {
-  readonly args: readonly string[];
-  readonly env: readonly {
-    readonly name: string;
-    readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
-  }[];
-  readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly startupProbe: Probe;
-  readonly livenessProbe: Probe;
-  readonly readinessProbe: Probe;
-  readonly volumeMounts: readonly [{ readonly mountPath: string }];
-}
-
-/** The containers of a StatefulSet, by the names of their pods. */
-function podsOf({ metadata, spec }: StatefulSet): readonly (readonly [string, Contained])[] {
-  const [{ args, env, volumeMounts }] = spec.template.spec.containers;
-  return Array.from({ length: spec.replicas }, (_, ordinal) => {
-    const pod = `${metadata.name}-${ordinal}`;
-    const fields: Readonly<Record<string, string>> = { "metadata.name": pod };
-    const variables = env.map(({ name, value, valueFrom }) => {
-      return [name, value ?? fields[valueFrom?.fieldRef.fieldPath ?? ""] ?? assert.fail(name)];
-    });
-    return [
-      pod,
-      {
-        command: [...IMAGE.entrypoint, ...args],
-        environment: { ...IMAGE.environment, ...Object.fromEntries(variables) },
-        hostName: `${pod}.${spec.serviceName}`,
-        mount: volumeMounts[0].mountPath,
-      },
-    ];
-  });
-}
-
-test("the pods of the Kubernetes manifests become ready, also after the loss of a volume", async () => {
-  const documents = parseAllDocuments(readDeployment("kubernetes.yaml"));
-  const manifests = documents.map((document) => document.toJS() as StatefulSet);
-  const set = manifests.find(({ kind }) => kind === "StatefulSet") ?? assert.fail("no StatefulSet");
-  const [container] = set.spec.template.spec.containers;
-  const pods = podsOf(set);
-  const deployment = new Deployment(new Map(pods));
-  const passes = async (pod: string, { httpGet }: Probe): Promise<boolean> => {
-    const port = container.ports.find(({ name }) => name === httpGet.port)?.containerPort;
-    return (await fetch(`http://${deployment.host(pod)}:${port}${httpGet.path}`)).ok;
-  };
-  const isReady = async (pod: string): Promise<boolean> => {
-    const { startupProbe, livenessProbe, readinessProbe } = container;
-    if (!(await passes(pod, startupProbe))) return false;
-    assert.ok(await passes(pod, livenessProbe), "a node that has started is alive");
-    return passes(pod, readinessProbe);
-  };
-  try {
-    for (const [pod] of pods) deployment.start(pod);
-    for (const [pod] of pods) await deployment.ready(pod, () => isReady(pod));
-    await losesVolume(deployment, ["quorate-1", "quorate-0", "quorate-2"], isReady);
   } finally {
     await deployment.stop();
   }

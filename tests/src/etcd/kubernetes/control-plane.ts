@@ -16,9 +16,10 @@ import type { StackedMember } from "./stacked-member.ts";
 export const LONG_MS = 90_000;
 
 export class ControlPlane {
+  /** Path of the file that tells kubectl and helm how to reach the API server. */
+  readonly kubeconfig: string;
   private readonly host: string = ownAddress();
   private readonly directory: string;
-  private readonly kubeconfig: string;
   private readonly processes: Program[] = [];
 
   constructor(directory: string) {

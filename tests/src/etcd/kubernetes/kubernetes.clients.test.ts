@@ -9,7 +9,7 @@ import { after, describe, test } from "node:test";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
-import { readDeployment } from "../../node/deployment.ts";
+import { upgrade } from "../../deploy/helm.ts";
 import { ControlPlane, LONG_MS } from "./control-plane.ts";
 import { MEGABYTES, restartsWithSecrets } from "./large-secrets.ts";
 import { StackedMember } from "./stacked-member.ts";
@@ -49,17 +49,23 @@ void describe("Kubernetes", () => {
     assert.match(stderr, /it does not serve \/members\/remove/);
   });
 
-  test("deploy/kubernetes.yaml is valid, and controllers create its pods and claims", async () => {
+  test("the chart's pods pass the restricted policy, and the chart refuses to shrink", async () => {
     await plane.start(members);
-    await plane.kubectl(
-      ["apply", "--validate=strict", "-f", "-"],
-      readDeployment("kubernetes.yaml"),
-    );
+    await plane.kubectl([
+      "label",
+      "namespace/default",
+      "pod-security.kubernetes.io/enforce=restricted",
+    ]);
+    const install = (count: number): Promise<string> => {
+      return upgrade(plane, `members=${count},tls.enabled=true,backup.enabled=true`);
+    };
+    await install(5);
     const hasAll = async (): Promise<boolean> => {
       const names = await plane.kubectl(["get", "pods,persistentvolumeclaims", "-o", "name"]);
-      return names.match(/quorate-[012]$/gm)?.length === 6;
+      return names.match(/quorate-[0-4]$/gm)?.length === 10;
     };
-    await until("there are three pods and three claims", hasAll, LONG_MS);
+    await until("there are five pods and five claims", hasAll, LONG_MS);
+    await assert.rejects(install(3), /quorate cannot shrink to 3 members/);
   });
 
   test("a watch receives each change once and in order while each member is killed", () =>

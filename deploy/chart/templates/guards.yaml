@@ -1,0 +1,51 @@
+{{- /* Refuses the changes that would break a running cluster. `lookup` finds nothing under `helm template`. */}}
+{{- $name := include "quorate.name" . }}
+{{- $why := "the stopped pods would still count as voters, so the cluster could lose its quorum. To get a smaller cluster, restore a backup into a new release" }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $members := int .Values.members }}
+{{- /* The volumes outlive `helm uninstall`, so a further member's claim also shows that the cluster was larger. */}}
+{{- $claim := printf "data-%s-%d" $name $members }}
+{{- if or (gt (dig "spec" "replicas" 0 $running | int) $members) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- fail (printf "%s cannot shrink to %d members (see the pod %s-%d and its claim %s): %s" $name $members $name $members $claim $why) }}
+{{- end }}
+
+{{- if gt (dig "status" "readyReplicas" 0 $running | int) 0 }}
+{{- $files := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-files" $name) }}
+{{- $settings := dig "data" "node.json" "" $files }}
+{{- if and $settings (ne (hasKey (fromJson $settings) "certFile") .Values.tls.enabled) }}
+{{- fail "tls.enabled cannot change while the cluster runs, because the first restarted member could not reach the others: keep the value, or uninstall the release (which keeps the data) and install it again" }}
+{{- end }}
+{{- end }}
+
+{{- if .Values.admissionPolicy }}
+{{- $policy := printf "%s.%s.no-shrinking" $name .Release.Namespace }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $policy }}
+  # Keep the policy during a rollback to a revision without it, which might otherwise be the one that shrinks the cluster.
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  matchConstraints:
+    namespaceSelector:
+      matchLabels: { kubernetes.io/metadata.name: {{ quote .Release.Namespace }} }
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [statefulsets, statefulsets/scale]
+        resourceNames: [{{ $name }}]
+  validations:
+    # A Scale object omits `replicas` when it is 0.
+    - expression: object.spec.?replicas.orValue(0) >= oldObject.spec.?replicas.orValue(0)
+      message: {{ printf "%s cannot shrink: %s" $name $why | quote }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $policy }}
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  policyName: {{ $policy }}
+  validationActions: [Deny]
+{{- end }}

@@ -1,0 +1,129 @@
+{{- $name := include "quorate.name" . }}
+{{- $hostNames := list (include "quorate.hostNames" (list . (printf "$(QUORATE_NAME).%s" $name))) (include "quorate.hostNames" (list . (printf "%s-client" $name))) }}
+{{- with .Values.settings.hostNames }}{{ $hostNames = append $hostNames (join "," .) }}{{ end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "quorate.metadata" (list . "") | nindent 2 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ .Values.members }}
+  # Start all pods at once. Started alone, the first member would have no majority and would never become ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "quorate.memberLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "quorate.memberLabels" . | nindent 8 }}
+      annotations:
+        # A node reads its settings only at its start, so a change to them has to change the pod.
+        checksum/settings: {{ include "quorate.settings" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "quorate.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: 15
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+        - maxSkew: 1
+          topologyKey: {{ . }}
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              {{- include "quorate.memberLabels" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: quorate
+          {{- include "quorate.image" . | nindent 10 }}
+          command: [sh, /etc/quorate/chart/start.sh]
+          envFrom: &shared
+            - configMapRef: { name: {{ $name }} }
+          env: &variables
+            - name: QUORATE_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # The data is in a subdirectory, because the top of a volume belongs to root and may contain lost+found.
+            - { name: QUORATE_DATA_DIR, value: /var/lib/quorate/data }
+            - { name: QUORATE_CONFIG, value: /etc/quorate/chart/node.json }
+            - { name: QUORATE_OPERATOR_TOKEN_FILE, value: /etc/quorate/operator/operator-token }
+            # To prevent DNS rebinding, the HTTP port answers only under the names that it knows.
+            - { name: QUORATE_HOST_NAMES, value: {{ join "," $hostNames | quote }} }
+            - { name: PEER_ADDRESS, value: "$(QUORATE_NAME).{{ include "quorate.domain" . }}:7501" }
+          ports:
+            - { name: peer, containerPort: 7501 }
+            - { name: probes, containerPort: 2381 }
+            {{- range $port, $number := include "quorate.clientPorts" . | fromYaml }}
+            - { name: {{ $port }}, containerPort: {{ $number }} }
+            {{- end }}
+          # A pod without data starts to listen only after the other members have accepted it.
+          # A restart would not help a pod that waits for a majority, so these two probes only check that it responds.
+          startupProbe:
+            httpGet: { path: "/livez?exclude=serializable_read", port: probes }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: "/livez?exclude=serializable_read", port: probes }
+            periodSeconds: 10
+            timeoutSeconds: 5
+          # A learner is not ready, so a rolling update moves on only when the restarted member votes.
+          readinessProbe:
+            httpGet: { path: "/readyz", port: probes }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.resources }}
+          volumeMounts: &mounts
+            - { name: data, mountPath: /var/lib/quorate }
+            - { name: chart, mountPath: /etc/quorate/chart }
+            - { name: operator, mountPath: /etc/quorate/operator }
+            {{- if .Values.tls.enabled }}
+            - { name: tls, mountPath: /etc/quorate/tls }
+            {{- end }}
+            {{- range $index, $secret := .Values.secretMounts }}
+            - { name: secret-{{ $index }}, mountPath: /etc/quorate/secrets/{{ $secret }} }
+            {{- end }}
+      {{- if .Values.restore }}
+      initContainers:
+        - name: restore
+          {{- include "quorate.image" . | nindent 10 }}
+          command: [sh, /etc/quorate/chart/wait-for-restore.sh]
+          envFrom: *shared
+          env: *variables
+          resources: {{ toJson .Values.resources }}
+          volumeMounts: *mounts
+      {{- end }}
+      volumes:
+        - { name: chart, configMap: { name: {{ $name }}-files } }
+        - {{ include "quorate.secretVolume" (list "operator" (include "quorate.tokenSecret" .)) }}
+        {{- if .Values.tls.enabled }}
+        - {{ include "quorate.secretVolume" (list "tls" (include "quorate.memberSecret" .)) }}
+        {{- end }}
+        {{- range $index, $secret := .Values.secretMounts }}
+        - {{ include "quorate.secretVolume" (list (printf "secret-%d" $index) $secret) }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ quote .Values.storage.size }} }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "quorate.metadata" (list . "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "quorate.memberLabels" . | nindent 6 }}
