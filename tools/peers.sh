@@ -12,6 +12,7 @@ cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit
 
 # The recipe of each peer: the command that installs it into the working directory.
 declare -A recipes=(
+  [actionlint]="from_conda actionlint=1 shellcheck" # Checks the GitHub workflows, and with shellcheck their scripts.
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
@@ -25,6 +26,7 @@ declare -A recipes=(
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [hashicorp-raft]="hashicorp_raft_from_source bookworm $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
+  [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
@@ -33,12 +35,14 @@ declare -A recipes=(
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
+  [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
+  [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7" # For bench/.
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
@@ -51,10 +55,10 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests redis spark windows)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows)
 
 debian_packages=(
-  chromium-headless-shell clickhouse-server openssl procps serf
+  chromium-headless-shell clickhouse-server iproute2 openssl procps serf
   patroni python3-etcd python3-etcd3 python3-etcd3gw
   mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server pgbouncer postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper

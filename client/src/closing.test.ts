@@ -1,10 +1,10 @@
 /** Tests what happens when the client is closed during a call. */
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { execFile } from "node:child_process";
 import { test } from "node:test";
+import { promisify } from "node:util";
 
-import type { Lock } from "./index.ts";
 import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
@@ -54,13 +54,21 @@ test("work that waits for close keeps its lock, and does not wait for ever", asy
   });
 });
 
-test("a leader that only waits for its signal keeps the process running", async (t) => {
-  const q = (await startNode(t)).client();
-  const resigning = new AbortController();
-  const work = async ({ signal }: Lock): Promise<void> => {
-    // Neither this timer nor the node keeps the process running, so without the client the test would be cancelled.
-    setTimeout(() => resigning.abort(), 200).unref();
-    await once(signal, "abort");
-  };
-  await assert.rejects(q.lead("job", work, { signal: resigning.signal }), { name: "AbortError" });
+test("a leader that only waits for its signal keeps its process running", async (t) => {
+  const { address } = await startNode(t);
+  // The timer does not keep the process running. If the client did not either, Node would exit before it fires.
+  const program = `
+    import { connect } from ${JSON.stringify(new URL("index.js", import.meta.url))};
+    const q = connect(${JSON.stringify(address)});
+    await q.lead("job", ({ signal }) => new Promise((resolve) => {
+      signal.addEventListener("abort", resolve);
+      setTimeout(() => q.close(), 500).unref();
+    }));
+    console.log("resigned");`;
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    "--input-type=module",
+    "-e",
+    program,
+  ]);
+  assert.equal(stdout, "resigned\n");
 });

@@ -525,6 +525,7 @@ export class RunningNode {
       const report = (): void => {
         if (isMemberList(group)) return;
         const { name, leader, term } = group.status();
+        if (leader !== undefined) this.reporter.availability.sawLeader(name, leader, term);
         this.options.onLeader?.({ group: name, leader: leader ?? null, term });
       };
       group.listen((output) => {

@@ -13,6 +13,7 @@ import {
   type SavedState,
   yieldToRequests,
 } from "@quorate/host";
+import { SampledMetrics } from "@quorate/net/metrics";
 import { type Operation, operation, type PreparedService, refused } from "@quorate/service";
 import * as v from "valibot";
 
@@ -27,12 +28,18 @@ import { keepsOwnData, NotSaved, openOwnData } from "./own-data.ts";
 const SNAPSHOT_POLL_MS = 10;
 
 export function backupOperation(
-  node: Pick<Node, "groups" | "name" | "clusterId">,
+  node: Pick<Node, "groups" | "name" | "clusterId" | "metrics">,
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
   members: () => readonly KnownMember[],
   running: ReadonlyMap<string, PreparedService>,
 ): Operation {
   let isRunning = false;
+  let completed = 0;
+  new SampledMetrics(node.metrics.registry).counter(
+    "quorate_backups_total",
+    "Backups that this node has sent to their end.",
+    () => completed,
+  );
   async function* inBackground(
     frames: AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array, void> {
@@ -44,6 +51,7 @@ export function backupOperation(
         await yieldToRequests(node.groups, sliceMs);
         startMs = performance.now();
       }
+      completed++;
     } finally {
       isRunning = false;
     }
