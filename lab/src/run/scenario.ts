@@ -221,18 +221,9 @@ export const SCENARIOS: readonly Scenario[] = [
     }),
   },
   aimed("partitions", "the network is partitioned in various shapes", () => [new Partitions(600)]),
-  {
-    name: "manual",
-    summary: "only the faults and operations that the run lists; messages take 10 to 25 ms",
-    isManual: true,
-    plan: () => ({
-      conditions: { ...NO_FAULTS, latencyMs: [10, 25], syncMs: [2, 8] },
-      nemeses: [],
-      safetyMs: Infinity,
-      thinkMs: undefined,
-      untilMs: 10_000,
-    }),
-  },
+  manual("manual", "messages take 10 to 25 ms", { latencyMs: [10, 25], syncMs: [2, 8] }),
+  // The lab's stories use this one, because messages that leave together then also arrive together.
+  manual("steady", "every message takes 20 ms", { latencyMs: [20, 20], syncMs: [4, 4] }),
 ];
 
 /**
@@ -252,4 +243,24 @@ export function special(subject: Subject): readonly Scenario[] {
 
 export function scenarioNamed(name: string): Scenario | undefined {
   return SCENARIOS.find((scenario) => scenario.name === name);
+}
+
+/** Creates a scenario without random faults or clients, in which only the run's listed actions happen. */
+function manual(
+  name: string,
+  timing: string,
+  delays: Pick<Conditions, "latencyMs" | "syncMs">,
+): Scenario {
+  return {
+    name,
+    summary: `only the faults and operations that the run lists; ${timing}`,
+    isManual: true,
+    plan: () => ({
+      conditions: { ...NO_FAULTS, ...delays },
+      nemeses: [],
+      safetyMs: Infinity,
+      thinkMs: undefined,
+      untilMs: 10_000,
+    }),
+  };
 }

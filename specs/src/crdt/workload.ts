@@ -12,9 +12,9 @@ import {
   type Position,
   type Random,
 } from "@quorate/kernel";
-import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
+import { type Mark, RunError, type RunView, type Settled, type Workload } from "@quorate/lab";
 
-import { type ShopReplica, shopText, type ShopVocabulary } from "./shop.ts";
+import { type ShopCommand, type ShopReplica, shopText, type ShopVocabulary } from "./shop.ts";
 
 const SAME_VALUE: Invariant<unknown> = {
   name: "crdt-P3",
@@ -102,10 +102,16 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     if (type === "collected") this.run.mark(type);
   }
 
-  ask(op: number, random: Random, node: NodeId): ShopVocabulary["Request"] {
+  ask(
+    op: number,
+    random: Random,
+    node: NodeId,
+    words?: readonly string[],
+  ): ShopVocabulary["Request"] {
+    this.asked.set(op, node);
+    if (words !== undefined) return { type: "edit", command: commandOf(words), wallMs: 0 };
     const item = ITEMS[random.below(ITEMS.length)]!;
     const draw = random.below(3);
-    this.asked.set(op, node);
     const command =
       draw === 0
         ? ({ type: "visit" } as const)
@@ -142,4 +148,12 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     if (versions.every((version) => version.includes(target))) return undefined;
     return "a replica lacks earlier changes";
   }
+}
+
+/** Parses a request that a run spells out, as in `ask.n1.1.add.milk`. */
+function commandOf(words: readonly string[]): ShopCommand {
+  const [type, item = ""] = words;
+  if (type === "visit" && words.length === 1) return { type };
+  if ((type === "add" || type === "remove") && words.length === 2) return { type, item };
+  throw new RunError(`"${words.join(".")}" must be visit, add.ITEM or remove.ITEM`);
 }

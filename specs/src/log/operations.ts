@@ -8,7 +8,7 @@
 
 import type { Entry, LogRequest, LogResponse } from "@quorate/consensus";
 import { BoundedMap, type Broken, invariant, type NodeId, type Random } from "@quorate/kernel";
-import type { Settled, RunView } from "@quorate/lab";
+import { RunError, type RunView, type Settled } from "@quorate/lab";
 import { Recorder, type Token } from "@quorate/lab/judge";
 
 import type { BoundedHistory } from "../bounded-history.ts";
@@ -64,8 +64,10 @@ export class Operations {
     if (simulation.wantsHistory) this.recorder = new Recorder();
   }
 
-  ask(op: number, random: Random, node: NodeId): LogRequest {
+  /** @param words - `["write", "pizza"]` asks for a write with that caption. Without words, the request is random. */
+  ask(op: number, random: Random, node: NodeId, words?: readonly string[]): LogRequest {
     const key = random.below(KEYS);
+    if (words !== undefined) return this.write(op, node, key, captionOf(words));
     const draw = random.below(100);
     if (draw < 3) {
       const to = random.chance(1, 2) ? undefined : this.nodes[random.below(this.nodes.length)]!;
@@ -82,7 +84,11 @@ export class Operations {
       this.begin(op, lease ? "leaseRead" : "read", node, key, undefined);
       return { type: "read", level: lease ? "lease" : "linearizable" };
     }
-    const data = writeOf(key, op);
+    return this.write(op, node, key, "");
+  }
+
+  private write(op: number, node: NodeId, key: number, caption: string): LogRequest {
+    const data = writeOf(key, op, caption);
     this.begin(op, "write", node, key, data);
     return { type: "propose", data };
   }
@@ -203,21 +209,32 @@ export class Operations {
 const ZERO = 0x30;
 const EQUALS = 0x3d;
 
-/** Encodes a write as text such as `k2=17`, which means that operation 17 writes its own number to key 2. */
-function writeOf(key: number, op: number): Uint8Array {
-  const digits = `${op}`;
-  const data = new Uint8Array(3 + digits.length);
+const SPACE = 0x20;
+
+function captionOf(words: readonly string[]): string {
+  const [verb, caption = ""] = words;
+  if (verb === "write" && words.length === 2 && /^\w+$/.test(caption)) return caption;
+  throw new RunError(`"${words.join(".")}" must be "write" and one word, as in write.pizza`);
+}
+
+/**
+ * Encodes a write as text such as `k2=17`, which means that operation 17 writes its own number to key 2. A caption
+ * follows after a space, and only serves people who watch the run.
+ */
+function writeOf(key: number, op: number, caption: string): Uint8Array {
+  const value = caption === "" ? `${op}` : `${op} ${caption}`;
+  const data = new Uint8Array(3 + value.length);
   data[0] = 0x6b;
   data[1] = ZERO + key;
   data[2] = EQUALS;
-  for (let i = 0; i < digits.length; i++) data[3 + i] = digits.charCodeAt(i);
+  for (let i = 0; i < value.length; i++) data[3 + i] = value.charCodeAt(i);
   return data;
 }
 
 /** Returns the number of the operation that wrote these bytes. */
 function opOf(data: Uint8Array): number {
   let op = 0;
-  for (let i = 3; i < data.length; i++) op = op * 10 + data[i]! - ZERO;
+  for (let i = 3; i < data.length && data[i] !== SPACE; i++) op = op * 10 + data[i]! - ZERO;
   return op;
 }
 

@@ -109,8 +109,8 @@ export class LogWorkload<
     return undefined;
   }
 
-  ask(op: number, random: Random, node: NodeId): LogRequest {
-    return this.operations.ask(op, random, node);
+  ask(op: number, random: Random, node: NodeId, words?: readonly string[]): LogRequest {
+    return this.operations.ask(op, random, node, words);
   }
 
   answered(op: number, response: LogResponse): Settled {
