@@ -42,7 +42,7 @@ export function Acts(props: ActsProps): ComponentChildren {
         <ActionButtons buttons={buttonsOf(frame, display, selected)} onButton={onButton} />
       </div>
       {selected === undefined ? (
-        <p class="hint">Select a node to crash, pause or isolate it.</p>
+        <p class="hint">Click a node to crash it, pause it or cut it off.</p>
       ) : (
         <NodeActs {...props} selected={selected} />
       )}
@@ -121,7 +121,7 @@ export function buttonsOf(
   display: Display,
   selected: NodeId | undefined,
 ): readonly ActionButton[] {
-  const hint = "Starts all nodes and repairs all links and disks";
+  const hint = "Restarts and resumes all nodes, and repairs all links and disks";
   const repair = { label: "Repair all", key: "h", hint, actions: repairsOf(frame) };
   return [...(display.buttons?.(frame, selected) ?? []), repair];
 }
@@ -138,7 +138,7 @@ export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
       ? { label: "Resume", key: "p", actions: [{ type: "resume", node }] }
       : { label: "Pause", key: "p", actions: isUp ? [{ type: "pause", node }] : [] },
     isStalled
-      ? { label: "Release disk", key: "d", actions: [{ type: "release", node }] }
+      ? { label: "Repair disk", key: "d", actions: [{ type: "release", node }] }
       : { label: "Stall disk", key: "d", actions: [{ type: "stall", node }] },
     frame.isIsolated(node)
       ? {

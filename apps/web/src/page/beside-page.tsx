@@ -81,8 +81,8 @@ export class Beside {
         </header>
         <main class="beside">
           <div class="headline">
-            <h1>The same faults, the same clients</h1>
-            <p>{`Each button acts on all protocols at once. Each has its own ${contest.group.leader}.`}</p>
+            <h1>Compare protocols under the same failures</h1>
+            <p>{`Each button acts on all of these clusters at once, and each cluster has its own ${contest.group.leader}.`}</p>
           </div>
           <Actions group={contest.group} onPerform={(action) => this.perform(action)} />
           <Tallies contest={contest} />
@@ -120,7 +120,7 @@ function Choice({ contest: { group, seed } }: { readonly contest: Contest }): Co
           </option>
         ))}
       </select>
-      <a href={`#${PREFIX}/${group.name},seed=${seed + 1}`}>Another seed</a>
+      <a href={`#${PREFIX}/${group.name},seed=${seed + 1}`}>New run</a>
     </>
   );
 }
@@ -197,7 +197,7 @@ function Cluster({ session }: { readonly session: Session }): ComponentChildren 
   return (
     <section class="card cluster" aria-label={display.title}>
       <h2>
-        {display.title} <a href={`#${line}`}>Play on alone</a>
+        {display.title} <a href={`#${line}`}>Open in free play</a>
       </h2>
       <p class={tone}>{text}</p>
       <Picture frame={frame} display={display} />

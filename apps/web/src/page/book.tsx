@@ -1,4 +1,4 @@
-/** The Lessons view. It shows either the list of lessons, or one lesson with its questions. */
+/** The Quizzes view. It shows either the list of quizzes, which the code calls lessons, or one quiz with its questions. */
 
 import { render } from "preact";
 
@@ -71,9 +71,8 @@ export class Book {
   }
 
   private choose(answer: number): void {
+    // The picture stays where it is, because the explanation refers to the moment of the question.
     this.reading = { ...this.reading!, chosen: answer };
-    if (prefersStillness()) this.reading.session.seek(this.endMs);
-    else this.animation.start();
     this.draw();
     focus("#next");
   }
@@ -102,9 +101,10 @@ export class Book {
     focus(".question");
   }
 
-  private again(): void {
+  /** Plays the run from the answered question up to the next one. */
+  private watch(): void {
     const { lesson, step, session } = this.reading!;
-    session.seek(lesson.steps[step]!.atMs);
+    session.seek(prefersStillness() ? this.endMs : lesson.steps[step]!.atMs);
     this.animation.start();
   }
 
@@ -133,7 +133,7 @@ export class Book {
             next={LESSONS[LESSONS.indexOf(reading.lesson) + 1]}
             onChoose={(answer) => this.choose(answer)}
             onNext={() => this.next()}
-            onAgain={() => this.again()}
+            onWatch={() => this.watch()}
           />
         )}
       </>,

@@ -64,7 +64,7 @@ interface GoalsProps {
 }
 
 export function Goals({ display, reached }: GoalsProps): ComponentChildren {
-  const { goals, purpose, subject } = display;
+  const { goals, guide, subject } = display;
   const current = goals[reached];
   const last = goals[reached - 1];
   return (
@@ -83,7 +83,7 @@ export function Goals({ display, reached }: GoalsProps): ComponentChildren {
       <div aria-live="polite">
         <p class="learned">
           {last === undefined ? (
-            purpose
+            guide
           ) : (
             <>
               <b>{last.title}: done.</b> {last.lesson}
@@ -92,7 +92,7 @@ export function Goals({ display, reached }: GoalsProps): ComponentChildren {
         </p>
         <p class="task">
           {current === undefined ? (
-            "All tasks are done. Go back in time, and try another way."
+            "You have done all the tasks. Drag the slider back, and try something different."
           ) : (
             <>
               <b>{current.title}.</b> {current.task}
@@ -101,7 +101,7 @@ export function Goals({ display, reached }: GoalsProps): ComponentChildren {
         </p>
       </div>
       <a id="to-lessons" href={`#lessons/${subject.name}`}>
-        Lessons on this protocol
+        Quizzes on this protocol
       </a>
     </section>
   );

@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 
 import type { Protocol } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
+import { storyOf } from "../stories/catalogue.ts";
 
 export interface Chapter {
   readonly protocol: Protocol;
@@ -17,13 +18,22 @@ export function Contents({
 }): ComponentChildren {
   return (
     <main class="contents chapters">
-      <h1>Lessons</h1>
-      <p class="hint">Each shows a run of the real protocol, and asks what happens next.</p>
+      <h1>Quizzes</h1>
+      <p class="hint">
+        Each quiz stops a run of the real protocol, and asks you what happens next. If a protocol is
+        new to you, read its story first.
+      </p>
       <div>
         {chapters.map(({ protocol, lessons }) => (
           <section key={protocol.name} class="card" id={`lessons-${protocol.name}`} tabIndex={-1}>
             <h2>
               {protocol.title}
+              <a
+                href={`#story/${storyOf(protocol.name)!.name}`}
+                aria-label={`Story: ${protocol.title}`}
+              >
+                Story
+              </a>
               <a href={`#${protocol.name}`} aria-label={`Play: ${protocol.title}`}>
                 Play
               </a>

@@ -89,9 +89,7 @@ function Explored({ walk, choices }: ExploredProps): ComponentChildren {
         <p>{broken ?? `${walk.title}. ${walk.summary}`}</p>
       </div>
       <section class="card" aria-label="Next steps">
-        <h2>
-          {next.length === 0 ? "Nothing more can happen" : "What may happen next: select a step"}
-        </h2>
+        <h2>{next.length === 0 ? "Nothing more can happen" : "Choose what happens next"}</h2>
         <ol class="steps">
           {next.map((text, i) => (
             <li key={i}>

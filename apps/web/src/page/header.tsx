@@ -8,6 +8,7 @@ import { useState } from "preact/hooks";
 
 import type { Session } from "../play/session.ts";
 import { PROTOCOLS } from "../protocols/catalogue.ts";
+import { storyOf } from "../stories/catalogue.ts";
 import { IS_EMBEDDED } from "./embedding.ts";
 import { Navigation } from "./navigation.tsx";
 
@@ -67,18 +68,25 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
         New run
       </button>
       {IS_EMBEDDED ? (
-        <>
-          <a class="share" href={`#lessons/${run.subject}`}>
-            Lessons
-          </a>
-          <a id="open" href={`#${line}`}>
-            Open in the lab
-          </a>
-        </>
+        <a id="open" href={`#${line}`}>
+          Open in the lab
+        </a>
       ) : (
         <Share line={line} />
       )}
+      <StoryOffer protocol={run.subject} />
     </header>
+  );
+}
+
+/** Offers the protocol's story, because the running cluster means little to someone who does not know the protocol. */
+function StoryOffer({ protocol }: { readonly protocol: string }): ComponentChildren {
+  const { name, title } = storyOf(protocol)!;
+  return (
+    <a id="to-story" href={`#story/${name}`}>
+      {`${title}: new to you? `}
+      <b>Start with the story →</b>
+    </a>
   );
 }
 
@@ -116,7 +124,7 @@ function Share({ line }: { readonly line: string }): ComponentChildren {
     <details class="share">
       <summary>Share</summary>
       <div class="card">
-        <p>The address contains everything that was done, so a link shows exactly this moment.</p>
+        <p>The link records everything that you have done, so it opens at exactly this moment.</p>
         {/* Browsers offer the clipboard only to pages served over HTTPS or from localhost. */}
         {isSecureContext && (
           <button
@@ -128,7 +136,7 @@ function Share({ line }: { readonly line: string }): ComponentChildren {
             {isCopied ? "Copied" : "Copy the link"}
           </button>
         )}
-        <p>The same run in a terminal:</p>
+        <p>To replay this run in a terminal:</p>
         <code>{`quorate replay ${line}`}</code>
       </div>
     </details>

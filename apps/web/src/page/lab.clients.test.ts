@@ -6,6 +6,7 @@ import { after, afterEach, test, type TestContext } from "node:test";
 import type { BrowserContextOptions, Page } from "playwright-core";
 
 import { advanceTo, ServedPage, visit } from "./browser.fixture.ts";
+import { assertAccessible } from "./views.fixture.ts";
 
 /** Limit for the compressed size of everything that the first screen loads. */
 const FIRST_SCREEN_BYTES = 100_000;
@@ -27,12 +28,12 @@ async function opened(
 }
 
 /** The virtual time after the browser has drawn ten more frames. */
-function timeSoon(page: Pick<Page, "evaluate">): Promise<number> {
-  return page.evaluate(async () => {
+function timeSoon(page: Pick<Page, "evaluate">, clock = "#clock"): Promise<number> {
+  return page.evaluate(async (selector) => {
     // Wait on the parent window, because an iframe that is out of view may get no animation frames.
     for (let i = 0; i < 10; i++) await new Promise((drawn) => parent.requestAnimationFrame(drawn));
-    return Number.parseInt(document.querySelector("#clock")!.textContent, 10);
-  });
+    return Number.parseInt(document.querySelector(selector)!.textContent, 10);
+  }, clock);
 }
 
 /** Waits until the headline matches. */
@@ -102,7 +103,7 @@ test("a beginner elects a leader, loses it, loses the majority, and recovers", a
   await done(3);
   await crash("n1");
   await crash("n3");
-  await until(/No majority: only 2 of 5 nodes run/);
+  await until(/No majority: only 2 of 5 nodes are up/);
   await page.click("#write");
   await done(4);
   await page.click("#act-h");
@@ -132,18 +133,48 @@ test("everything works by keyboard, and a link shows the same moment", async (t)
   const events = await page.locator(".events").innerText();
   assert.match(events, /n2 crashes/);
   assert.match(events, /n3 is paused/);
-  assert.match(events, /The disk of n1 stalls/);
+  assert.match(events, /n1's disk stalls/);
   await page.reload();
   await page.waitForSelector("main");
   assert.equal(await page.locator(".logs").innerText(), logs);
   assert.equal(await page.locator(".events").innerText(), events);
 });
 
+test("a click opens a message and drops it, and the link replays the loss", async (t) => {
+  const page = await opened(
+    t,
+    "#raft@1,seed=2,scenario=manual,until=310,do=301.ask.n1.1.write.tea",
+  );
+  await page.click("[data-message='n1>n2']:has-text('store tea') .shape");
+  assert.match(
+    await page.innerText("[role=dialog]"),
+    /n1 → n2: store tea[^]*add entries to its log/,
+  );
+  await assertAccessible(page);
+  await page.click("#drop");
+  assert.match(await page.evaluate(() => location.hash), /~message\.n1\.n2\.\d+\.lost$/);
+  await page.reload();
+  await page.click(".latest button:has-text('n1 → n2 store tea (lost)')");
+  assert.equal(await page.locator("[role=dialog]:not(:has(#drop))").count(), 1);
+  await page.keyboard.press("Escape");
+  await page.locator("[role=dialog]").waitFor({ state: "detached" });
+  await visit(
+    page,
+    "two-phase@1,nodes=4,seed=1,scenario=manual,until=30,do=10.ask.n1.13",
+    ".handle",
+  );
+  await page.click(".sent text");
+  assert.match(await page.innerText("[role=dialog]"), /n1 → n2: prepare/);
+});
+
 test("a lesson asks, shows what happens, and leads to the next one", async (t) => {
   const page = await opened(t, "#lessons");
   await page.click("text=An election");
-  await page.click("text=All nodes become candidates at once");
-  await page.locator(".wrong", { hasText: "Wrong." }).waitFor();
+  await page.click("text=All servers become candidates at once");
+  await page.locator(".wrong", { hasText: "Not quite." }).waitFor();
+  assert.equal(await timeSoon(page, ".moment time"), 60, "the picture waits after an answer");
+  await page.click("#watch");
+  await page.locator(".moment time", { hasText: "147 ms" }).waitFor();
   await page.click("#next");
   await page.locator(".question:focus", { hasText: "Question 2" }).waitFor();
   await page.keyboard.press("2");
@@ -156,7 +187,7 @@ test("a lesson asks, shows what happens, and leads to the next one", async (t) =
   await page.click("#next-lesson");
   await headline(page, /A write/);
   await page.keyboard.press("2");
-  await page.click("text=Play on from here");
+  await page.click("text=Open in free play");
   await headline(page, /n4 leads term 1/);
   await page.click("#play");
 });

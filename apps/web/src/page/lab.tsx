@@ -4,6 +4,7 @@ import type { NodeId } from "@quorate/kernel";
 import { type Action, RunError, type Settings } from "@quorate/lab";
 import { render } from "preact";
 
+import type { Flight } from "../play/recording.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
 import type { ActionButton, Display, Operation } from "../protocols/display.ts";
@@ -25,6 +26,8 @@ export class Lab {
   });
   private session: Session | undefined;
   private selected: NodeId | undefined;
+  /** The message that the reader has opened. It is closed by anything that changes the moment on screen. */
+  private opened: Flight | undefined;
 
   constructor(root: HTMLElement) {
     this.root = root;
@@ -66,12 +69,14 @@ export class Lab {
 
   private load(session: Session): void {
     this.session = session;
+    this.opened = undefined;
     this.player.load(session, session.display.speed);
     // Clear the selection if that node does not exist here, because the previous run may have had more nodes.
     if (!session.recording.nodes.some((node) => node === this.selected)) this.selected = undefined;
   }
 
   private save(how: Saving): void {
+    this.opened = undefined;
     saveAddress(this.session!.line, how);
     this.draw();
   }
@@ -108,6 +113,19 @@ export class Lab {
     this.draw();
   }
 
+  /** Opens a message, or closes the open one. Playback stops, so that the reader can still drop the message. */
+  private inspect(flight: Flight | undefined): void {
+    this.player.stop();
+    saveAddress(this.session!.line, "replace");
+    this.opened = flight;
+    this.draw();
+  }
+
+  private drop(flight: Flight): void {
+    this.session!.drop(flight);
+    this.save("push");
+  }
+
   /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
   press(key: string): boolean {
     const { session, selected } = this;
@@ -121,7 +139,8 @@ export class Lab {
       ...buttonsOf(frame, display, selected),
       ...(selected === undefined ? [] : actsOf(frame, selected)),
     ].find((each) => each.key === key);
-    if (node !== undefined) this.select(node.id);
+    if (key === "Escape" && this.opened !== undefined) this.inspect(undefined);
+    else if (node !== undefined) this.select(node.id);
     else if (operation !== undefined && target !== undefined) this.operate(operation, target);
     else if (button !== undefined) this.perform(button);
     else return false;
@@ -144,6 +163,9 @@ export class Lab {
           onAct={(...actions) => this.act(...actions)}
           onButton={(button) => this.perform(button)}
           onOperate={(operation, node) => this.operate(operation, node)}
+          opened={this.opened}
+          onOpen={(flight) => this.inspect(flight)}
+          onDrop={(flight) => this.drop(flight)}
           onAsk={(node, words) => this.ask(node, words)}
         />
       </>,

@@ -5,7 +5,8 @@ import type { ComponentChildren } from "preact";
 import type { Lesson, Step } from "../protocols/lesson.ts";
 import type { Session } from "../play/session.ts";
 import { Picture } from "../stage/picture.tsx";
-import { Moment } from "./story.tsx";
+import { storyOf } from "../stories/catalogue.ts";
+import { Moment } from "./commentary.tsx";
 
 interface LessonPageProps {
   readonly lesson: Lesson;
@@ -15,7 +16,7 @@ interface LessonPageProps {
   readonly next: Lesson | undefined;
   readonly onChoose: (answer: number) => void;
   readonly onNext: () => void;
-  readonly onAgain: () => void;
+  readonly onWatch: () => void;
 }
 
 export function LessonPage(props: LessonPageProps): ComponentChildren {
@@ -42,6 +43,12 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
       </div>
       <div class="side">
         {frame.finding !== undefined && <p class="card violated">{frame.finding.text}</p>}
+        <details class="card guide">
+          <summary>How to read the picture</summary>
+          {display.guide}{" "}
+          <a href={`#story/${storyOf(display.subject.name)!.name}`}>Read the story</a> for the
+          basics.
+        </details>
         {Panel && <Panel frame={frame} />}
       </div>
     </main>
@@ -56,7 +63,7 @@ function Question({
   current,
   onChoose,
   onNext,
-  onAgain,
+  onWatch,
 }: LessonPageProps & { readonly current: Step }): ComponentChildren {
   return (
     <section
@@ -88,7 +95,7 @@ function Question({
           <>
             <p>
               <b class={chosen === current.right ? "right" : "wrong"}>
-                {chosen === current.right ? "Right. " : "Wrong. "}
+                {chosen === current.right ? "Right. " : "Not quite. "}
               </b>
               {current.because}
             </p>
@@ -96,10 +103,10 @@ function Question({
               <button type="button" class="primary" id="next" onClick={onNext}>
                 Continue
               </button>
-              <button type="button" id="again" onClick={onAgain}>
-                Watch again
+              <button type="button" id="watch" onClick={onWatch}>
+                Watch it happen
               </button>
-              <a href={`#${session.line}`}>Play on from here</a>
+              <a href={`#${session.line}`}>Open in free play</a>
             </p>
           </>
         )}
@@ -139,8 +146,8 @@ function End({
             {`Next: ${next.title}`}
           </a>
         )}
-        <a href={`#${line}`}>Play on from here</a>
-        <a href="#lessons">All lessons</a>
+        <a href={`#${line}`}>Open in free play</a>
+        <a href="#lessons">All quizzes</a>
       </p>
     </section>
   );

@@ -45,7 +45,9 @@ for (const [at, { name }] of PROTOCOLS.entries()) {
   test(`${name}: each lesson is played to its end by the keyboard alone`, async () => {
     await showOn(page, LAPTOP);
     await visit(page, `lessons/${name}`, `#lessons-${name}:focus`);
-    await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
+    // The links to the story and to free play precede the first lesson.
+    await page.keyboard.press("Tab");
+    await page.keyboard.press("Tab");
     for (const [i, lesson] of lessons.entries()) {
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");

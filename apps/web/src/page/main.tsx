@@ -15,6 +15,8 @@ const root = document.querySelector<HTMLElement>("#lab")!;
 const lab: Part = new Lab(root);
 /** The views other than Play, by the first segment of their URL. Each view's code is loaded on demand. */
 const PARTS: ReadonlyMap<string, () => Promise<Part>> = new Map<string, () => Promise<Part>>([
+  ["#stories", storyteller],
+  ["#story", storyteller],
   ["#lessons", async () => new (await import("./book.tsx")).Book(root)],
   ["#side-by-side", async () => new (await import("./beside-page.tsx")).Beside(root)],
   ["#explore", async () => new (await import("./explore-page.tsx")).Explorer(root)],
@@ -31,6 +33,10 @@ let opened = Promise.resolve();
  */
 const OWN_KEYS = "select, textarea, input:not([type=range]), [contenteditable]";
 const SLIDER_KEYS = /^(Arrow|Page|Home|End)/;
+
+async function storyteller(): Promise<Part> {
+  return new (await import("./storyteller.tsx")).Storyteller(root);
+}
 
 async function open(): Promise<void> {
   shown?.close();

@@ -3,18 +3,19 @@
 import type { ComponentChildren } from "preact";
 
 interface NavigationProps {
-  readonly current: "play" | "side-by-side" | "lessons" | "explore" | "run";
-  /** The protocol on screen. The Play and Lessons links lead to this protocol. */
+  readonly current: "stories" | "play" | "side-by-side" | "lessons" | "explore" | "run";
+  /** The protocol on screen. The links to the quizzes and to free play lead to this protocol. */
   readonly protocol?: string | undefined;
 }
 
 export function Navigation({ current, protocol = "" }: NavigationProps): ComponentChildren {
   const parts = [
-    ["play", protocol, "Play"],
-    ["lessons", protocol === "" ? "lessons" : `lessons/${protocol}`, "Lessons"],
-    ["side-by-side", "side-by-side", "Side by side"],
+    ["stories", "stories", "Stories"],
+    ["lessons", protocol === "" ? "lessons" : `lessons/${protocol}`, "Quizzes"],
+    ["play", protocol, "Free play"],
+    ["side-by-side", "side-by-side", "Compare"],
     ["explore", "explore", "Explore"],
-    ["run", "run", "Explain a run"],
+    ["run", "run", "Debug"],
   ];
   return (
     <nav aria-label="Parts of the lab">

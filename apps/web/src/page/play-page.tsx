@@ -4,6 +4,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 
+import type { Flight } from "../play/recording.ts";
 import type { Session } from "../play/session.ts";
 import type { ActionButton, Headline, Operation } from "../protocols/display.ts";
 import { Lanes } from "../stage/lanes.tsx";
@@ -11,8 +12,9 @@ import { Picture } from "../stage/picture.tsx";
 import { rolesOf } from "../stage/roles.ts";
 import { Acts, FEW_NODES, linkActions } from "./acts.tsx";
 import { Controls } from "./controls.tsx";
+import { LatestMessages, OpenMessage } from "./messages.tsx";
 import type { Player } from "./player.ts";
-import { Events, Goals } from "./story.tsx";
+import { Events, Goals } from "./commentary.tsx";
 
 /** How much virtual time the space-time diagram shows. */
 const SPAN_MS = 600;
@@ -26,16 +28,24 @@ interface PlayPageProps {
   readonly onButton: (button: ActionButton) => void;
   readonly onOperate: (operation: Operation, node: NodeId) => void;
   readonly onAsk: (node: NodeId, words: readonly string[]) => void;
+  /** The message that is open. `onOpen` is called with `undefined` to close it. */
+  readonly opened: Flight | undefined;
+  readonly onOpen: (flight: Flight | undefined) => void;
+  readonly onDrop: (flight: Flight) => void;
 }
 
 export function PlayPage(props: PlayPageProps): ComponentChildren {
-  const { session, player, selected, onSelect, onAct, onAsk } = props;
+  const { session, player, selected, onSelect, onAct, onAsk, opened, onOpen, onDrop } = props;
   const { display, frame, nowMs } = session;
   const { finding } = frame;
   const headline: Headline =
     finding === undefined
       ? display.headline(frame)
-      : { text: `${finding.invariant} is violated`, explanation: `${finding.text}.`, tone: "bad" };
+      : {
+          text: `${finding.invariant} is violated`,
+          explanation: `A rule that must always hold is broken: ${finding.text}.`,
+          tone: "bad",
+        };
   const Panel = display.panel;
   return (
     <main class="screen play">
@@ -56,7 +66,16 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
             onLink={(a, b) => onAct(...linkActions(frame, a, b))}
             onAsk={onAsk}
             onAct={onAct}
+            onOpen={onOpen}
           />
+          {opened !== undefined && (
+            <OpenMessage
+              session={session}
+              flight={opened}
+              onDrop={() => onDrop(opened)}
+              onClose={() => onOpen(undefined)}
+            />
+          )}
           <Acts {...props} frame={frame} display={display} />
         </section>
         <Controls player={player} />
@@ -65,6 +84,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
         <Goals display={display} reached={session.goalsReached} />
         {Panel && <Panel frame={frame} />}
         <Events frame={frame} onSeek={(ms) => player.seek(ms)} />
+        <LatestMessages session={session} selected={selected} onOpen={onOpen} />
       </div>
       {display.face !== undefined && frame.nodes.length <= FEW_NODES && (
         <section class="card below" aria-label="Messages over time">

@@ -15,7 +15,7 @@ export function Problem({
 }): ComponentChildren {
   return (
     <main class="problem">
-      <h1>This address shows no run</h1>
+      <h1>This link describes no run</h1>
       <p>{text}</p>
       <a href={start}>Start a new run</a>
     </main>

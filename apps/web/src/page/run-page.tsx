@@ -15,7 +15,7 @@ import { Controls } from "./controls.tsx";
 import { Navigation } from "./navigation.tsx";
 import { Player } from "./player.ts";
 import { EXAMPLES } from "./run-examples.ts";
-import { Events, Moment } from "./story.tsx";
+import { Events, Moment } from "./commentary.tsx";
 
 const PREFIX = "#run/";
 
@@ -104,7 +104,7 @@ export class RunViewer {
           <section class="card stage" aria-label="Cluster">
             <Picture frame={frame} display={display} />
             <Moment session={session}>
-              <a href={`#${session.line}`}>Play on from here</a>
+              <a href={`#${session.line}`}>Open in free play</a>
             </Moment>
           </section>
           <Controls player={this.player} />
@@ -142,7 +142,7 @@ function Start({ problem }: { readonly problem: string }): ComponentChildren {
   };
   return (
     <main class="contents">
-      <h1>Explain a run</h1>
+      <h1>Find out why a run failed</h1>
       <p class="hint">
         <code>quorate simulate</code> and <code>quorate exam</code> print a line for each violated
         invariant. This page shows it in the protocol's picture, beside the steps that led to it.

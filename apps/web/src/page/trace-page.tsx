@@ -167,7 +167,7 @@ function Details({
         </section>
       )}
       <section class="card">
-        <h2>The nodes after this step</h2>
+        <h2>The nodes' state after this step</h2>
         {[...(conditions ?? [])].map(([id, { status, state }]) => (
           <pre key={id}>
             <b>{id}</b> <span class={status}>{status}</span> {state}

@@ -12,12 +12,13 @@ import {
   type Finding,
   type Intervention,
   Play,
+  readToken,
   type Run,
   type Settings,
   type Spectator,
 } from "@quorate/lab";
 
-import { type Cuts, cutsAfter } from "./cuts.ts";
+import { blocks, type Cuts, cutsAfter } from "./cuts.ts";
 import { firstAfter, Track } from "./track.ts";
 import type { Sentence, Recordable } from "./recordable.ts";
 
@@ -29,6 +30,16 @@ export interface Flight {
   /** When the message arrives, or `undefined` if it is lost. */
   readonly arrivesMs: number | undefined;
   readonly message: unknown;
+  /**
+   * How many messages have entered this link before. A run names a message by this number in order to drop it. A
+   * message that a cut link has blocked has none, because the simulator does not count it.
+   */
+  readonly nth: number | undefined;
+}
+
+/** Returns the decision that makes the simulator lose a message, or `undefined` if a cut link has blocked it. */
+export function dropOf({ from, to, nth }: Flight): Intervention | undefined {
+  return nth === undefined ? undefined : readToken(`message.${from}.${to}.${nth}.lost`);
 }
 
 export interface NodeState<V> {
@@ -94,6 +105,8 @@ export class Recording<V = unknown> implements Spectator {
   private readonly play: Play;
   private simulation: { readonly now: number } = { now: 0 };
   private readonly requests: Map<RequestId, Operated> = new Map();
+  /** How many messages have entered each link, by `from.to`. */
+  private readonly counts: Map<string, number> = new Map();
   /** For each clogged node, the time until which its incoming and outgoing messages are held back. */
   private readonly clogs: Map<NodeId, number> = new Map();
   /**
@@ -173,13 +186,13 @@ export class Recording<V = unknown> implements Spectator {
   }
 
   started(node: NodeId, process: Process<Vocabulary>): void {
-    if (this.now > 0) this.tell(node, `${node} restarts with what its disk holds`, true);
+    if (this.now > 0) this.tell(node, `${node} restarts, and reads its data back from disk`, true);
     this.change(node, { view: this.display.view(process, undefined) });
   }
 
   stopped(node: NodeId, _kept: number, lost: number): void {
     const records = lost === 1 ? "a record" : `${lost} records`;
-    const loss = lost === 0 ? "" : `, and loses ${records} that its disk has not synced`;
+    const loss = lost === 0 ? "" : `, and loses ${records} that had not reached its disk`;
     this.tell(node, `${node} crashes${loss}`, true);
     this.unsynced.delete(node);
     this.timers.get(node)!.set(this.now, undefined);
@@ -237,9 +250,17 @@ export class Recording<V = unknown> implements Spectator {
     const opensMs = Math.max(this.clogs.get(from) ?? 0, this.clogs.get(to) ?? 0);
     const arrivesMs = delay === undefined ? undefined : Math.max(sentMs + delay, opensMs);
     const kept = this.display.keep?.(message) ?? message;
-    this.flights.push({ from, to, sentMs, arrivesMs, message: kept });
+    this.flights.push({ from, to, sentMs, arrivesMs, message: kept, nth: this.count(from, to) });
     this.sentTimes.push(sentMs);
     this.longestFlightMs = Math.max(this.longestFlightMs, (arrivesMs ?? sentMs) - sentMs);
+  }
+
+  private count(from: NodeId, to: NodeId): number | undefined {
+    if (this.cuts.last!.some((cut) => blocks(cut, from, to))) return undefined;
+    const link = `${from}.${to}`;
+    const nth = this.counts.get(link) ?? 0;
+    this.counts.set(link, nth + 1);
+    return nth;
   }
 
   noted(node: NodeId, note: unknown): void {
@@ -299,7 +320,7 @@ export class Recording<V = unknown> implements Spectator {
     const operated: Operated = { atMs: this.now, node, text, response: undefined };
     this.requests.set(id, operated);
     this.operations.push(operated);
-    this.tell(node, `A client sends to ${node}: ${text}`, false);
+    this.tell(node, `${node} receives a request: ${text}`, false);
   }
 
   answered(node: NodeId, id: RequestId, response: unknown): void {
@@ -307,7 +328,7 @@ export class Recording<V = unknown> implements Spectator {
     if (operated === undefined) return;
     const { text, isServed } = this.display.response(response);
     operated.response = { atMs: this.now, text, isServed };
-    this.tell(node, `${node} answers "${operated.text}": ${text}`, false);
+    this.tell(node, `${node} replies to the request (${operated.text}): ${text}`, false);
   }
 }
 
@@ -326,17 +347,17 @@ const PARTED = { both: "reach", out: "send to", in: "receive from" };
 function faultText(action: Action): string {
   switch (action.type) {
     case "pause":
-      return `${action.node} is paused: its messages wait, and its timers are late`;
+      return `${action.node} is paused, so it handles no messages or timers`;
     case "resume":
-      return `${action.node} continues`;
+      return `${action.node} resumes`;
     case "stall":
-      return `The disk of ${action.node} stalls: nothing more becomes durable`;
+      return `${action.node}'s disk stalls, so it cannot save anything`;
     case "release":
-      return `The disk of ${action.node} works again`;
+      return `${action.node}'s disk works again`;
     case "partition":
       return `${new Intl.ListFormat("en-GB").format(action.side)} can no longer ${PARTED[action.way]} the other nodes`;
     case "upgrade":
-      return `${action.node} gets other software for its next start`;
+      return `${action.node} will run different software after its next restart`;
     case "heal":
       return "All links are repaired";
     default:

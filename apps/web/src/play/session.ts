@@ -7,16 +7,19 @@ import type { NodeId } from "@quorate/kernel";
 import {
   type Action,
   encodeRun,
+  type Intervention,
+  LISTED,
   randomOf,
   type Run,
   settingsOf,
   type Settings,
+  token,
 } from "@quorate/lab";
 
 import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 import { Frame } from "./frame.ts";
 import { GoalTimes } from "./goals.ts";
-import { Recording } from "./recording.ts";
+import { dropOf, type Flight, Recording } from "./recording.ts";
 
 /** Some buttons fast-forward the run to a suitable moment. They skip at most this much virtual time. */
 const AHEAD_MS = 2_000;
@@ -39,6 +42,10 @@ export function newRun({ subject, settings }: Display, seed: number, more: Setti
     until: undefined,
     safetyMs: undefined,
   };
+}
+
+function choicesIn(interventions: readonly Intervention[]): number {
+  return interventions.filter(({ type }) => type === "choice").length;
 }
 
 export class Session {
@@ -95,20 +102,54 @@ export class Session {
   /** Performs actions right after the moment on screen, and discards all later actions. */
   act(...actions: readonly Action[]): void {
     const atMs = Math.floor(this.nowMs) + 1;
-    const earlier = this.run.interventions.filter((each) => {
-      return each.type === "choice" || each.at < atMs;
-    });
+    const earlier = this.decisionsBefore(atMs);
+    const keepsChoices = choicesIn(earlier) === choicesIn(this.run.interventions);
     const added = actions.map((action) => ({ type: "action", at: atMs, action }) as const);
     this.run = { ...this.run, interventions: [...earlier, ...added] };
     this.nowMs = atMs;
     this.furthestMs = atMs;
-    if (this.recording.untilMs < atMs) this.recording.revise(this.run.interventions);
-    else {
-      // A simulation cannot go back, so it is repeated from the start.
-      this.recording = new Recording(this.display, this.run);
-      this.goals = new GoalTimes(this.recording, this.display.goals);
-    }
+    if (this.recording.untilMs < atMs && keepsChoices)
+      this.recording.revise(this.run.interventions);
+    else this.restart();
     this.recording.extend(atMs);
+  }
+
+  /**
+   * Makes the network lose a message, and discards all later actions. If the message has already arrived, time goes
+   * back to the last moment at which it was in flight.
+   */
+  drop(flight: Flight): void {
+    const drop = dropOf(flight);
+    if (drop === undefined || flight.arrivesMs === undefined) return;
+    this.nowMs = Math.max(flight.sentMs, Math.min(Math.floor(this.nowMs), flight.arrivesMs - 1));
+    this.furthestMs = this.nowMs;
+    this.run = { ...this.run, interventions: [...this.decisionsBefore(this.nowMs + 1), drop] };
+    this.restart();
+    this.recording.extend(this.nowMs);
+  }
+
+  /**
+   * Returns the run's decisions without those that take effect at `atMs` or later. A drop has no time of its own. If a
+   * later one stayed, it would hit whichever message gets its number in the new future.
+   */
+  private decisionsBefore(atMs: number): readonly Intervention[] {
+    const { interventions, scenario } = this.run;
+    const lost = this.recording.flights.filter(
+      (each) => each.arrivesMs === undefined && each.sentMs < atMs,
+    );
+    const dropped = new Set(lost.flatMap((flight) => dropOf(flight) ?? []).map(token));
+    return interventions.filter((each) => {
+      if (each.type === "action") return each.at < atMs;
+      // The choices of a listed run are the run itself, and were not made by the reader.
+      const isDrop = scenario !== LISTED && each.kind === "message" && each.value < 0;
+      return !isDrop || dropped.has(token(each));
+    });
+  }
+
+  /** Repeats the run from its start, because a simulation cannot go back. */
+  private restart(): void {
+    this.recording = new Recording(this.display, this.run);
+    this.goals = new GoalTimes(this.recording, this.display.goals);
   }
 
   /** Sends a client operation to a node. */

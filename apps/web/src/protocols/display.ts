@@ -10,6 +10,7 @@ import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
 import type { Recordable } from "../play/recordable.ts";
+import type { Flight } from "../play/recording.ts";
 
 /** What a message is for. Each kind has a shape and a colour. */
 export type MessageKind = "vote" | "data" | "heartbeat" | "other";
@@ -20,6 +21,9 @@ export interface Messages {
   /** Whether the message answers another one. */
   isReply(message: unknown): boolean;
 }
+
+/** A message in a newcomer's words: a short label for the picture, and a sentence that says what the message is for. */
+export type Explained = readonly [label: string, purpose: string];
 
 /** The look of a node's role. Each tone has its own shape and colour. */
 export type Tone = "leading" | "trying" | "following";
@@ -102,6 +106,8 @@ export interface StageProps {
   /** These callbacks make the picture interactive. They are absent where it is only shown. */
   readonly onSelect?: ((node: NodeId) => void) | undefined;
   readonly onLink?: (from: NodeId, to: NodeId) => void;
+  /** Opens a message, so that the reader can inspect or drop it. */
+  readonly onOpen?: ((flight: Flight) => void) | undefined;
   /** Sends a node a specific client request, given as words that `Workload.ask` parses. */
   readonly onAsk?: (node: NodeId, words: readonly string[]) => void;
   readonly onAct?: (...actions: readonly Action[]) => void;
@@ -109,8 +115,8 @@ export interface StageProps {
 
 export interface Display<V = unknown> extends Recordable<V> {
   readonly title: string;
-  /** What the protocol is for, in words for beginners. */
-  readonly purpose: string;
+  /** How to read the picture, for someone who knows the protocol only from its story. */
+  readonly guide: string;
   /** The numbers of nodes that the page offers. Default: 3 to 7. */
   readonly sizes?: readonly number[];
   /** The component that draws the protocol. It is used in the Play view, in lessons, and to explain a failing run. */
@@ -123,6 +129,8 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly variants?: readonly { readonly title: string; readonly settings: Settings }[];
   /** Classifies the protocol's messages. Only pictures that use the shared message shapes need this. */
   readonly messages?: Messages;
+  /** Explains a recorded message. If the display has `keep`, this receives what `keep` returned. */
+  explain(this: void, message: unknown): Explained;
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
   /** Sets up a new run, for protocols that would otherwise sit idle. */

@@ -11,7 +11,7 @@ export interface Step {
   readonly answers: readonly string[];
   /** Index of the right answer. */
   readonly right: number;
-  /** The explanation of the right answer. It is shown while the run plays on to the next step. */
+  /** The explanation of the right answer. The reader can then watch the run play on to the next step. */
   readonly because: string;
 }
 

@@ -77,7 +77,7 @@ export function Legend({ kinds }: { readonly kinds: Messages["legend"] }): Compo
         <svg viewBox="0 0 18 18" aria-hidden="true">
           <Shape kind="data" isReply at={at} size={6} />
         </svg>
-        replies are hollow
+        reply (outlined)
       </span>
     </p>
   );

@@ -18,7 +18,7 @@ const RULE = "A block weighs 2 if its signer was in turn, and 1 if not. The heav
 export const display: Display<ChainView> = {
   ...chainDisplay({
     proposes: "signs",
-    legend: { final: "final by depth", open: "on a chain", stale: "stale" },
+    legend: { final: "final", open: "on a chain", stale: "stale" },
     weightOf: ({ state }) => (state?.type === "authority" ? `weight ${state.weight}` : ""),
     tagOf: paymentTag,
     roleOf: (node, frame) => {
@@ -28,8 +28,8 @@ export const display: Display<ChainView> = {
   }),
   subject: proofOfAuthority,
   title: "Proof of authority (blockchain)",
-  purpose:
-    "Known signers take turns to add a block to a list of payments. None may sign again before half of the others have, so a minority cannot continue alone.",
+  guide:
+    "Known servers, the signers, take turns to add a block. Each box is a block with its chain's weight, and the triangles mark where each signer is building.",
   settings: { nodes: 5, finalityDepth: 6 },
   goals: attackGoals(
     "weight",

@@ -8,6 +8,7 @@ import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Headline } from "../display.ts";
 import { chainOf, History, type KnownBlock } from "./history.ts";
 import { forkOf } from "./layout.ts";
+import { explain } from "./messages.ts";
 import { chainPicture } from "./picture.tsx";
 import { type ChainProcess, type ChainView, shortOf, viewOf } from "./view.ts";
 import type { ChainWords, Tag } from "./words.ts";
@@ -15,7 +16,7 @@ import type { ChainWords, Tag } from "./words.ts";
 /** A new run skips ahead by this much, so that it opens with about one block in the chain. */
 const OPENING_MS = 1_500;
 
-type Own = "subject" | "title" | "purpose" | "settings" | "goals" | "headline";
+type Own = "subject" | "title" | "guide" | "settings" | "goals" | "headline";
 
 export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
   return {
@@ -23,7 +24,7 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     speed: 1,
     operations: [
       {
-        label: "Transaction",
+        label: "Send transaction",
         key: "t",
         hint: "A client sends a transaction to a node, which sends it to all others",
         accepts: () => true,
@@ -31,6 +32,7 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     ],
     opening: (session) => session.seek(OPENING_MS),
     chronicle: () => new History(),
+    explain,
     view: (process, before) => viewOf(process as unknown as ChainProcess, before),
     stateText: ({ height, head, final }) =>
       `block ${height} (${shortOf(head)}), final up to ${final}`,
@@ -54,7 +56,7 @@ function sentence(
       };
     case "reorganised": {
       const blocks = note.depth === 1 ? "its last block" : `its last ${note.depth} blocks`;
-      return { text: `${node} replaces ${blocks} by another branch`, isMajor: true };
+      return { text: `${node} replaces ${blocks} with another branch`, isMajor: true };
     }
     case "round":
       return {

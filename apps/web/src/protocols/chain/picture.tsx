@@ -34,7 +34,7 @@ function Picture(props: PictureProps): ComponentChildren {
             {text}
           </span>
         ))}
-        <span>▲ head</span>
+        <span>▲ latest block</span>
       </p>
       <div class="sides" role="group" aria-label="Nodes" tabIndex={props.onSelect ? undefined : 0}>
         {sidesOf(frame).map((side, i) => (

@@ -27,14 +27,15 @@ const GOALS: readonly Goal<ChainView>[] = [
   {
     title: "Slash",
     task: "Make a validator sign twice, and wait for its turn to propose.",
-    lesson: "Its two signed votes were evidence. The block that has them took its voting power.",
+    lesson:
+      "Its two signed votes proved that it cheated. The next block recorded them, and took away its right to vote.",
     isReached: ({ running }) => running.some(({ id, view }) => isSlashed(view!, id)),
   },
   {
     title: "Halt",
     task: "Crash a third of the validators or more, and wait for a few seconds.",
     lesson:
-      "The others are not more than two thirds, so they decide nothing. This chain halts where others would fork.",
+      "A decision needs more than two thirds of the validators, so this chain halts where others would fork.",
     isReached: (frame) => !hasQuorum(frame) && hasHalted(frame),
   },
   {
@@ -59,8 +60,8 @@ export const display: Display<ChainView> = {
   }),
   subject: proofOfStake,
   title: "Proof of stake (blockchain)",
-  purpose:
-    "Validators vote on each block of a list of payments. Fewer than a third of them cannot fork the chain, and one that votes twice loses its place.",
+  guide:
+    "Servers that have put up a deposit, the validators, vote on each block twice: first a prevote, then a precommit. Each box is a block, with the votes for it.",
   sizes: [4, 5, 7],
   settings: { nodes: 4 },
   goals: GOALS,

@@ -23,7 +23,7 @@ const RULE = "All miners search for the next block, and extend the chain with th
 export const display: Display<ChainView> = {
   ...chainDisplay({
     proposes: "mines",
-    legend: { final: "final by depth", open: "on a chain", stale: "stale" },
+    legend: { final: "final", open: "on a chain", stale: "stale" },
     weightOf: ({ state }) => {
       if (state?.type !== "work") return "";
       const work = Number(state.work) / ATTEMPTS;
@@ -36,12 +36,12 @@ export const display: Display<ChainView> = {
   }),
   subject: proofOfWork,
   title: "Proof of work (blockchain)",
-  purpose:
-    "Miners keep the same list of payments, although any computer may join them. A block costs work, and so does each block after it for an attacker that wants to replace it.",
+  guide:
+    "Each box is a block, joined to the block before it, and shows the total work in its chain. The triangles mark where each miner is building. A stale block is on nobody's chain.",
   settings: { nodes: 5, finalityDepth: 12 },
   goals: attackGoals(
     "work",
-    "A miner found each block by chance, and sent it to the others. They checked its work, and began to search for the next.",
+    "A miner found each block by guessing, and sent it to the others. They checked it, and began to search for the next one.",
   ),
   buttons: attackButtons,
   headline: (frame) => attackHeadline(frame, "work") ?? chainHeadline(frame, RULE),

@@ -19,6 +19,7 @@ import type { Display, Operation } from "../display.ts";
 import { GOALS } from "./goals.ts";
 import { headlineOf } from "./headline.ts";
 import { Leases } from "./leases.ts";
+import { explain } from "./messages.ts";
 import { TimeLine } from "./time-line.tsx";
 import { type CellView, viewOf } from "./view.ts";
 
@@ -37,11 +38,11 @@ const VERBS = {
 
 const EVENTS = {
   cached: ["reads from its cache", false],
-  stale: ["receives an invalidation with its new lease", false],
-  failover: ["receives the epoch of a new master, and empties its cache", false],
+  stale: ["learns with its new lease that a cached file has changed", false],
+  failover: ["learns of a new master, and empties its cache", false],
   jeopardy: ["notices that its lease is over: its session is in jeopardy", true],
   safe: ["has a lease again: its session is safe", true],
-  expired: ["gives up its expired session, with its locks", true],
+  expired: ["learns that its session has expired, and gives up its locks", true],
   held: ["holds the lock", true],
 } as const;
 
@@ -49,8 +50,8 @@ const EVENTS = {
 export const display: Display<CellView> = {
   subject: chubby,
   title: "Chubby",
-  purpose:
-    "A lock service: a client holds a lock as long as its KeepAlives renew the lease of its session. The master counts the leases M, the client the shorter leases C.",
+  guide:
+    "Time runs to the right. n1 to n3 are Chubby's replicas, c1 and c2 are clients, and fs is a file server. The bars M1, M2 are a client's leases as the master counts them, and C1, C2 as the client does.",
   settings: { fileServer: 1 },
   sizes: [],
   speed: 0.5,
@@ -64,6 +65,7 @@ export const display: Display<CellView> = {
   ],
   goals: GOALS,
   chronicle: () => new Leases(),
+  explain,
   view: (process, before) => viewOf(process as CellNode, before),
   stateText: ({ role, generation }) =>
     generation === undefined ? role : `${role}, sequencer ${generation}`,
@@ -98,7 +100,7 @@ function sentence(node: NodeId, note: Note): Sentence | undefined {
     const { client, generation, isAccepted } = note;
     const verb = isAccepted ? "accepts" : "rejects";
     return {
-      text: `${node} ${verb} a write of ${client} with sequencer ${generation}`,
+      text: `${node} ${verb} ${client}'s write with sequencer ${generation}`,
       isMajor: !isAccepted,
     };
   }

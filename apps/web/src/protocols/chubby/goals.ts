@@ -21,20 +21,20 @@ export const GOALS: readonly Goal<CellView>[] = [
     title: "Acquire",
     task: "When c1 has a lease, press Acquire.",
     lesson:
-      "The holder checks its lease, works, and writes to the file server fs, again and again. Each ✓ is a write, with its sequencer.",
+      "The holder now keeps writing to the file server, fs. Each ✓ is an accepted write, with its sequencer.",
     isReached: (frame, sinceMs) => hasWrite(frame, sinceMs, true),
   },
   {
     title: "Pause the holder",
-    task: "Select the holder and pause it, like a long garbage collection. Wait until the master's lease has run out.",
+    task: "Click the holder and press Pause, which acts like a long garbage collection. Wait until its lease runs out at the master.",
     lesson:
-      "The master has ended the session and freed the lock. The holder is still between its check and its write.",
+      "The master ended the session and freed the lock. The paused client knows nothing of this, and is about to write.",
     isReached: (frame) => formerHolders(frame).some((id) => frame.node(id).isPaused),
   },
   {
     title: "Take over",
     task: "Press Acquire, which now goes to the other client, and wait for its first write.",
-    lesson: "The new holder has a higher sequencer, and the file server has received it.",
+    lesson: "The new holder has a higher sequencer, and the file server has now seen it.",
     isReached: (frame, sinceMs) => hasWrite(frame, sinceMs, true),
   },
   {

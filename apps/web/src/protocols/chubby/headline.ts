@@ -16,29 +16,29 @@ export function headlineOf(frame: Frame<CellView>): Headline {
   const { writes, holders } = leasesOf(frame);
   const rejected = writes.findLast((write) => !write.isAccepted && write.atMs <= atMs);
   if (rejected !== undefined && atMs < rejected.atMs + REJECTION_MS) {
-    const text = `The sequencer stops the write of ${rejected.client}`;
-    const explanation = `The file server has received a later sequencer than ${rejected.generation}.`;
+    const text = `The file server rejects ${rejected.client}'s late write`;
+    const explanation = `The write has sequencer ${rejected.generation}, and the file server has already seen a higher one.`;
     return { text, explanation, tone: "good" };
   }
   const [former] = formerHolders(frame);
   if (former !== undefined) {
-    const explanation = `The cell has freed the lock, but ${former} has not noticed that. It may still send a write.`;
+    const explanation = `Chubby has freed the lock, but ${former} has not noticed, and may still send a write.`;
     return { text: `${former} has lost the lock`, explanation, tone: "bad" };
   }
   const endangered = inJeopardy(frame);
   if (endangered.length > 0) {
     const text =
       endangered.length === 1
-        ? `The session of ${endangered[0]} is in jeopardy`
+        ? `${endangered[0]}'s session is in jeopardy`
         : `${endangered.length} sessions are in jeopardy`;
     const explanation =
-      "After its lease, a client uses neither cache nor locks. A master can still save the session in the grace period.";
+      "A client whose lease has run out stops using its locks. A master can still save the session during the grace period.";
     return { text, explanation, tone: "waiting" };
   }
   const master = masterOf(frame);
   if (master === undefined) {
     return {
-      text: "The cell has no master",
+      text: "Chubby has no master",
       explanation: "No lease is renewed until a majority of the replicas has elected one.",
       tone: "waiting",
     };

@@ -14,41 +14,45 @@ const leases: Lesson = {
   steps: [
     {
       atMs: 600,
-      text: "Each client has begun a session. The master will not end it before the end of lease M1. A KeepAlive has just arrived.",
-      question: "When does the master answer it with a new lease?",
-      answers: ["When much of the lease has passed", "At once, as it answers other requests"],
+      text: "Time runs to the right in this picture. Each client has a session, and the bar M1 is its first lease, as the master counts it. A KeepAlive has just reached the master.",
+      question: "When does the master answer with a new lease?",
+      answers: [
+        "When much of the old lease has passed",
+        "At once, as it answers any other request",
+      ],
       right: 0,
       because:
-        "The client sends the next KeepAlive at once, so one nearly always waits at the master.",
+        "The master holds on to the request for a while. The client sends the next one as soon as it gets an answer, so one is nearly always waiting at the master.",
     },
     {
       atMs: 1_900,
-      text: "The client counts its own lease: C2 ends before M2.",
-      question: "Why is the client's lease shorter?",
+      text: "The client counts each lease too, and its bar, C2, ends before the master's bar, M2.",
+      question: "Why does the client assume a shorter lease?",
       answers: [
         "So that the master needs fewer messages",
-        "The answer took time, and the clocks may drift",
+        "The answer took time, and clocks may drift",
       ],
       right: 1,
       because:
-        "The client must stop using its locks and its cache before the master may end the session.",
+        "The client must stop using its locks before the master could give them to someone else, so it errs on the safe side.",
     },
     {
       atMs: 2_990,
-      text: "c1 has read the file /a, and has cached the result. Now c2 writes it.",
-      question: "How does the master invalidate the cache of c1?",
+      text: "Chubby also stores small files. c1 has read the file /a and keeps a copy in its cache. Now c2 wants to change that file.",
+      question: "How does the master tell c1 that its copy is out of date?",
       answers: [
-        "It waits for the end of the lease",
+        "It waits until c1's lease ends",
         "It answers the waiting KeepAlive early",
         "It opens a connection to c1",
       ],
       right: 1,
-      because: "The next KeepAlive acknowledges the invalidation. Only then is the file changed.",
+      because:
+        "c1 discards its copy, and confirms that with its next KeepAlive. Only then does the master change the file.",
     },
   ],
   endMs: 4_000,
   conclusion:
-    "One exchange keeps the session, its locks and its cache valid. A client cannot renew its lease without acknowledging invalidations.",
+    "One exchange of messages keeps the session, its locks and its cache valid. A client cannot renew its lease without also hearing which files have changed.",
 };
 
 const failOver: Lesson = {
@@ -59,39 +63,39 @@ const failOver: Lesson = {
   steps: [
     {
       atMs: 3_200,
-      text: "c1 holds the lock. The master and another replica have crashed, so no lease is renewed.",
-      question: "What does c1 do when its lease C3 ends?",
+      text: "c1 holds the lock. The master and one other replica have crashed, so nobody is renewing leases.",
+      question: "What does c1 do when its lease, C3, runs out?",
       answers: [
-        "It suspends its work, and keeps trying",
+        "It pauses its work, and keeps trying",
         "It gives up its session, and begins a new one",
         "It goes on writing",
       ],
       right: 0,
       because:
-        "Its session is in jeopardy: c1 cannot tell whether a master has ended it. It begins no further write, and waits for the grace period.",
+        "c1 cannot tell whether its session still exists, so it is in jeopardy. It starts no new writes, and looks for a master until the grace period ends.",
     },
     {
       atMs: 4_950,
-      text: "n1 has restarted, so the cell can elect a master. Sessions and locks are in its log, but leases are not.",
-      question: "Lease M3 is over. What does the new master do with the session?",
-      answers: ["It assumes a full lease from now on", "It ends it, and frees the lock of c1"],
+      text: "n1 has restarted, so two of the three replicas can elect a master. They have stored the sessions and the locks, but not when each lease ends.",
+      question: "c1's last lease is over. What does the new master do with its session?",
+      answers: ["It grants a full lease, starting now", "It ends the session, and frees the lock"],
       right: 0,
       because:
-        "It cannot tell which leases the old master has granted, so it assumes the longest: M4.",
+        "The new master cannot know what the old one promised, so it assumes the longest possible lease, M4.",
     },
     {
       atMs: 6_640,
-      text: "A KeepAlive has reached the new master, which has rejected it for its old epoch. c1 sends it again with the new one.",
+      text: "c1 has found the new master. Each master has a number, its epoch, and c1's KeepAlive was refused for naming the old one. c1 sends it again with the new epoch.",
       question: "Does c1 still hold the lock?",
       answers: ["No, it must acquire it again", "Yes, with the same sequencer"],
       right: 1,
       because:
-        "The new lease arrives within the grace period, so the session is safe. The writes continue.",
+        "The new lease arrives within the grace period, so the session is safe, and c1 continues to write.",
     },
   ],
   endMs: 7_700,
   conclusion:
-    "The grace period carries a session across a fail-over that is longer than its lease. The application only notices a delay.",
+    "The grace period lets a session survive a failover that takes longer than its lease. The application only notices a delay.",
 };
 
 const sequencer: Lesson = {
@@ -102,34 +106,34 @@ const sequencer: Lesson = {
   steps: [
     {
       atMs: 3_200,
-      text: "c1 holds the lock, and writes to the file server fs. It has checked its lease for the next write, and then is paused.",
+      text: "c1 holds the lock, and keeps writing to the file server, fs. It has just checked that its lease is valid, but freezes before it sends the next write.",
       question: "What happens to the lock?",
       answers: [
         "c1 keeps it",
-        "It is freed when the client's lease ends",
-        "It is freed when the master's lease ends",
+        "It is freed when c1's own count of the lease ends",
+        "It is freed when the master's count ends",
       ],
       right: 2,
       because:
-        "The master answers the waiting KeepAlive with lease M4. No other one arrives, so it ends the session after that.",
+        "The master answers the last KeepAlive with one more lease, M4. When that runs out and no KeepAlive has come, it ends the session.",
     },
     {
       atMs: 7_700,
-      text: "c2 has acquired the lock with sequencer 8, and has written. Now c1 continues, and sends its write with sequencer 5.",
-      question: "What keeps this write from the data?",
+      text: "c2 has taken the lock with sequencer 8, and has written to the file server. Now c1 wakes up, and sends its write with sequencer 5.",
+      question: "What stops this write?",
       answers: [
-        "c1 checks its lease, which has ended",
-        "The file server has received a later sequencer",
+        "c1 notices that its lease has ended",
+        "The file server has seen a higher sequencer",
         "The master intercepts it",
       ],
       right: 1,
       because:
-        "The check of c1 lies in the past, and the write does not pass the master. Only its receiver can reject it.",
+        "c1 checked its lease before it froze, and the write does not pass through the master. Only the file server is in a position to reject it.",
     },
   ],
   endMs: 8_000,
   conclusion:
-    "A lease cannot stop a request that is under way. The holder sends its sequencer with each request, and the server rejects old ones.",
+    "A lease cannot stop a request that is already under way. So the holder attaches its sequencer to every request, and the receiver rejects old ones.",
 };
 
 const unfenced: Lesson = {
@@ -140,26 +144,26 @@ const unfenced: Lesson = {
   steps: [
     {
       atMs: 5_800,
-      text: "This file server ignores sequencers. c1 was paused between the check of its lease and a write, and has lost the lock.",
-      question: "May c2 acquire the lock, although c1 has not released it?",
-      answers: ["No, not until c1 answers", "Yes, the session of c1 has ended"],
+      text: "We have planted a bug here: the file server ignores sequencers. c1 froze just before a write, and its lease has run out since.",
+      question: "May c2 take the lock, although c1 never released it?",
+      answers: ["No, not until c1 has answered", "Yes, c1's session has ended"],
       right: 1,
       because:
-        "The master cannot tell a pause from a crash, and a crashed holder must not keep the lock forever.",
+        "The master cannot tell a freeze from a crash, and a crashed holder must not keep the lock for ever.",
     },
     {
       atMs: 7_700,
-      text: "c2 holds the lock, and has written. Now c1 continues.",
-      question: "What happens to the data of c2?",
-      answers: ["c1 overwrites it", "Nothing, since c2 holds the lock"],
+      text: "c2 holds the lock, and has written its data. Now c1 wakes up.",
+      question: "What happens to c2's data?",
+      answers: ["c1 overwrites it", "Nothing, because c2 holds the lock"],
       right: 0,
       because:
-        "Locks are advisory. The cell and both clients have followed the rules, but the file server accepts every write.",
+        "A lock is only an agreement between clients. Chubby and both clients followed the rules, but this file server accepts any write.",
     },
   ],
   endMs: 7_811,
   conclusion:
-    "For a server that cannot check sequencers, Chubby has the lock-delay: after a holder has failed, no client gets its lock for a while. A longer pause defeats it.",
+    "For servers that cannot check sequencers, Chubby offers a lock-delay: after a holder fails, nobody gets its lock for a while. That helps, but a longer freeze defeats it.",
 };
 
 export const LESSONS: readonly Lesson[] = [leases, failOver, sequencer, unfenced];

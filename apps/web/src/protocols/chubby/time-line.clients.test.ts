@@ -16,6 +16,6 @@ test("the reader pauses the holder of a lock, and a sequencer stops its write", 
   await page.click("#acquire");
   await done("Take over");
   await page.click("#act-p");
-  await advanceTo(page.locator("h1", { hasText: "The sequencer stops the write of c1" }));
+  await advanceTo(page.locator("h1", { hasText: "The file server rejects c1's late write" }));
   await page.locator(".leases text", { hasText: /^✕\d+ rejected$/ }).waitFor();
 });

@@ -25,20 +25,21 @@ const JUMP_MS = 5_000;
 const GOALS: readonly Goal<Copy>[] = [
   {
     title: "Write twice",
-    task: "Press Write at n1, and at n2. Click on an event to mark its past and its future.",
-    lesson: "No chain of messages leads from one write to the other: they are concurrent.",
+    task: "Press Write in n1's row, and then in n2's. Click an event to see its past and its future.",
+    lesson: "No chain of messages leads from one write to the other, so they are concurrent.",
     isReached: (frame) => concurrentIn(frame) !== undefined || copiesOf(frame).some(hasSiblings),
   },
   {
     title: "Lose a write",
-    task: "Send the copy of one writer to the other: press →n2 at n1.",
-    lesson: "Timestamps drop one of the writes without an error. Siblings keep both.",
+    task: "Press →n2 in n1's row, which sends n1's data to n2.",
+    lesson:
+      "Going by timestamps, one write was lost without any error. Vector clocks kept both, as siblings.",
     isReached: (frame) => copiesOf(frame).some(hasSiblings),
   },
   {
     title: "Resolve",
-    task: "Press Write at the server with siblings.",
-    lesson: "This client has read the siblings, so its write replaces them all.",
+    task: "Press Write on the server that has siblings.",
+    lesson: "This client had seen the siblings, so its write replaces all of them.",
     isReached: (frame, sinceMs) => {
       return frame.running.some(({ id, view }) => {
         const before = frame.at(sinceMs).node(id).view;
@@ -48,8 +49,9 @@ const GOALS: readonly Goal<Copy>[] = [
   },
   {
     title: "Set a clock wrong",
-    task: "Press Clock of n1 ahead. Write at n1, send to n2, and write there.",
-    lesson: "The later write has the smaller timestamp, and is lost. Vectors use no wall clock.",
+    task: "Press Set n1's clock ahead. Then write on n1, send to n2, and write on n2.",
+    lesson:
+      "The later write got the smaller timestamp, and was lost. Vector clocks do not depend on the time of day.",
     isReached: (frame) => copiesOf(frame).some(isSkewed),
   },
 ];
@@ -57,8 +59,8 @@ const GOALS: readonly Goal<Copy>[] = [
 export const display: Display<Copy> = {
   subject,
   title: "Vector clocks",
-  purpose:
-    "Each event has a vector: how many events of each server happened before it, itself included. So vectors show which writes are concurrent, and timestamps do not.",
+  guide:
+    "Each line is a server, and each dot is an event with its vector clock. The table shows what each server keeps if it goes by timestamps, and if it keeps concurrent writes as siblings.",
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: Picture,
@@ -70,13 +72,17 @@ export const display: Display<Copy> = {
   },
   buttons: (_frame, node = "n1") => [
     {
-      label: `Clock of ${node} ahead`,
+      label: `Set ${node}'s clock ahead`,
       key: "a",
       hint: `The wall clock of the selected server jumps ${JUMP_MS} ms ahead`,
       actions: [{ type: "jump", node, ms: JUMP_MS }],
     },
   ],
   chronicle: () => new History(),
+  explain: (message) => [
+    listOf((message as Event).copy.siblings.values) || "no value",
+    "The sender passes on its copy of the data together with its vector clock, and the receiver merges both.",
+  ],
   view: (process) => (process as unknown as Server).copy,
   stateText: ({ latest, siblings }) => {
     const kept = latest === undefined ? "nothing" : `${latest.value} (${latest.wallMs} ms)`;
@@ -113,8 +119,8 @@ function headlineOf(frame: Frame<Copy>): Headline {
     return {
       text: `Timestamps lose ${listOf(lost)}; siblings keep ${lost.length > 1 ? "them" : "it"}`,
       explanation: isSkewed(loser)
-        ? `A later write has replaced ${value}, but the clock of ${node} is ahead.`
-        : `The write of ${value} is concurrent, and only has the greater timestamp.`,
+        ? `A later write should have replaced ${value}, but ${node}'s clock is ahead.`
+        : `The writes were concurrent, and ${value} won only because its timestamp is later.`,
       tone: "bad",
     };
   }
@@ -122,13 +128,13 @@ function headlineOf(frame: Frame<Copy>): Headline {
   if (pair !== undefined) {
     return {
       text: `${pair.join(" and ")} have concurrent writes`,
-      explanation: "Neither write is in the past of the other, whatever their timestamps are.",
+      explanation: "Neither writer had seen the other's write, whatever the timestamps say.",
       tone: "waiting",
     };
   }
-  const explanation = "An event happened before another if none of its counters is greater.";
+  const explanation = "One event happened before another if none of its counters is higher.";
   const isWritten = copies.some(({ latest }) => latest !== undefined);
-  const text = isWritten ? "No write is in conflict with another" : "No server has a value";
+  const text = isWritten ? "No writes conflict" : "No server has a value";
   return { text, explanation, tone: "good" };
 }
 

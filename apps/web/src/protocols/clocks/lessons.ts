@@ -10,34 +10,35 @@ const happenedBefore: Lesson = {
   steps: [
     {
       atMs: 42,
-      text: "Each server counts its events. A vector has the counters of n1, n2 and n3. n1 has written sushi, and sends its vector [2,0,0] to n2, which has had no event.",
-      question: "Which vector does the receipt get?",
+      text: "Each dot is an event, and its vector has one counter each for n1, n2 and n3. n1 has written sushi, and is sending it with the vector [2,0,0] to n2, whose clock is still [0,0,0].",
+      question: "What is n2's clock after it receives the message?",
       answers: ["[0,1,0]", "[2,0,0]", "[2,1,0]"],
       right: 2,
       because:
-        "n2 takes the greater of each counter, and then counts the receipt as its own event.",
+        "n2 takes the larger value of each counter, and then adds one to its own, because receiving is an event too.",
     },
     {
       atMs: 90,
-      text: "The receipt [2,1,0] is marked. n3 wrote pizza [0,0,1] before all other events, by the wall clock.",
-      question: "Is pizza in the past of the receipt?",
-      answers: ["No, they are concurrent", "Yes, it was earlier"],
+      text: "The marked event is n2 receiving that message, at [2,1,0]. Earlier than all of this by the wall clock, n3 wrote pizza, at [0,0,1].",
+      question: "In the sense of vector clocks, did pizza happen before the marked event?",
+      answers: ["No, they are concurrent", "Yes, because it was earlier"],
       right: 0,
       because:
-        "Each vector has a counter that is greater than in the other. No message has left n3, so its write cannot have influenced n2.",
+        "Each vector is ahead of the other somewhere. No message has left n3, so its write cannot have influenced n2.",
     },
     {
       atMs: 190,
-      text: "n2 has sent its copy to n3, where a client now writes curry. n3 has never received a message of n1.",
-      question: "Did the write of sushi at n1 happen before that of curry?",
+      text: "n2 has passed its data on to n3, where a client now writes curry. n3 has never heard from n1 directly.",
+      question: "Did n1's sushi happen before the curry?",
       answers: ["No, they are concurrent", "The vectors do not show it", "Yes, by way of n2"],
       right: 2,
-      because: "No counter of [1,0,0] is greater than in [2,2,3]. A chain of messages is enough.",
+      because:
+        "Sushi has [1,0,0] and curry has [2,2,3], so sushi is ahead nowhere. A chain of messages is enough to link two events.",
     },
   ],
   endMs: 240,
   conclusion:
-    "An event happened before another exactly if none of its counters is greater. Click on an event, or move the mark with the arrow keys, to see its past and its future.",
+    "One event happened before another exactly when none of its counters is higher. Click an event, or use the arrow keys, to see its past and its future.",
 };
 
 const lostWrite: Lesson = {
@@ -48,34 +49,34 @@ const lostWrite: Lesson = {
   steps: [
     {
       atMs: 40,
-      text: "Both servers store one key in two ways. n1 has acknowledged pizza at 10 ms, and n2 sushi at 20 ms. Now n1 sends its copy to n2.",
-      question: "What does n2 keep?",
+      text: "Ada chose pizza on n1, and 10 ms later Bob chose sushi on n2. For comparison, each server keeps the choice twice: once by the latest timestamp, and once with vector clocks. Now n1 sends its data to n2.",
+      question: "What does n2 keep under each method?",
       answers: [
-        "By timestamp sushi; as siblings both",
-        "Sushi, in both ways",
-        "By timestamp pizza; as siblings both",
+        "Timestamps keep sushi, and vectors keep both",
+        "Both methods keep only sushi",
+        "Timestamps keep pizza, and vectors keep both",
       ],
       right: 0,
       because:
-        "The writer of sushi had not read pizza. The vectors show this, and the timestamps do not: an acknowledged write is lost without an error.",
+        "Bob had not seen Ada's choice. The vectors show that, so both choices stay as siblings. Going by timestamps, her choice vanishes without any error.",
     },
     {
       atMs: 200,
-      text: "The clock of n2 has jumped 5 s ahead. A client there has replaced both siblings by curry. Now a client reads curry at n1, and writes tacos.",
-      question: "What does n1 keep?",
+      text: "n2's wall clock has jumped 5 seconds ahead, and Bob has settled on curry there. Ada sees the curry on n1, and changes it to tacos.",
+      question: "What does n1 keep under each method?",
       answers: [
-        "Tacos, in both ways",
-        "By timestamp curry; as sibling tacos",
-        "By timestamp tacos; as siblings both",
+        "Both methods keep only tacos",
+        "Timestamps keep curry, and vectors keep tacos",
+        "Timestamps keep tacos, and vectors keep them both",
       ],
       right: 1,
       because:
-        "Tacos replaces what its writer has read, so there is one sibling. But its timestamp is smaller, as are those of all writes at n1 for 5 s.",
+        "Ada had seen the curry, so the vectors let tacos replace it. But the curry's timestamp lies in the future, so it beats everything that n1 writes for 5 seconds.",
     },
   ],
   endMs: 240,
   conclusion:
-    "Timestamps lose concurrent writes, and with a wrong clock also later ones. Siblings lose none, but the application has to merge them.",
+    "Timestamps lose concurrent writes, and if a clock is wrong, they lose later writes too. Vector clocks lose nothing, but the application has to merge the siblings.",
 };
 
 const forgottenClock: Lesson = {
@@ -86,25 +87,25 @@ const forgottenClock: Lesson = {
   steps: [
     {
       atMs: 100,
-      text: "These servers have a planted bug: they keep their vectors only in memory. n1 has had two events. Now it crashes, restarts, and writes curry.",
+      text: "We have planted a bug here: the servers keep their vector clocks only in memory. n1 has had two events. Now it crashes and restarts, and a client writes curry.",
       question: "Which vector should that write get?",
       answers: ["[1,0]", "[3,0]", "[3,2]"],
       right: 1,
-      because: "It is the third event of n1, and n1 has received nothing from n2.",
+      because: "The write is n1's third event, and n1 has not received anything from n2.",
     },
     {
       atMs: 150,
-      text: "But n1 counts from zero again, so curry gets [1,0]. Sushi at n2 has [2,2].",
-      question: "What do the vectors claim?",
+      text: "But n1 has started counting from zero again, so curry gets [1,0]. The sushi that was written earlier on n2 has [2,2].",
+      question: "What do these vectors claim?",
       answers: ["Curry and sushi are concurrent", "Curry happened before sushi"],
       right: 1,
       because:
-        "No counter of curry is greater. The new write appears in the past of an older one, and has the same vector as pizza.",
+        "None of curry's counters is higher than sushi's. So the new write seems older than the sushi, and even has the same vector as the pizza.",
     },
   ],
   endMs: 160,
   conclusion:
-    "Vectors are only right if no counter is used twice. So a server persists its counter before it sends it, and takes a new name if it has lost its disk.",
+    "Vector clocks only work if no counter value is used twice. So a server saves its counter before it sends it, and takes a new name if it loses its disk.",
 };
 
 export const LESSONS: readonly Lesson[] = [happenedBefore, lostWrite, forgottenClock];

@@ -114,5 +114,5 @@ test("after an abort, the headline names the participant that has voted no", asy
     session.operate(display.operations[0]!, "n1");
     session.seek(session.nowMs + 300);
   }
-  assert.match(headline().explanation, /^n[234] has voted no/);
+  assert.match(headline().explanation, /^n[234] voted no/);
 });

@@ -7,6 +7,7 @@ import type { Done, Site } from "@quorate/specs/two-phase";
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Goal, Headline, Operation } from "../display.ts";
+import { explain } from "./messages.ts";
 import { type Phases, Sequence } from "./sequence.tsx";
 import { nodesIn, shownTransaction, type Transaction, Transactions } from "./transactions.ts";
 import { type CommitView, type Doubt, viewOf } from "./view.ts";
@@ -16,7 +17,7 @@ type CommitFrame = Frame<CommitView>;
 /** The parts of the display that differ between two-phase and three-phase commit. */
 export interface CommitProtocol extends Pick<
   Display<CommitView>,
-  "subject" | "title" | "purpose" | "settings" | "variants" | "goals"
+  "subject" | "title" | "guide" | "settings" | "variants" | "goals"
 > {
   readonly phases: Phases;
   /** Whether a participant that is in doubt is blocked: it cannot learn the outcome until some fault is repaired. */
@@ -28,9 +29,9 @@ export interface CommitProtocol extends Pick<
 const LIST = new Intl.ListFormat("en-GB");
 
 const TRANSACTION: Operation = {
-  label: "Transaction",
+  label: "Start transaction",
   key: "t",
-  hint: "The selected node, or the first one, coordinates a transaction among all others",
+  hint: "Starts a transaction, which the selected node (or n1) coordinates",
   accepts(request, node, nodes) {
     const participants = request as readonly NodeId[]; // Safe: every request is a list of participants.
     const others = nodes.filter((each) => each !== node);
@@ -38,11 +39,11 @@ const TRANSACTION: Operation = {
   },
 };
 
-const UP_TO_THE_VOTES: Operation = {
+const UNTIL_VOTED: Operation = {
   ...TRANSACTION,
-  label: "Up to the votes",
+  label: "Stop after voting",
   key: "v",
-  hint: "Starts a transaction, and stops time when the last vote is on its way",
+  hint: "Starts a transaction, and pauses once everyone has voted, so that you can cause a failure",
   stopsAt(frame) {
     const transaction = shownTransaction(frame);
     if (transaction === undefined || transaction.startMs < frame.operations.at(-1)!.atMs)
@@ -58,23 +59,24 @@ const UP_TO_THE_VOTES: Operation = {
 };
 
 export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
-  const { subject, title, purpose, settings, variants = [], goals, phases } = protocol;
+  const { subject, title, guide, settings, variants = [], goals, phases } = protocol;
   // The casts below are safe because these hooks only receive values from the commit simulation.
   return {
     subject,
     title,
-    purpose,
+    guide,
     settings,
     variants,
     goals,
     stage: (props) => <Sequence {...props} phases={phases} />,
-    operations: [TRANSACTION, UP_TO_THE_VOTES],
+    operations: [TRANSACTION, UNTIL_VOTED],
     opening: (session) => session.operate(TRANSACTION, "n1"),
     chronicle: () => new Transactions(),
+    explain,
     view: (process, before) => viewOf((process as Site).part, before),
     stateText: ({ text }) => text,
     request: (request) => ({
-      text: `a transaction among ${(request as readonly NodeId[]).join(", ")}`,
+      text: `run a transaction on ${LIST.format(request as readonly NodeId[])}`,
     }),
     response: (response) => responseOf(response as Done | "overloaded"),
     sentence: (node, note) => sentence(node, note as CommitVocabulary["Note"]),
@@ -91,11 +93,20 @@ function responseOf(response: Done | "overloaded") {
 function sentence(node: NodeId, note: CommitVocabulary["Note"]): Sentence {
   switch (note.type) {
     case "decided":
-      return { text: `${node} decides that ${note.tx} is ${note.outcome}`, isMajor: true };
+      return {
+        text: `${node} decides that transaction ${note.tx} is ${note.outcome}`,
+        isMajor: true,
+      };
     case "inDoubt":
-      return { text: `${node} has no outcome of ${note.tx}, and inquires`, isMajor: false };
+      return {
+        text: `${node} is still waiting for the decision on transaction ${note.tx}, and asks for it`,
+        isMajor: false,
+      };
     case "acknowledged":
-      return { text: `${node} has all acks of ${note.tx}`, isMajor: false };
+      return {
+        text: `${node} knows that every participant has the decision on transaction ${note.tx}`,
+        isMajor: false,
+      };
   }
 }
 
@@ -111,7 +122,8 @@ function headlineOf(frame: CommitFrame, protocol: CommitProtocol): Headline {
   }
   const transaction = shownTransaction(frame);
   if (transaction !== undefined) return progressOf(frame, transaction);
-  const explanation = "Start one: a coordinator asks all participants for their votes.";
+  const explanation =
+    "Press Start transaction, and a coordinator will ask the participants for their votes.";
   return { text: "No transaction yet", explanation, tone: "good" };
 }
 
@@ -130,14 +142,14 @@ function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
       return each.type === "sent" && each.name === "no" && each.atMs <= frame.atMs;
     });
     if (veto?.type === "sent") {
-      const explanation = `${veto.from} has voted no, as a participant here does now and then. Start another transaction.`;
+      const explanation = `${veto.from} voted no, which participants here sometimes do at random. Start another transaction.`;
       return { text, explanation, tone: "waiting" };
     }
     if (doubting.length === 0)
-      return { text, explanation: "No running participant is in doubt.", tone: "good" };
+      return { text, explanation: "Every running participant knows the decision.", tone: "good" };
     return {
       text,
-      explanation: `${are(doubting.map((each) => each.id))} still in doubt.`,
+      explanation: `${are(doubting.map((each) => each.id))} still waiting for the decision.`,
       tone: "waiting",
     };
   }
@@ -148,13 +160,13 @@ function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
   ) {
     const explanation =
       doubting.length > 0
-        ? "The participants in doubt inquire after a timeout."
+        ? "The participants that voted yes will ask for the decision after a timeout."
         : "Without all votes it cannot commit.";
     return { text: `Transaction ${id} has lost its coordinator`, explanation, tone: "waiting" };
   }
   if (nodesIn(transaction, "pre-committed", frame.atMs).length > 0) {
     const explanation =
-      "All have voted yes. The participants receive this fact before any node commits.";
+      "Everyone voted yes, and the participants are told so before anyone commits.";
     return { text: `${coordinator} has sent pre-commit`, explanation, tone: "waiting" };
   }
   const explanation = `Transaction ${id} commits only if no participant votes no.`;
@@ -174,7 +186,7 @@ export function reachesCoordinator(frame: CommitFrame, node: NodeId, { tx }: Dou
 export function commitGoal(lesson: string): Goal<CommitView> {
   return {
     title: "Commit",
-    task: "Press Transaction, and follow the votes to the coordinator and its decision back. Now and then a participant votes no.",
+    task: "Press Start transaction, and follow the votes to the coordinator and its decision back. Sometimes a participant votes no.",
     lesson,
     isReached: ({ operations }) => operations.some(({ response }) => response?.isServed === true),
   };

@@ -23,6 +23,7 @@ export interface Arrow {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly name: MessageName;
+  readonly sentMs: number;
   readonly y: number;
   endY: number;
   /** The fraction of its way that the message has covered, from 0 to 1. */
@@ -142,7 +143,17 @@ export class Layout {
     const last = this.lastSent;
     const isNamed = last?.from !== from || last.name !== name || last.atMs !== atMs;
     const y = this.cursors.get(from)! + (isNamed ? LABEL : 0);
-    const arrow = { from, to, name, y, endY: y + this.slope, isNamed, count: 1, ...way };
+    const arrow = {
+      from,
+      to,
+      name,
+      sentMs: atMs,
+      y,
+      endY: y + this.slope,
+      isNamed,
+      count: 1,
+      ...way,
+    };
     this.cursors.set(from, y);
     this.arrows.push(arrow);
     this.drawn.set(sent, arrow);

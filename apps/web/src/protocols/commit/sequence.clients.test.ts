@@ -11,14 +11,14 @@ test("the reader blocks two-phase commit, and splits three-phase commit", async 
   const page = await pageFor(t, `#two-phase@1,${COMMITTED}`);
   const press = (name: string) => page.getByRole("button", { name }).click();
   const shows = (name: string) => page.getByRole("img", { name }).first().waitFor();
-  await press("Up to the votes");
+  await press("Stop after voting");
   await press("n1 coordinator");
   await page.click("#act-c");
   await page.locator("h1", { hasText: "n2, n3 and n4 are blocked" }).waitFor();
   await shows("n4: prepared, forced write");
 
   await visit(page, `three-phase@1,quorum=0,${COMMITTED}`, ".key:has-text('pre-commit')");
-  await press("Up to the votes");
+  await press("Stop after voting");
   await press("n4 participant");
   await page.click("#act-i");
   await page.selectOption("#speed", "1");

@@ -63,12 +63,26 @@ export function Sequence(props: StageProps & { readonly phases: Phases }): Compo
         {layout === undefined ? (
           <p class="hint">No transaction has begun.</p>
         ) : (
-          <Drawing layout={layout} isWide={column >= WIDE} x={x} {...size} />
+          <Drawing
+            layout={layout}
+            isWide={column >= WIDE}
+            x={x}
+            onOpen={props.onOpen && ((arrow) => open(props, arrow))}
+            {...size}
+          />
         )}
       </div>
       <Legend phases={phases} boxes={layout?.boxes ?? []} />
     </div>
   );
+}
+
+/** Opens the message that an arrow stands for. */
+function open({ frame, display, onOpen }: StageProps, { from, to, name, sentMs }: Arrow): void {
+  const flight = frame.flights(sentMs - 1).find((each) => {
+    return each.from === from && each.to === to && display.explain(each.message)[0] === name;
+  });
+  if (flight !== undefined) onOpen?.(flight);
 }
 
 /** Lays out the diagram with the steepest arrows that still let it fit into `height`. */
@@ -99,12 +113,13 @@ function roleOf(node: NodeId, transaction: Transaction | undefined): string {
 interface DrawingProps {
   readonly layout: Layout;
   readonly isWide: boolean;
+  readonly onOpen: ((arrow: Arrow) => void) | undefined;
   readonly x: (node: NodeId) => number;
   readonly width: number;
   readonly height: number;
 }
 
-function Drawing({ layout, isWide, x, width, height }: DrawingProps): ComponentChildren {
+function Drawing({ layout, isWide, onOpen, x, width, height }: DrawingProps): ComponentChildren {
   const label = (name: string): string =>
     name === "pre-committed" && !isWide ? "pre-comm." : name;
   const { arrows, boxes, rules, lifelines } = layout;
@@ -124,6 +139,7 @@ function Drawing({ layout, isWide, x, width, height }: DrawingProps): ComponentC
           <Message
             key={i}
             arrow={arrow}
+            onOpen={onOpen}
             label={label(arrow.name)}
             fromX={x(arrow.from)}
             toX={x(arrow.to)}
@@ -142,20 +158,24 @@ function Drawing({ layout, isWide, x, width, height }: DrawingProps): ComponentC
   );
 }
 
-interface MessageProps {
+interface MessageProps extends Pick<DrawingProps, "onOpen"> {
   readonly arrow: Arrow;
   readonly label: string;
   readonly fromX: number;
   readonly toX: number;
 }
 
-function Message({ arrow, label, fromX, toX }: MessageProps): ComponentChildren {
+function Message({ arrow, onOpen, label, fromX, toX }: MessageProps): ComponentChildren {
   const { name, y, endY, part, isLost, isNamed, count } = arrow;
   const side = Math.sign(toX - fromX);
   const [dx, dy] = [toX - side * (isLost ? 16 : 3) - fromX, endY - y];
   const end = `translate(${fromX + dx * part} ${y + dy * part})`;
   return (
-    <g class={`sent phase-${PHASES[name]}${isLost ? " lost" : ""}`}>
+    <g
+      class={`sent phase-${PHASES[name]}${isLost ? " lost" : ""}`}
+      onPointerDown={() => onOpen?.(arrow)}
+    >
+      {onOpen && <path class="handle" d={`M${fromX} ${y}l${dx * part} ${dy * part}`} />}
       <path class="shaft" d={`M${fromX} ${y}l${dx * part} ${dy * part}`} />
       {isLost ? (
         <path class="loss" transform={end} d="M-4-4l8 8m0-8l-8 8" />
@@ -175,9 +195,9 @@ function Message({ arrow, label, fromX, toX }: MessageProps): ComponentChildren 
 }
 
 const WRITES = {
-  forced: "forced write",
-  unforced: "unforced",
-  unsynced: "not synced",
+  forced: "waits for disk",
+  unforced: "saved later",
+  unsynced: "not on disk yet",
   lost: "lost",
 } as const;
 

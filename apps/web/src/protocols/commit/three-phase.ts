@@ -14,8 +14,8 @@ import { type CommitView, reachedStates } from "./view.ts";
 export const display: Display<CommitView> = commitDisplay({
   subject: threePhase,
   title: "Three-phase commit",
-  purpose:
-    "A pre-commit between the votes and the commit lets the participants end a transaction without its coordinator.",
+  guide:
+    "Time runs downwards. Arrows are messages, boxes are states, and a disk icon marks a write to disk. A participant that has voted yes is “in doubt” until it hears the decision.",
   settings: { nodes: 4, quorum: 0 },
   variants: [
     { title: "Original", settings: { quorum: 0 } },
@@ -35,16 +35,16 @@ export const display: Display<CommitView> = commitDisplay({
     );
   },
   blocking:
-    "A participant that reaches no quorum keeps its locks: the others may decide either way.",
+    "A participant that cannot reach a quorum keeps its locks, because the others might decide either way.",
   goals: [
     commitGoal(
-      "No node committed until the participants were pre-committed. That costs a round trip, and another forced write on each node.",
+      "Nobody committed until the participants were pre-committed. That costs one more round trip, and one more disk write on each node.",
     ),
     {
       title: "Lose the coordinator",
-      task: "Press Up to the votes. If all vote yes, select the coordinator, crash it, and press Play.",
+      task: "Press Stop after voting. If all voted yes, click the coordinator, press Crash, and then press Play.",
       lesson:
-        "A participant took its place, collected the states of the others, and decided. Two-phase commit blocks here.",
+        "A participant took over, asked the others how far they had got, and decided. Two-phase commit would have blocked here.",
       isReached(frame) {
         const transaction = shownTransaction(frame);
         if (transaction === undefined || frame.node(transaction.coordinator).view !== undefined)
@@ -58,9 +58,9 @@ export const display: Display<CommitView> = commitDisplay({
     },
     {
       title: "Split the decision",
-      task: "In the variant Original, press Repair all, then Up to the votes. If all vote yes, select a participant, isolate it, and press Play.",
+      task: "With Original chosen in the menu, press Repair all and then Stop after voting. If all voted yes, click a participant, press Isolate, and then press Play.",
       lesson:
-        "Each side took the other for crashed, as Skeen's original protocol does. Try it in the variant Quorums, the library's default: the isolated participant blocks instead.",
+        "Each side assumed that the other had crashed. Choose Quorums in the menu, which is Quorate's default, and the isolated participant waits instead.",
       isReached(frame) {
         const transaction = shownTransaction(frame);
         if (transaction === undefined) return false;

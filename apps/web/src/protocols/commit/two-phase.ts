@@ -20,8 +20,8 @@ function isBlocked(frame: Frame<CommitView>, node: NodeId, doubt: Doubt): boolea
 export const display: Display<CommitView> = commitDisplay({
   subject: twoPhase,
   title: "Two-phase commit",
-  purpose:
-    "A transaction changes data on several servers, such as those of two banks. Either all of them commit, or none.",
+  guide:
+    "Time runs downwards. Arrows are messages, boxes are states, and a disk icon marks a write to disk. A participant that has voted yes is “in doubt” until it hears the decision.",
   settings: { nodes: 4 },
   phases: [
     ["voting", "prepare, vote"],
@@ -30,16 +30,16 @@ export const display: Display<CommitView> = commitDisplay({
   ],
   isBlocked,
   blocking:
-    "After a yes, a participant may neither commit nor abort on its own. It keeps its locks until it reaches the coordinator.",
+    "A participant that has voted yes may not decide alone. It keeps its locks until it reaches the coordinator.",
   goals: [
     commitGoal(
-      "Each participant forced its prepared state to disk before it voted yes. The coordinator's forced write is the decision.",
+      "Each participant saved its changes to disk before it voted yes. The transaction was committed when the coordinator saved its decision.",
     ),
     {
       title: "Block",
-      task: "Press Up to the votes. If all vote yes, select the coordinator, crash it, and press Play.",
+      task: "Press Stop after voting. If all voted yes, click the coordinator, press Crash, and then press Play.",
       lesson:
-        "Only the coordinator's log can tell the outcome, so the participants inquire in vain. Their locks stay.",
+        "Only the coordinator knows the decision, so the participants ask in vain and keep their locks.",
       isReached: (frame) =>
         frame.running.some(({ id, view }) =>
           view!.doubts.some((doubt) => isBlocked(frame, id, doubt)),
@@ -47,8 +47,9 @@ export const display: Display<CommitView> = commitDisplay({
     },
     {
       title: "Recover",
-      task: "Let the participants inquire for a while. Then press Repair all.",
-      lesson: "The coordinator answers from its log. Without a commit record, it presumes abort.",
+      task: "Watch the participants ask for a while, and then press Repair all.",
+      lesson:
+        "The coordinator looked on its disk. If it finds no commit there, the answer is abort.",
       isReached: ({ running, nodes }) =>
         running.length === nodes.length && running.every(({ view }) => view!.doubts.length === 0),
     },

@@ -14,7 +14,7 @@ import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Goal, Headline, Operation, StageProps } from "../display.ts";
 import { isEditedApart, Replicas, type Versioned } from "./replicas.tsx";
 
-interface CartView extends Versioned {
+export interface CartView extends Versioned {
   readonly cart: readonly string[];
   readonly visits: number;
   /** The replica's version vector as a string. Replicas with equal strings have applied the same changes. */
@@ -26,20 +26,20 @@ type Request = ShopVocabulary["Request"];
 const GOALS: readonly Goal<CartView>[] = [
   {
     title: "Edit",
-    task: "Select n2 and press Add: when do the others have the item?",
+    task: "Click n2, and press Add. When do the others get the item?",
     lesson: "The replica accepted the edit on its own, and sent it to all others afterwards.",
     isReached: (frame) => isConverged(frame) && frame.operations.some(({ node }) => node === "n2"),
   },
   {
     title: "Edit apart",
-    task: "Isolate a replica. Select it and press Visit, then do so at another one.",
+    task: "Isolate a replica, click it, and press Visit. Then press Visit on another replica.",
     lesson: "Both edits were accepted, although the replicas could not reach each other.",
     isReached: (frame, sinceMs) => !isConverged(frame) && isEditedApart(frame, sinceMs),
   },
   {
     title: "Converge",
     task: "Press Reconnect.",
-    lesson: "Both visits count. The merged value does not depend on the order of the messages.",
+    lesson: "Both visits count, and the result does not depend on the order of the messages.",
     isReached: isConverged,
   },
 ];
@@ -47,14 +47,14 @@ const GOALS: readonly Goal<CartView>[] = [
 export const display: Display<CartView> = {
   subject,
   title: "CRDT: cart and counter",
-  purpose:
-    "Each of these replicas accepts changes on its own, even while it reaches no other. The data type merges them, so that all have the same value in the end.",
+  guide:
+    "Each card is a replica with a shopping cart and a counter of visits. Its version vector counts how many changes it has received from each replica.",
   sizes: [2, 3, 4, 5],
   settings: { nodes: 3 },
   stage: CartPicture,
   messages: {
     legend: [
-      ["data", "delta"],
+      ["data", "changes"],
       ["heartbeat", "version vector"],
     ],
     kindOf: (message) => (typeOf(message) === "digest" ? "heartbeat" : "data"),
@@ -66,12 +66,19 @@ export const display: Display<CartView> = {
     operation("Visit", "v", "The counter of visits is increased at the selected replica"),
   ],
   goals: GOALS,
+  explain: (message) =>
+    typeOf(message) === "digest"
+      ? [
+          "what I have",
+          "The sender lists how many changes it has from each replica, so that the receiver can send the rest.",
+        ]
+      : ["changes", "The sender passes on changes, which the receiver merges into its own copy."],
   view: (process, before) => viewOf(process as unknown as ShopReplica, before),
   stateText: (view) => `${cartText(view)}, ${visitsText(view)}`,
   request: (request) => ({ text: requestText(request as Request) }),
   response: (response) => {
     const isServed = typeOf(response) === "edited";
-    return { text: isServed ? "done" : "refused, the node has no state yet", isServed };
+    return { text: isServed ? "done" : "refused, because the replica has no data yet", isServed };
   },
   sentence: (node, note) => sentence(node, note as ShopVocabulary["Note"]),
   target: ({ running }, selected) => selected ?? running[0]?.id,
@@ -114,10 +121,13 @@ function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
 function sentence(node: NodeId, note: ShopVocabulary["Note"]): Sentence | undefined {
   switch (note.type) {
     case "joined":
-      return { text: `${node} has received a state, and accepts edits`, isMajor: false };
+      return {
+        text: `${node} has received the current data, and now accepts edits`,
+        isMajor: false,
+      };
     case "gap":
       return {
-        text: `${node} lacks earlier changes of ${note.from}, and asks for them`,
+        text: `${node} has missed some of ${note.from}'s changes, and asks for them`,
         isMajor: true,
       };
     default:

@@ -2,11 +2,13 @@
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { actsOf } from "../../page/acts.tsx";
 import type { Frame, FrameNode } from "../../play/frame.ts";
+import { Messages } from "../../stage/messages.tsx";
 import { NodeButton } from "../../stage/node-button.tsx";
-import { Cross, MessageShape } from "../../stage/shapes.tsx";
+import { Cross } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 
 /** The part of a replica's state that the page shows for every kind of CRDT. */
@@ -85,22 +87,27 @@ function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned 
 }
 
 /** Draws an arc for each link. Coordinates are percentages of the box, because its height depends on the cards. */
-function Links({ frame, display, onLink }: StageProps): ComponentChildren {
+function Links(props: StageProps): ComponentChildren {
+  const { frame, onLink } = props;
+  const box = useRef<SVGSVGElement>(null);
+  // Draw once more after the first layout, because the messages are placed in pixels and need the box's size.
+  const [, setMeasured] = useState(false);
+  useLayoutEffect(() => setMeasured(true), []);
   const ids = frame.nodes.map(({ id }) => id);
   const yOf = (id: NodeId): number => ((ids.indexOf(id) + 0.5) * 100) / ids.length;
   const bulge = (a: NodeId, b: NodeId): number => {
     return (85 * Math.abs(ids.indexOf(a) - ids.indexOf(b))) / (ids.length - 1);
   };
   const along = (from: NodeId, to: NodeId, part: number) => ({
-    x: `${100 - 4 * part * (1 - part) * bulge(from, to)}%`,
-    y: `${yOf(from) + (yOf(to) - yOf(from)) * part}%`,
+    x: 100 - 4 * part * (1 - part) * bulge(from, to),
+    y: yOf(from) + (yOf(to) - yOf(from)) * part,
   });
   const links = ids.flatMap((a, i) => {
     return ids.slice(i + 1).map((b) => ({ a, b, isCut: !frame.isLinked(a, b) }));
   });
   const origin = { x: 0, y: 0 };
   return (
-    <svg class="wires" aria-hidden="true">
+    <svg class="wires" ref={box} aria-hidden="true">
       <svg viewBox="0 0 100 100" preserveAspectRatio="none">
         {links.map(({ a, b, isCut }) => {
           const d = `M100 ${yOf(a)}Q${100 - 2 * bulge(a, b)} ${(yOf(a) + yOf(b)) / 2} 100 ${yOf(b)}`;
@@ -115,19 +122,25 @@ function Links({ frame, display, onLink }: StageProps): ComponentChildren {
       {links
         .filter(({ isCut }) => isCut)
         .map(({ a, b }) => (
-          <svg key={a + b} class="on-wire" {...along(a, b, 0.5)}>
+          <svg
+            key={a + b}
+            class="on-wire"
+            x={`${along(a, b, 0.5).x}%`}
+            y={`${along(a, b, 0.5).y}%`}
+          >
             <Cross at={origin} size={4} />
           </svg>
         ))}
-      {frame.travelling.map(({ flight: { from, to, arrivesMs, message }, part }, i) => (
-        <svg
-          key={i}
-          class="on-wire"
-          {...along(from, to, arrivesMs === undefined ? part / 2 : part)}
-        >
-          <MessageShape display={display} message={message} at={origin} size={5} />
-        </svg>
-      ))}
+      <Messages
+        {...props}
+        placeOf={({ flight: { from, to, arrivesMs }, part }) => {
+          const { x, y } = along(from, to, arrivesMs === undefined ? part / 2 : part);
+          return {
+            x: (x * (box.current?.clientWidth ?? 0)) / 100,
+            y: (y * (box.current?.clientHeight ?? 0)) / 100,
+          };
+        }}
+      />
     </svg>
   );
 }

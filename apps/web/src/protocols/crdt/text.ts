@@ -22,28 +22,30 @@ const TOMBSTONES = 40;
 const GOALS: readonly Goal<TextView>[] = [
   {
     title: "Type",
-    task: "Type into the field of n2.",
-    lesson: "Each character has an id: its author, and how many characters that author had typed.",
+    task: "Type something into n2's text field.",
+    lesson: "Each character gets an id, made of its author and a running number.",
     isReached: (frame) => frame.running.some(({ view }) => view!.vector.has("n2")),
   },
   {
     title: "Delete",
     task: "Delete a few characters.",
-    lesson: "They stay as tombstones, since an edit of another replica may refer to their ids.",
+    lesson:
+      "Their ids stay behind as tombstones, because another replica's edit may still refer to them.",
     isReached: ({ running }) => {
       return running.some(({ view }) => view!.items.some(({ isDeleted }) => isDeleted));
     },
   },
   {
     title: "Edit apart",
-    task: "Press Isolate at one replica. Type there, and into another one.",
-    lesson: "Both accept edits. Their state vectors show what each lacks.",
+    task: "Press Isolate on one replica. Then type into it, and into another one.",
+    lesson:
+      "Both replicas accepted your edits. The underlined counters show what each one is missing.",
     isReached: (frame, sinceMs) => !isConverged(frame) && isEditedApart(frame, sinceMs),
   },
   {
     title: "Merge",
     task: "Press Reconnect.",
-    lesson: "Each replica has sent its state vector and received the rest. No edit is lost.",
+    lesson: "The replicas told each other what they have, and sent the rest. No edit was lost.",
     isReached: isConverged,
   },
 ];
@@ -51,8 +53,8 @@ const GOALS: readonly Goal<TextView>[] = [
 export const display: Display<TextView> = {
   subject,
   title: "CRDT: text",
-  purpose:
-    "Each replica of this text accepts edits at once, even while it reaches no other. Below each field are its items, with their ids.",
+  guide:
+    "Each card is a replica that you can type into. Below the text are its pieces with their ids, including deleted ones (tombstones). The state vector counts the characters from each author.",
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: TextPicture,
@@ -69,6 +71,13 @@ export const display: Display<TextView> = {
   opening(session) {
     session.ask("n1", wordsOf({ after: { client: 0, clock: 0 }, remove: 0, insert: "Hello" }));
   },
+  explain: (message) =>
+    typeOf(message) === "stateVector"
+      ? [
+          "what I have",
+          "The sender lists how many characters it has from each author, so that the receiver can send the rest.",
+        ]
+      : ["edits", "The sender passes on edits, which the receiver merges into its own text."],
   view: (process, before) => viewOf(process as unknown as TextReplica, before),
   stateText: ({ text, items }) => {
     const ids = items.map((item) => `${idText(item)}${item.isDeleted ? " deleted" : ""}`);
@@ -111,14 +120,14 @@ function headlineOf(frame: Frame<TextView>): Headline {
   if (isConverged(frame)) {
     return {
       text: "All replicas have the same text",
-      explanation:
-        "An item is a run of characters with their ids. Deleted ones stay as tombstones.",
+      explanation: "Every character has an id, so each edit finds the same place on every replica.",
       tone: "good",
     };
   }
   return {
-    text: frame.hasCuts ? "The replicas differ during a partition" : "The replicas differ",
-    explanation: "An underlined counter shows that a replica lacks characters of that author.",
+    text: frame.hasCuts ? "The replicas differ while a link is cut" : "The replicas differ",
+    explanation:
+      "An underlined counter means that the replica is missing characters from that author.",
     tone: "waiting",
   };
 }

@@ -8,6 +8,7 @@ import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Operation } from "../display.ts";
 import { GOALS } from "./goals.ts";
 import { headlineOf } from "./headline.ts";
+import { explain, labelOf } from "./messages.ts";
 import { GossipPicture } from "./picture.tsx";
 import { Topics } from "./topic.ts";
 import { type GossipView, recordText, viewOf } from "./view.ts";
@@ -16,17 +17,17 @@ type Request = SerfVocabulary["Request"];
 type Response = SerfVocabulary["Response"];
 
 const EVENT: Operation = {
-  label: "Event",
+  label: "Send news",
   key: "e",
-  hint: "A client sends an event to one node",
+  hint: "Gives one node a piece of news to spread",
   accepts: (request) => (request as Request).type === "userEvent",
 };
 
 export const display: Display<GossipView> = {
   subject,
   title: "Gossip",
-  purpose:
-    "These servers each keep a list of those that run, without a leader. Each sends its news to a few others at a time.",
+  guide:
+    "Each mark is a server, also called a node, and shows what that server has heard. The chart counts them over time. A piece of news is called an event.",
   sizes: [5, 100, 1_000],
   stage: GossipPicture,
   speed: 0.3,
@@ -38,10 +39,9 @@ export const display: Display<GossipView> = {
     session.operate(EVENT, nodes[nodes.length >> 1]!);
   },
   chronicle: () => new Topics(),
+  explain,
   view: (process, before) => viewOf(process as unknown as Serf, before),
-  // Record no message contents. The picture shows only where a message goes, and a push/pull message is large because
-  // it lists every member.
-  keep: () => "message",
+  keep: labelOf,
   stateText,
   request: (request) => ({
     text: (request as Request).type === "setTags" ? "new tags" : "an event",
@@ -67,15 +67,15 @@ function stateText({ event, differences }: GossipView): string {
 function sentence(node: NodeId, note: SerfVocabulary["Note"]): Sentence | undefined {
   switch (note.type) {
     case "probeFailed":
-      return { text: `${node} gets no ack from ${note.node}, and suspects it`, isMajor: false };
+      return { text: `${node} gets no answer from ${note.node}, and suspects it`, isMajor: false };
     case "failed":
       return {
-        text: `The suspicion of ${note.node} times out: it is declared dead`,
+        text: `${note.node} has not objected in time, and is declared dead`,
         isMajor: false,
       };
     case "refuted":
       return {
-        text: `${node} refutes: it is alive, with incarnation ${note.incarnation}`,
+        text: `${node} announces that it is alive, with incarnation ${note.incarnation}`,
         isMajor: true,
       };
     default:

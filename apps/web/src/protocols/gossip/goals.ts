@@ -8,16 +8,16 @@ import type { GossipView } from "./view.ts";
 export const GOALS: readonly Goal<GossipView>[] = [
   {
     title: "Spread",
-    task: "Watch an event reach all nodes. The button Event sends another one.",
+    task: "Watch the news reach all nodes. Press Send news to start another round.",
     lesson:
       "Each node that has the event sends it to three random members, five times a second. So ten times as many nodes need only a few more rounds.",
     isReached: (frame) => isShared(frame, "informed"),
   },
   {
     title: "Suspect",
-    task: "Select a node, by a click or by the arrow keys in the picture, and pause it. Wait until most others suspect it.",
+    task: "Click a node (or use the arrow keys in the picture), and press Pause. Wait until most others suspect it.",
     lesson:
-      "One member got no ack for its ping, neither directly nor through three others. The rest have the suspicion from gossip.",
+      "One node got no answer to its ping, even with the help of three others. The rest heard the suspicion through gossip.",
     isReached: (frame) => {
       const { view } = frame.node(topicOf(frame).node);
       return view !== undefined && 2 * countsOf(frame).suspect > frame.running.length;
@@ -27,13 +27,13 @@ export const GOALS: readonly Goal<GossipView>[] = [
     title: "Refute",
     task: "The suspicion is false. Resume the node.",
     lesson:
-      "The node received its own suspicion, and raised its incarnation. Its alive message overrides every suspicion with a lower one.",
+      "The node heard that it was suspected, and raised its incarnation. That overrides every suspicion with a lower number.",
     isReached: (frame) => isShared(frame, "refuted"),
   },
   {
     title: "Detect",
     task: "Crash a node, and wait until all others list it as dead. A higher speed shortens the wait.",
-    lesson: "No refutation arrived before the suspicion timed out.",
+    lesson: "The crashed node could not object, so the suspicion timed out.",
     isReached: (frame) => isShared(frame, "dead"),
   },
 ];

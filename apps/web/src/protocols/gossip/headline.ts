@@ -34,23 +34,23 @@ function memberHeadline(frame: Frame<GossipView>): Headline {
     return {
       text: isKnown
         ? `All nodes list ${node} as alive, with incarnation ${own.incarnation}`
-        : `${node} refutes with incarnation ${own.incarnation}`,
+        : `${node} objects: it is alive, with incarnation ${own.incarnation}`,
       explanation:
-        "Only a member itself raises its incarnation, which overrides all older news of it.",
+        "Only a node itself can raise its incarnation, and a higher one overrides all older news about it.",
       tone: isKnown ? "good" : "waiting",
     };
   }
   if (dead > 0) {
     return {
       text: `${node} is declared dead${view === undefined ? "" : ", but has not crashed"}`,
-      explanation: "No refutation arrived before the suspicion timed out.",
+      explanation: "It did not object to the suspicion in time.",
       tone: view === undefined ? "good" : "bad",
     };
   }
   if (suspect > 0) {
     return {
       text: `${node} is suspected${view === undefined ? "" : ", but has not crashed"}`,
-      explanation: "A ping got no ack. The member is declared dead unless it refutes in time.",
+      explanation: "It did not answer a ping, and will be declared dead unless it objects in time.",
       tone: "waiting",
     };
   }

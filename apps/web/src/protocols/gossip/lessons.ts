@@ -10,25 +10,30 @@ const spread: Lesson = {
   steps: [
     {
       atMs: 100,
-      text: "A thousand nodes, and no leader. A client has sent an event to n500. Each node that has it sends it to three random members, five times a second.",
-      question: "How does the number of nodes with the event grow at first?",
-      answers: ["By three nodes in each round", "By a factor in each round"],
+      text: "Each dot is one of a thousand servers. A client has given n500 a piece of news, called an event. Five times a second, every server that has it tells three others at random.",
+      question: "At first, how does the number of servers that know grow?",
+      answers: ["It grows by three in each round", "It multiplies in each round"],
       right: 1,
-      because: "Each node that receives the event sends it on, so the number of senders grows too.",
+      because:
+        "Everyone who hears the news starts to pass it on, so the number of senders keeps growing too.",
     },
     {
       atMs: 600,
-      text: "After 0.6 seconds, two thirds of the nodes have the event.",
-      question: "At which rate do the last nodes receive it?",
-      answers: ["Slower: most are repeats", "The same", "Faster: more nodes send it"],
+      text: "After 0.6 seconds, two thirds of the servers have the news.",
+      question: "How quickly does it reach the last ones?",
+      answers: [
+        "More slowly, as most messages are repeats",
+        "At the same rate",
+        "Faster, because more servers send it",
+      ],
       right: 0,
       because:
-        "A sender does not know which nodes lack the event, so it mostly chooses one that has it. The curve becomes an S.",
+        "A sender does not know who still lacks the news, so most messages now go to servers that have it. That gives the curve its S shape.",
     },
   ],
   endMs: 1_400,
   conclusion:
-    "The number of rounds grows with the logarithm of the number of nodes. Each node sends the event a few times only, and the repeats make up for lost messages.",
+    "Ten times as many servers need only a few more rounds. Each server sends the news just a few times, and the repeats make up for lost messages.",
 };
 
 const refutation: Lesson = {
@@ -39,56 +44,56 @@ const refutation: Lesson = {
   steps: [
     {
       atMs: 850,
-      text: "One of a hundred nodes, n45, is paused, as by a long garbage collection. n93 has pinged it without an ack, and has asked three other members to ping it too.",
-      question: "None of them gets an ack. What does n93 tell the cluster?",
-      answers: ["n45 is dead", "n45 is suspect", "Nothing: each node has to find out by itself"],
+      text: "One of a hundred servers, n45, has frozen. n93 has pinged it and got no ack, so it has asked three other servers to try.",
+      question: "They get no ack either. What does n93 tell the cluster?",
+      answers: ["n45 is dead", "n45 is suspect", "Nothing, each server has to find out by itself"],
       right: 1,
       because:
-        "A slow member looks like a crashed one. A suspect stays a member, and has some seconds to object.",
+        "A slow server looks just like a crashed one. So a suspect stays on the member list, and has a few seconds to object.",
     },
     {
       atMs: 2_150,
-      text: "All others list n45 as suspect, with incarnation 1. Now n45 continues, and receives the suspicion.",
-      question: "Which message overrides the suspicion?",
+      text: "Everyone now lists n45 as suspect, with incarnation 1. Then n45 wakes up and hears about it.",
+      question: "Which message clears its name?",
       answers: ["Alive, with incarnation 1", "Alive, with incarnation 2", "An ack to n93"],
       right: 1,
       because:
-        "A message with incarnation 1 might be older than the suspicion. Only n45 raises its incarnation, so incarnation 2 proves that it ran afterwards.",
+        "A message with incarnation 1 could be older than the suspicion. Only n45 can raise its incarnation, so a 2 proves that it was running afterwards.",
     },
   ],
   endMs: 3_400,
   conclusion:
-    "The refutation spreads as the suspicion did. Incarnations order all news of a member without a clock, so a late copy of the suspicion has no effect.",
+    "The denial spreads just as the suspicion did. Incarnations put all news about a server in order without any clock, so a late copy of the suspicion does no harm.",
 };
 
 const falseDeath: Lesson = {
   name: "false-death",
-  title: "A live node is declared dead",
+  title: "A running server is declared dead",
   source: "Dadgar, Phillips & Currey, Lifeguard, 2017",
   run: "gossip@1,nodes=100,joined=1,seed=1,scenario=manual,do=1.pause.n45~11000.resume.n45",
   steps: [
     {
       atMs: 3_000,
-      text: "n45 is paused. Several members have got no ack from it, which has shortened the timeout of the suspicion to eight seconds.",
-      question: "The pause lasts for eleven seconds. What do the others do?",
-      answers: ["They wait, since n45 has not crashed", "They declare n45 dead"],
+      text: "n45 has frozen. Several servers suspect it independently, which shortens the time that it has to object to eight seconds.",
+      question: "The freeze lasts eleven seconds. What do the others do?",
+      answers: ["They wait, because n45 has not crashed", "They declare n45 dead"],
       right: 1,
       because:
-        "No message tells a pause from a crash. Every timeout is too short for some pause, and a longer one delays the detection of real crashes.",
+        "Nobody can tell a freeze from a crash. Any timeout is too short for some freeze, and a longer one would delay noticing real crashes.",
     },
     {
       atMs: 10_900,
-      text: "All others list n45 as dead, and their applications have been told that it failed. Now n45 continues, with all of its state.",
-      question: "How does it become a member again?",
-      answers: ["With a higher incarnation", "Only under a new name"],
+      text: "Everyone lists n45 as dead, and has told the application so. Now n45 wakes up, with all of its data intact.",
+      question: "How does it get back on the member list?",
+      answers: ["It announces itself with a higher incarnation", "It has to join under a new name"],
       right: 0,
       because:
-        "In the SWIM paper a death is final. This implementation follows memberlist, in which a higher incarnation overrides it too.",
+        "In the SWIM paper, death is final. Quorate follows HashiCorp's memberlist instead, where a higher incarnation overrides that too.",
     },
   ],
   endMs: 12_500,
   conclusion:
-    "A member list can be wrong, so it must not decide which node holds a lock or owns data. That takes consensus, and a fencing token.",
+    "A member list can be wrong, so never use it to decide who holds a lock or owns some data. That takes a consensus protocol such as Raft.",
 };
 
 export const LESSONS: readonly Lesson[] = [spread, refutation, falseDeath];

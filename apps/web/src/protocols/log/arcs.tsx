@@ -3,12 +3,13 @@
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
-import { Cross, MessageShape, type Point } from "../../stage/shapes.tsx";
+import { Messages } from "../../stage/messages.tsx";
+import { Cross, type Point } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 import type { Layout } from "./layout.ts";
 
 export function Arcs(props: StageProps & { readonly layout: Layout }): ComponentChildren {
-  const { frame, display, layout, onLink } = props;
+  const { frame, layout, onLink } = props;
   const ids = frame.nodes.map(({ id }) => id);
   /** A link is half an ellipse. The further apart its nodes are, the wider it is. */
   const arcOf = (from: NodeId, to: NodeId) => {
@@ -40,11 +41,14 @@ export function Arcs(props: StageProps & { readonly layout: Layout }): Component
           </g>
         );
       })}
-      {frame.travelling.map(({ flight: { from, to, message, arrivesMs }, part }, i) => {
+      <Messages
+        {...props}
+        width={layout.width}
         // A lost message travels only half of the way.
-        const at = along(from, to, arrivesMs === undefined ? part / 2 : part);
-        return <MessageShape key={i} display={display} message={message} at={at} size={5} />;
-      })}
+        placeOf={({ flight: { from, to, arrivesMs }, part }) =>
+          along(from, to, arrivesMs === undefined ? part / 2 : part)
+        }
+      />
     </g>
   );
 }

@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Display, Operation } from "../display.ts";
-import { leaderOf, type LogView } from "./view.ts";
+import { commandText, leaderOf, type LogView } from "./view.ts";
 
 /**
  * How the protocol words a successful write and a successful read. The log position is appended, as in "chosen in slot
@@ -52,7 +52,7 @@ const OPERATIONS: readonly Operation[] = [
 ];
 
 function requestText(request: LogRequest): string {
-  if (request.type === "propose") return `write ${String.fromCharCode(...request.data)}`;
+  if (request.type === "propose") return `write ${commandText(request.data)}`;
   if (request.type === "read") {
     return request.level === "lease" ? "read under the leader's lease" : "read";
   }

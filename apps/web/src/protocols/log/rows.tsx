@@ -84,7 +84,6 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
             </text>
           ))}
         </g>
-        <Arcs {...props} layout={layout} />
         {frame.nodes.map((node, row) => (
           <g key={node.id} transform={`translate(0 ${layout.rowY(row)})`}>
             <Node {...props} node={node} layout={layout} />
@@ -93,6 +92,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
             )}
           </g>
         ))}
+        <Arcs {...props} layout={layout} />
       </svg>
       <p class="key stages">
         {Object.entries(of.stages).map(([stage, text]) => (

@@ -62,10 +62,22 @@ function entryAt({ log, damaged }: AnyLog, index: number): Entry | undefined {
   return isKnown && damaged?.has(index) !== true ? log.at(index) : undefined;
 }
 
+/** Describes a client's write: by its caption if it has one, such as "pizza", and otherwise as in `k2=17`. */
+export function commandText(data: Uint8Array): string {
+  return String.fromCharCode(...data).replace(/^\S+ /, "");
+}
+
+/** Describes the entries that a message carries, briefly enough for a label. */
+export function entriesText(entries: readonly Entry[]): string {
+  const writes = entries.filter(({ kind }) => kind === "command");
+  if (writes.length === 1) return entryText(writes[0]);
+  return entries.length === 1 ? entryText(entries[0]) : `${entries.length} entries`;
+}
+
 function entryText(entry: Entry | undefined): string {
   if (entry === undefined) return "lost";
   const { kind, data } = entry;
-  if (kind === "command") return String.fromCharCode(...data);
+  if (kind === "command") return commandText(data);
   if (kind === "configuration") return "voters";
   return kind === "noop" ? "no-op" : kind;
 }

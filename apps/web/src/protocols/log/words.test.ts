@@ -66,14 +66,14 @@ async function shown(line: string, endMs: number) {
 
 for (const { name, own, foreign, faults } of CASES) {
   test(`${name}: the picture has its own words, and no text has those of another protocol`, async () => {
-    const { purpose, messages, timer, goals, operations } = (await loadDisplay(name))!;
+    const { guide, messages, timer, goals, operations } = (await loadDisplay(name))!;
     const lessons = await loadLessons(PROTOCOLS.find((each) => each.name === name)!);
     const runs = [await shown(faults, 3000)];
     for (const { run, endMs } of lessons) runs.push(await shown(run, endMs));
     const pictures = runs.flatMap((each) => each.pictures).join("\n");
     for (const word of own) assert.ok(pictures.includes(word), word);
     const fixed = [
-      purpose,
+      guide,
       messages?.legend.map(([, text]) => text),
       timer?.text,
       goals,

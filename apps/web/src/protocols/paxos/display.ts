@@ -10,6 +10,7 @@ import type { Sentence } from "../../play/recordable.ts";
 import type { ActionButton, Display, Face, Headline, MessageKind } from "../display.ts";
 import { logClients } from "../log/clients.ts";
 import { GOALS } from "./goals.ts";
+import { explain } from "./messages.ts";
 import { PaxosPicture } from "./picture.tsx";
 import { type PaxosView, paxosView, proposersOf } from "./view.ts";
 
@@ -45,8 +46,8 @@ export const display: Display<PaxosView> = {
   ...logClients({ written: "chosen in slot", read: "the state after slot" }),
   subject,
   title: "Multi-Paxos",
-  purpose:
-    "These nodes choose one value for each slot of a sequence. Each is an acceptor, and may become a proposer. A ballot is a number with the name of its proposer.",
+  guide:
+    "Each row is an acceptor, with the ballot that it has promised and the values that it has accepted. Each slot is one decision. Ballot 2.n3 means round 2, started by n3.",
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: TIMEOUT_MS, text: "timeout for the leader" },
   stage: PaxosPicture,
@@ -62,6 +63,7 @@ export const display: Display<PaxosView> = {
   },
   goals: GOALS,
   buttons: (frame) => [duel(frame)],
+  explain,
   view: (process, before) => paxosView(process as unknown as MultiPaxos, before),
   face: faceOf,
   stateText: (view) => {
@@ -84,7 +86,8 @@ function duel({ running }: Frame<PaxosView>): ActionButton {
       ? { type: "clog", node, ms: DELAY_MS }
       : { type: "jump", node, ms: TIMEOUT_MS };
   });
-  const hint = "Delays the leader's messages, and lets all other nodes time out at once";
+  const hint =
+    "Starts a duel between proposers, by delaying the leader's messages and making the others time out";
   // Wait until no message from the leader is about to arrive. The rival node first polls the others for support, and it
   // would cancel that poll if it heard from the leader.
   const isDue = ({ travelling, atMs }: Frame): boolean => {
@@ -92,7 +95,7 @@ function duel({ running }: Frame<PaxosView>): ActionButton {
       return !leaders.has(from) || arrivesMs > atMs + POLL_MS;
     });
   };
-  return { label: "Duel", key: "u", hint, actions, isDue };
+  return { label: "Start a duel", key: "u", hint, actions, isDue };
 }
 
 function faceOf({ role, isPreparing, promised }: PaxosView): Face {
@@ -111,8 +114,9 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
   const quorum = `${needed} of the ${nodes.length} acceptors`;
   if (running.length < needed) {
     return {
-      text: `No quorum: only ${running.length} of ${nodes.length} acceptors run`,
-      explanation: "No ballot can succeed. Values that are chosen stay chosen.",
+      text: `No quorum: only ${running.length} of ${nodes.length} acceptors are up`,
+      explanation:
+        "Too few acceptors are left to choose a new value. Values that were chosen stay chosen.",
       tone: "bad",
     };
   }
@@ -120,7 +124,7 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
     return {
       text: "No proposer",
       explanation:
-        "A node that times out polls the others. If they have no leader, it prepares a ballot.",
+        "When a node times out, it asks whether the others have a leader. If not, it starts a ballot.",
       tone: "waiting",
     };
   }
@@ -156,13 +160,22 @@ function sentence(node: NodeId, note: MultiPaxosVocabulary["Note"]): Sentence | 
   const ballot = "term" in note ? `ballot ${ballotText({ round: note.term, node })}` : "";
   switch (note.type) {
     case "polling":
-      return { text: `${node} times out, and polls: do the others have a leader?`, isMajor: false };
+      return {
+        text: `${node} times out, and asks whether the others have a leader`,
+        isMajor: false,
+      };
     case "preparing":
       return { text: `${node} prepares ${ballot} (phase 1)`, isMajor: true };
     case "elected":
-      return { text: `${node} has a quorum of promises for ${ballot} (phase 2)`, isMajor: true };
+      return {
+        text: `${node} has enough promises for ${ballot}, and may propose values (phase 2)`,
+        isMajor: true,
+      };
     case "steppedDown": {
-      const why = note.reason === "quorumLost" ? "it reaches no quorum" : "it is preempted";
+      const why =
+        note.reason === "quorumLost"
+          ? "it cannot reach enough acceptors"
+          : "a higher ballot has overtaken it";
       return { text: `${node} gives up ${ballot}: ${why}`, isMajor: true };
     }
     case "filled":

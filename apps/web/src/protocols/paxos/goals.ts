@@ -8,30 +8,30 @@ import { type PaxosView, proposersOf } from "./view.ts";
 export const GOALS: readonly Goal<PaxosView>[] = [
   {
     title: "Prepare",
-    task: "A node without a leader becomes a proposer, and asks for promises. Watch the promised ballots.",
+    task: "Watch a node become a proposer, and collect promises for its ballot.",
     lesson:
-      "A majority has promised to accept nothing in a lower ballot. The promises cover all slots, so phase 1 is not repeated for each value.",
+      "A majority has promised to reject lower ballots. These promises cover all slots, so the leader does not have to ask again for each value.",
     isReached: (frame) => leaderOf(frame) !== undefined,
   },
   {
     title: "Choose a value",
-    task: "Press Write. The leader proposes the value for the next slot, in its ballot.",
+    task: "Press Write, and watch the leader propose the value for the next slot.",
     lesson:
       "A majority has accepted the value in the same ballot, so it is chosen. Every higher ballot will propose the same value for this slot.",
     isReached: isServed,
   },
   {
     title: "Duel",
-    task: "Press Duel: the leader's messages are delayed, and all other nodes time out at the same moment.",
+    task: "Press Start a duel. This delays the leader's messages, so all other nodes time out at once.",
     lesson:
-      "Several proposers are active at once. Each promise for a higher ballot preempts the lower ones.",
+      "Several proposers are now competing. Each promise to a higher ballot defeats the lower ones.",
     isReached: (frame) => proposersOf(frame).length > 1,
   },
   {
     title: "End the duel",
-    task: "Press Duel again to prolong it, or wait until one proposer is left. Then press Write.",
+    task: "Wait until only one proposer is left, and then press Write.",
     lesson:
-      "The duel has changed no chosen value. A preempted proposer waits for a random time, in which the highest ballot wins.",
+      "The duel changed no chosen value. A defeated proposer waits for a random time, which lets the highest ballot finish.",
     isReached: isServed,
   },
 ];

@@ -10,46 +10,46 @@ const phases: Lesson = {
   steps: [
     {
       atMs: 178,
-      text: "n1 has picked ballot 1.n1, and sends “prepare” to the acceptors. This is phase 1.",
+      text: "In this picture, each row is an acceptor and each slot is one decision. n1 wants to propose values, so it has picked ballot 1.n1 and is sending “prepare” to the acceptors.",
       question: "What does an acceptor promise?",
       answers: [
-        "To accept no proposal of a lower ballot",
-        "To accept only proposals of n1 from now on",
+        "To reject every proposal that has a lower ballot",
+        "To accept only n1's proposals from now on",
         "To stay up until a value is chosen",
       ],
       right: 0,
       because:
-        "It may still promise a higher ballot. It writes the promise to its disk, and answers with the values that it has accepted: none so far.",
+        "It remains free to promise a higher ballot later. It saves its promise to disk, and reports the values that it has accepted, of which there are none yet.",
     },
     {
       atMs: 303,
-      text: "All three have promised. Now a client writes k0=5, and n1 asks the acceptors to accept it for slot 1. This is phase 2.",
+      text: "All three have promised, so phase 1 is over. A client writes the value k0=5, and n1 begins phase 2 by asking the acceptors to accept it for slot 1.",
       question: "When is the value chosen?",
       answers: [
         "When n1 has accepted it",
-        "When all acceptors have accepted it, in whichever ballot",
-        "When a majority has accepted it in the same ballot",
+        "When all acceptors have accepted it, in any ballots",
+        "When a majority has accepted it in one ballot",
       ],
       right: 2,
       because:
-        "Any two majorities have an acceptor in common, so every later phase 1 finds the value. n1 learns of the choice first, and tells the others.",
+        "Any two majorities share an acceptor, so from then on, every new proposer will hear of this value. n1 counts the answers, and tells the others.",
     },
     {
       atMs: 431,
-      text: "Slot 1 is chosen. n3 has crashed, and a client writes k0=6.",
-      question: "Does slot 2 need a phase 1 of its own?",
+      text: "The value for slot 1 is chosen. n3 has crashed, and a client writes a second value, k0=6.",
+      question: "Does n1 have to collect new promises for slot 2?",
       answers: [
         "Yes, each slot is a separate decision",
-        "No, the promises for 1.n1 cover all slots",
+        "No, the promises that it has cover all slots",
         "Yes, because an acceptor has crashed",
       ],
       right: 1,
-      because: "n1 only sends “accept”, and n1 and n2 are a majority.",
+      because: "n1 can go straight to “accept”, and n1 and n2 are still a majority.",
     },
   ],
   endMs: 560,
   conclusion:
-    "Multi-Paxos runs phase 1 once for each leader, and phase 2 once for each value. So a value takes one round trip to a majority.",
+    "Multi-Paxos runs phase 1 once for each leader, and phase 2 once for each value. So a value normally takes a single round trip to a majority.",
 };
 
 const value: Lesson = {
@@ -60,29 +60,29 @@ const value: Lesson = {
   steps: [
     {
       atMs: 321,
-      text: "n1 leads with ballot 1.n1, and cannot reach n2. Its proposal k0=5 is about to reach n3. Now n1 crashes, so no other node can tell whether the value was chosen.",
-      question: "May the next proposer put another value into slot 1?",
+      text: "The proposer n1 cannot reach n2, and its proposal, k0=5, is about to reach n3. Now n1 crashes, so the others cannot tell whether that value was chosen.",
+      question: "May the next proposer put a different value into slot 1?",
       answers: [
-        "Only if no acceptor of a majority reports a value for it",
-        "Yes, since the value of a crashed proposer is void",
+        "Only if none of its promises reports a value",
+        "Yes, because a crashed proposer's value no longer counts",
       ],
       right: 0,
       because:
-        "Each promise contains the values that the acceptor has accepted, with their ballots.",
+        "Every promise reports what the acceptor has accepted. If a majority reports nothing, then nothing can have been chosen.",
     },
     {
       atMs: 1_083,
-      text: "n3 prepares ballot 2.n3. It has accepted k0=5 in ballot 1.n1, and n2 has accepted nothing.",
-      question: "What does it propose for slot 1?",
-      answers: ["A no-op", "The next value of a client", "k0=5"],
+      text: "n3 is now preparing ballot 2.n3. It has accepted k0=5 in ballot 1.n1, while n2 has accepted nothing.",
+      question: "What does n3 propose for slot 1?",
+      answers: ["An empty value", "The next value from a client", "k0=5"],
       right: 2,
       because:
-        "It must propose the reported value of the highest ballot, since that may be chosen already. The value stays, and its ballot becomes 2.n3.",
+        "A proposer must take over the reported value with the highest ballot, because that value may already be chosen. It proposes the same value under its own ballot.",
     },
   ],
   endMs: 1_240,
   conclusion:
-    "Any node may become the proposer, however little it has accepted. Phase 1 gives it every value that may have been chosen.",
+    "Any server may become the proposer, however little it knows. Phase 1 tells it about every value that may have been chosen.",
 };
 
 const duel: Lesson = {
@@ -93,37 +93,41 @@ const duel: Lesson = {
   steps: [
     {
       atMs: 215,
-      text: "n1 and n3 cannot reach each other, and their messages are slow. n2 has promised 1.n1 and then 2.n3, so both have a majority of promises. Each proposes its own value for slot 1.",
-      question: "What does n2 do when k1=3 arrives in ballot 1.n1?",
-      answers: ["It accepts it, since n1 was first", "It rejects it, since it has promised 2.n3"],
+      text: "n1 and n3 cannot reach each other, and both are proposing a value for slot 1. n2 first promised n1's ballot, 1.n1, and then n3's higher ballot, 2.n3.",
+      question: "What does n2 do when n1's proposal, k1=3, arrives?",
+      answers: [
+        "It accepts it, because n1 asked first",
+        "It rejects it, because of its later promise",
+      ],
       right: 1,
-      because: "n1 is preempted. In this run it times out at once, and prepares a higher ballot.",
+      because:
+        "n2 has promised to reject everything below 2.n3. In this run, n1 reacts at once by preparing a still higher ballot.",
     },
     {
       atMs: 380,
-      text: "n2 has promised 3.n1. The proposal of n3, k2=4 in ballot 2.n3, is still on its way.",
-      question: "Is k2=4 chosen now?",
-      answers: ["Yes, n3 has completed phase 1", "No, n2 rejects it, too"],
+      text: "n2 has now promised n1's new ballot, 3.n1. Meanwhile n3's proposal, k2=4 in ballot 2.n3, is still on its way.",
+      question: "Will k2=4 be chosen when it arrives?",
+      answers: ["Yes, n3 has completed phase 1", "No, n2 rejects it too"],
       right: 1,
-      because: "Now n3 is preempted, and prepares ballot 4.n3.",
+      because: "Now it is n3 that has been overtaken, and it responds with ballot 4.n3.",
     },
     {
       atMs: 490,
-      text: "Four ballots have completed phase 1, and no value is chosen.",
+      text: "Four ballots have collected their promises, and still no value is chosen.",
       question: "What ends such a duel?",
       answers: [
         "One proposer waits until the other is done",
-        "The highest ballot is reached",
-        "The acceptors pick one of the values",
+        "They reach the highest possible ballot",
+        "The acceptors pick one of the values by themselves",
       ],
       right: 0,
       because:
-        "This time n1 waits for its usual, random timeout, and k2=4 is chosen. When the link is repaired, it replaces k1=3 at n1.",
+        "This time n1 waits for a random timeout, which gives n3 the time to get k2=4 chosen. When the link is repaired, n1 learns the result.",
     },
   ],
   endMs: 850,
   conclusion:
-    "A duel can delay a choice for ever, but it never lets two values be chosen. Progress needs a single proposer: here by random timeouts, and by a poll before each ballot.",
+    "A duel can delay a decision for ever, but it can never get two values chosen. Random timeouts make it likely that one proposer is soon left alone.",
 };
 
 export const LESSONS: readonly Lesson[] = [phases, value, duel];

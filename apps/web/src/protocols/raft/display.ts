@@ -11,6 +11,7 @@ import { type AnyLog, type LogView, viewOf } from "../log/view.ts";
 import { GOALS } from "./goals.ts";
 import { headlineOf } from "./headline.ts";
 import { LogTable } from "./logs.tsx";
+import { explain } from "./messages.ts";
 import { Ring } from "./ring.tsx";
 
 type Message = RaftVocabulary["Message"];
@@ -33,8 +34,8 @@ export const display: Display<LogView> = {
   ...logClients({ written: "committed at index", read: "the value at index" }),
   subject,
   title: "Raft",
-  purpose:
-    "These nodes are servers that keep the same data, so that it survives the loss of some of them. One of them leads: it accepts the writes, and sends them to the others.",
+  guide:
+    "Each circle is a server, also called a node. The arc around it is its election timer, and the boxes below it are the end of its log.",
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: ELECTION_MS, text: "election timer" },
   messages: {
@@ -47,6 +48,7 @@ export const display: Display<LogView> = {
     isReply: (message) => REPLIES.has((message as Message).type),
   },
   goals: GOALS,
+  explain,
   view: (process, before) => viewOf(process as unknown as AnyLog, before),
   face: faceOf,
   stateText: ({ role, term, items, commitIndex }) => {
@@ -69,7 +71,7 @@ function sentence(node: NodeId, note: RaftVocabulary["Note"]): Sentence | undefi
     case "campaigning":
       return note.pre
         ? {
-            text: `${node} has no leader, and asks whether it could win term ${note.term}`,
+            text: `${node} times out, and asks whether it could win term ${note.term}`,
             isMajor: false,
           }
         : {
@@ -82,13 +84,13 @@ function sentence(node: NodeId, note: RaftVocabulary["Note"]): Sentence | undefi
       return {
         text:
           note.reason === "quorumLost"
-            ? `${node} reaches no majority, and steps down`
+            ? `${node} cannot reach a majority, and steps down`
             : `${node} learns of a later term, and steps down`,
         isMajor: true,
       };
     case "truncated":
       return {
-        text: `${node} removes the entries from ${note.from} on: its leader has others`,
+        text: `${node} deletes its log from entry ${note.from} on, because the leader's log differs`,
         isMajor: true,
       };
     default:

@@ -9,23 +9,23 @@ import { groupsOf, lackingIn } from "./voters.ts";
 export const GOALS: readonly Goal<LogView>[] = [
   {
     title: "Elect a leader",
-    task: "The arc around each node is its election timer: the first one to expire starts an election.",
+    task: "Watch the timers. The first one to run out starts an election.",
     lesson:
       "A majority voted for this leader. Each node votes once per term, so no term has two leaders.",
     isReached: (frame) => leaderOf(frame) !== undefined,
   },
   {
     title: "Write",
-    task: "Press the button, and follow the new entry into the logs.",
+    task: "Press Write, and watch the new entry spread into the logs.",
     lesson:
-      "The leader sent the entry to all nodes. It was committed, and the client answered, once a majority had it on disk.",
+      "The leader sent the entry to all nodes, and confirmed it to the client once a majority had saved it.",
     isReached: (frame, sinceMs) => isServed(frame, sinceMs),
   },
   {
     title: "Lose the leader",
-    task: "Select the leader and crash it. Then wait: what do the others notice, and when?",
+    task: "Click the leader, and press Crash. How long do the others take to notice?",
     lesson:
-      "Without heartbeats, an election timer expired. Only a node with a log as up-to-date as that of a majority can win, so the new leader has your value.",
+      "The heartbeats stopped, so a timer ran out. Nobody votes for a node whose log is behind, so the new leader has your write.",
     isReached: (frame, sinceMs) => {
       const leader = leaderOf(frame);
       const crash = frame.happenings.find(({ atMs, node, text }) => {
@@ -36,9 +36,9 @@ export const GOALS: readonly Goal<LogView>[] = [
   },
   {
     title: "Lose the majority",
-    task: "Crash more nodes until fewer than half of them run. Then press Write.",
+    task: "Crash nodes until fewer than half are up. Then press Write.",
     lesson:
-      "The write is not committed. The missing nodes are a majority and could have decided something else, so the rest stops instead of guessing.",
+      "The write is not committed. The missing nodes might be running elsewhere and deciding something else, so the rest wait.",
     isReached: (frame, sinceMs) => {
       return lackingIn(groupsOf(frame), frame.running) !== undefined && isUnserved(frame, sinceMs);
     },
@@ -47,7 +47,7 @@ export const GOALS: readonly Goal<LogView>[] = [
     title: "Recover",
     task: "Restart the crashed nodes, wait for a leader, and write again.",
     lesson:
-      "No committed value was lost: each was on the disks of a majority, and every two majorities have a node in common.",
+      "No committed write was lost. Each one was on a majority of the disks, and any two majorities share a node.",
     isReached: (frame, sinceMs) => isServed(frame, sinceMs),
   },
 ];

@@ -12,10 +12,10 @@ export function headlineOf(frame: Frame<LogView>): Headline {
   if (down !== undefined) {
     const { count, voters, name, majority } = down;
     const more =
-      majority - count === 1 ? "one more node runs" : `${majority - count} more nodes run`;
+      majority - count === 1 ? "one more node is up" : `${majority - count} more nodes are up`;
     return {
-      text: `No majority: only ${count} of ${voters.length} ${name} run`,
-      explanation: `No leader can be elected and no write committed until ${more}.`,
+      text: `No majority: only ${count} of ${voters.length} ${name} are up`,
+      explanation: `The cluster cannot elect a leader or commit a write until ${more}.`,
       tone: "bad",
     };
   }
@@ -35,7 +35,7 @@ export function headlineOf(frame: Frame<LogView>): Headline {
   }
   return {
     text: leads,
-    explanation: `A write is committed when it is on the disks of ${majorityText(groups)}.`,
+    explanation: `A write is committed once ${majorityText(groups)} have saved it to disk.`,
     tone: "good",
   };
 }
@@ -47,7 +47,7 @@ function withoutLeader({ running }: Frame<LogView>, majority: string): Headline 
   if (candidate === undefined) {
     return {
       text: "No leader",
-      explanation: "The first node with an expired election timer becomes a candidate.",
+      explanation: "The first node whose election timer runs out becomes a candidate.",
       tone: "waiting",
     };
   }

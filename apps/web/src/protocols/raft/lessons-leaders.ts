@@ -10,71 +10,71 @@ export const leaseRead: Lesson = {
   steps: [
     {
       atMs: 330,
-      text: "n1 leads term 1. The others have acknowledged its last heartbeat, which gives it a lease. Now n1 is cut off, and a client reads at n1.",
-      question: "May n1 answer, although it can no longer ask the others?",
-      answers: ["No, another node may lead already", "Yes, until its lease ends"],
+      text: "A leader normally checks with a majority before it answers a read. But after a heartbeat, the followers will not vote for anyone else for a while, and that guarantee is called a lease. The leader, n1, has just been cut off, and a client reads from it.",
+      question: "May n1 answer, although it cannot reach the others?",
+      answers: ["No, another server may be the leader already", "Yes, until its lease ends"],
       right: 1,
       because:
-        "A follower that has acknowledged a heartbeat votes for no other node until an election timeout has passed. So there is no other leader yet, and n1 has every committed value.",
+        "While the lease lasts, nobody else can be elected. So no other server can have committed anything that n1 does not know about.",
     },
     {
       atMs: 900,
-      text: "n1 is still cut off, and still believes that it leads. Another client reads at n1.",
+      text: "Some time has passed. n1 is still cut off, and still believes that it is the leader. Another client reads from it.",
       question: "What does the client get?",
-      answers: ["No value: the lease has ended", "The same value, from the log of n1"],
+      answers: ["No value, because the lease has ended", "The same value as before, from n1's log"],
       right: 0,
       because:
-        "No heartbeat of n1 was acknowledged for too long. It would have to ask the others, which elect another leader meanwhile.",
+        "No follower has answered n1's heartbeats, so its lease was not renewed. It has to check with the others, and they are electing a new leader.",
     },
   ],
   endMs: 1_300,
   conclusion:
-    "A lease saves a round trip for each read. In exchange, all clocks must run at nearly the same rate: with a slow clock, a leader would answer after another one has committed new values.",
+    "A lease saves a round trip on every read. The price is that clocks must run at nearly the same speed, because a leader with a slow clock would trust its lease for too long.",
 };
 
 export const jointConsensus: Lesson = {
   name: "joint-consensus",
-  title: "Other voters: joint consensus",
+  title: "Replacing servers safely",
   source: "Raft, §6",
   run: "raft@1,nodes=5,voters=3,seed=2,scenario=manual,do=401.ask.n1.6~402.partition.both.n4.n5~501.ask.n1.10~801.heal",
   steps: [
     {
       atMs: 400,
-      text: "n1, n2 and n3 are the voters. n4 and n5 only receive the log. Now a client asks the leader n1 to replace the voters by n3, n4 and n5.",
-      question: "May each node switch to the new voters as soon as it receives this change?",
+      text: "n1, n2 and n3 are the voters, while n4 and n5 only receive copies of the log. An administrator asks the leader, n1, to make n3, n4 and n5 the voters instead.",
+      question: "May each server switch to the new voters as soon as it hears of the change?",
       answers: [
-        "Yes: the log has the same order on all nodes, so all switch alike",
-        "No: n1 and n2 could elect one leader, and n4 and n5 another",
+        "Yes, because the log has the same order on all servers",
+        "No, the old voters and the new voters could each elect a leader of their own",
       ],
       right: 1,
       because:
-        "n1 and n2 are a majority of the old voters, n4 and n5 of the new ones. So the leader first appends a joint configuration, with which every decision needs a majority of both.",
+        "n1 and n2 are a majority of the old voters, and n4 and n5 of the new. So the cluster first enters a joint configuration, in which every decision needs both majorities.",
     },
     {
       atMs: 540,
-      text: "All nodes have the joint configuration, and then n4 and n5 were cut off. A client has written k1=10, which is on the disks of n1, n2 and n3.",
+      text: "All servers are in the joint configuration, and then n4 and n5 were cut off. A client has written k1=10, and n1, n2 and n3 have saved it.",
       question: "Is k1=10 committed?",
       answers: [
-        "Yes: all three of the old voters have it on disk",
-        "No: of the new voters, only n3 has it",
+        "Yes, all three of the old voters have it on disk",
+        "No, because n3 is the only one of the new voters that has it",
       ],
       right: 1,
-      because: "n3 alone is no majority of n3, n4 and n5. The client has to wait.",
+      because: "The write also needs two of n3, n4 and n5, so the client has to wait.",
     },
     {
       atMs: 800,
-      text: "Now the network is repaired, so both majorities can be reached.",
+      text: "The network now recovers, so the leader can reach both majorities again.",
       question: "How does the change end?",
       answers: [
-        "With a second entry, of the new voters only",
-        "The joint configuration stays in force",
+        "The leader adds a second entry, with only the new voters",
+        "The joint configuration stays in force for ever",
       ],
       right: 0,
       because:
-        "Once the joint configuration is committed, the leader appends the new one. Then n1 and n2 no longer vote, and the new voters elect a leader.",
+        "Once the joint configuration is committed, the leader adds an entry with just the new voters. n1 and n2 then stop voting, and the new voters elect a leader.",
     },
   ],
   endMs: 1_100,
   conclusion:
-    "At no time could two separate groups decide. Writes continue during the change. They only pause at its end if the leader was removed, until a new voter leads.",
+    "This method is called joint consensus. At no moment can two separate groups make decisions, and writes pause only briefly, if the leader itself is removed.",
 };

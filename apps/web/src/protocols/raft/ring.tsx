@@ -3,23 +3,17 @@
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
-import type { FrameNode, Travelling } from "../../play/frame.ts";
+import type { FrameNode } from "../../play/frame.ts";
 import type { Display, StageProps } from "../display.ts";
 import { arc, between, placesOf } from "./geometry.ts";
+import { Messages } from "../../stage/messages.tsx";
 import { buttonOf } from "../../stage/node-button.tsx";
-import { Cross, MessageShape, type Point } from "../../stage/shapes.tsx";
+import { Cross, type Point } from "../../stage/shapes.tsx";
 import type { LogView } from "../log/view.ts";
 import { BOX, LogEnd } from "./logs.tsx";
 
-export function Ring({
-  frame,
-  display,
-  selected,
-  onSelect,
-  onLink,
-  width,
-  height,
-}: StageProps): ComponentChildren {
+export function Ring(props: StageProps): ComponentChildren {
+  const { frame, display, selected, onSelect, onLink, width, height } = props;
   const { nodes } = frame;
   const radius = Math.max(23, Math.min(36, Math.min(width, height) / (nodes.length + 8)));
   const margins = { top: radius + 11, side: radius + 22, bottom: radius + 25 + BOX };
@@ -68,15 +62,18 @@ export function Ring({
           <LogEnd key={node.id} node={node as FrameNode<LogView>} at={{ x, y: y + radius + 25 }} />
         );
       })}
-      {frame.travelling.map((each, i) => (
-        <Message
-          key={i}
-          travelling={each}
-          display={display}
-          ends={[places.get(each.flight.from)!, places.get(each.flight.to)!]}
-          gap={gap}
-        />
-      ))}
+      <Messages
+        {...props}
+        placeOf={({ flight: { from, to, arrivesMs }, part }) => {
+          // A lost message travels only about half of the way.
+          return between(
+            places.get(from)!,
+            places.get(to)!,
+            arrivesMs === undefined ? part * 0.42 : part,
+            gap,
+          );
+        }}
+      />
     </svg>
   );
 }
@@ -154,29 +151,5 @@ function Timer({ node, display, at, radius, nowMs }: Omit<NodeProps, "isSelected
     <path class="timer" aria-hidden="true" d={arc(at, radius, leftMs / display.timer.maxMs)}>
       <title>{`${display.timer.text}: expires in ${Math.round(leftMs)} ms`}</title>
     </path>
-  );
-}
-
-interface MessageProps {
-  readonly travelling: Travelling;
-  readonly display: Display;
-  readonly ends: readonly [Point, Point];
-  readonly gap: number;
-}
-
-function Message({ travelling, display, ends, gap }: MessageProps): ComponentChildren {
-  const { flight, part } = travelling;
-  const isLost = flight.arrivesMs === undefined;
-  // A lost message travels only about half of the way.
-  const at = between(ends[0], ends[1], isLost ? part * 0.42 : part, gap);
-  return (
-    <g class="message" data-message={`${flight.from}>${flight.to}`}>
-      <title>{`${flight.from} to ${flight.to}: ${display.subject.format.message(flight.message)}`}</title>
-      {isLost && part > 0.7 ? (
-        <Cross at={at} size={5} />
-      ) : (
-        <MessageShape display={display} message={flight.message} at={at} size={6} />
-      )}
-    </g>
   );
 }

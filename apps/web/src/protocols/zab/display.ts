@@ -9,6 +9,7 @@ import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Face, Headline, MessageKind } from "../display.ts";
 import { logClients } from "../log/clients.ts";
 import { GOALS } from "./goals.ts";
+import { explain } from "./messages.ts";
 import { ZabPicture } from "./picture.tsx";
 import { type ZabView, zabView, zxidText } from "./view.ts";
 
@@ -27,7 +28,7 @@ const KINDS: Partial<Record<Message["type"], MessageKind>> = {
 const REPLIES = new Set(["ackEpoch", "ack", "pong"]);
 
 const RESIGNATIONS: Record<Extract<Note, { type: "steppedDown" }>["reason"], string> = {
-  quorumLost: "it reaches no quorum",
+  quorumLost: "it cannot reach a majority",
   cannotCommit: "its proposals do not get through",
   outdated: "a follower has a newer history",
   epochTaken: "a follower has accepted another epoch",
@@ -37,17 +38,17 @@ const RESIGNATIONS: Record<Extract<Note, { type: "steppedDown" }>["reason"], str
 };
 
 const SYNCHRONISATIONS = {
-  diff: "DIFF, the transactions that it lacks",
-  trunc: "TRUNC, the zxid after which their histories differ",
-  snap: "SNAP, a snapshot",
+  diff: "the transactions that it lacks (DIFF)",
+  trunc: "the point from which to delete its history (TRUNC)",
+  snap: "a snapshot of all data (SNAP)",
 };
 
 export const display: Display<ZabView> = {
   ...logClients({ written: "committed as transaction", read: "the state after transaction" }),
   subject,
   title: "Zab",
-  purpose:
-    "These servers deliver the transactions of one leader, in its order. Each leader has an epoch of its own, and begins it by giving a quorum the same history.",
+  guide:
+    "Zab copies ZooKeeper's writes, called transactions. Each row is a server with its history. Each leader's period is an epoch, and ⟨2,5⟩ is the id (zxid) of transaction 5, from epoch 2.",
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: 1000, text: "time until it looks for a leader" },
   stage: ZabPicture,
@@ -62,6 +63,7 @@ export const display: Display<ZabView> = {
     isReply: (message) => REPLIES.has((message as Message).type),
   },
   goals: GOALS,
+  explain,
   view: (process, before) => zabView(process as unknown as Zab, before),
   face: faceOf,
   stateText: ({ state, phase, acceptedEpoch, term, items, commitIndex }) => {
@@ -83,7 +85,7 @@ function headlineOf(frame: Frame<ZabView>): Headline {
   const quorum = `${needed} of the ${nodes.length} servers`;
   if (running.length < needed) {
     return {
-      text: `No quorum: only ${running.length} of ${nodes.length} servers run`,
+      text: `No quorum: only ${running.length} of ${nodes.length} servers are up`,
       explanation: `Every phase needs ${quorum}.`,
       tone: "bad",
     };

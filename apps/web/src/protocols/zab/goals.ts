@@ -12,22 +12,21 @@ import type { ZabView } from "./view.ts";
 export const GOALS: readonly Goal<ZabView>[] = [
   {
     title: "Begin an epoch",
-    task: "Watch the servers pass through the phases: election, discovery, synchronisation.",
+    task: "Watch the servers elect a leader, agree on a new epoch (discovery), and copy the leader's history (synchronisation).",
     lesson:
-      "A quorum has accepted a new epoch, and then the leader's history as the initial one of that epoch. Only now may the leader broadcast.",
+      "A majority has accepted the new epoch and saved the leader's history. Only now may the leader propose new writes.",
     isReached: (frame) => leaderOf(frame) !== undefined,
   },
   {
     title: "Broadcast",
     task: "Press Write, and follow the transaction into the histories.",
-    lesson:
-      "The leader proposed it with the next zxid, ⟨epoch, counter⟩, and committed it when a quorum had it on disk.",
+    lesson: "The leader gave the write the next id, and committed it once a majority had saved it.",
     isReached: isServed,
   },
   {
     title: "Strand a proposal",
-    task: "Select the leader and isolate it. Then press Write at once.",
-    lesson: "Only the leader's history has this proposal. Without a quorum it is not committed.",
+    task: "Click the leader, press Isolate, and then press Write at once.",
+    lesson: "Only the leader has this proposal, and without a majority it cannot be committed.",
     isReached: (frame) => {
       const leader = leaderOf(frame);
       if (leader === undefined || leader.view!.lastIndex === leader.view!.commitIndex) return false;
@@ -43,9 +42,9 @@ export const GOALS: readonly Goal<ZabView>[] = [
   },
   {
     title: "Truncate",
-    task: "Repair everything, and watch the history of the former leader.",
+    task: "Press Repair all, and watch the former leader's history.",
     lesson:
-      "A follower takes over the history of its leader. The proposal is dropped, and no server will ever deliver it.",
+      "A follower copies its leader's history, so the stranded proposal is deleted and never applied.",
     isReached: ({ happenings }, sinceMs) => {
       return happenings.some(({ atMs, text }) => atMs > sinceMs && text.includes("truncates"));
     },

@@ -4,48 +4,48 @@ import type { Lesson } from "../lesson.ts";
 
 const history: Lesson = {
   name: "zab-history",
-  title: "A new epoch begins with the newest history",
+  title: "A new leader needs the newest history",
   source: "Zab, §IV",
   run: "zab@1,seed=2,scenario=manual,do=411.crash.n1~432.ask.n3.5~533.crash.n3~533.start.n1",
   steps: [
     {
       atMs: 520,
-      text: "n3 broadcasts in epoch 1. While n1 was down, it has committed k0=5 with the zxid ⟨1,1⟩: its epoch and a counter. Now n3 crashes, and n1 returns with an empty history.",
+      text: "Zab is the protocol that copies ZooKeeper's writes. Each leader's period is an epoch, and each write has an id, or zxid, made of the epoch and a counter. While n1 was down, the leader n3 committed write ⟨1,1⟩. Now n3 crashes, and n1 returns.",
       question: "Which server do n1 and n2 elect?",
       answers: ["n2, which has the newer history", "n1, which looks for a leader first"],
       right: 0,
       because:
-        "The servers compare their current epochs, then their last zxids. So the leader has every committed transaction.",
+        "The servers compare their epochs, and then the ids of their last writes. That way, the winner has every committed write.",
     },
     {
       atMs: 1_420,
-      text: "Discovery: n2 has learned the epoch of n1, and proposes epoch 2.",
-      question: "What does it mean that n1 accepts this epoch?",
+      text: "n2 has been elected. In a first phase, called discovery, it has asked for n1's epoch, and now proposes the next one, epoch 2.",
+      question: "What does n1 commit itself to by accepting epoch 2?",
       answers: [
-        "It takes no more proposals of epoch 1",
-        "It has the history of n2",
-        "It never follows another leader",
+        "Ignoring all further proposals from epoch 1",
+        "Having n2's history",
+        "Never following any other leader again",
       ],
       right: 0,
       because:
-        "Once a quorum has accepted epoch 2, n3 could commit nothing more, even if it were only cut off.",
+        "Once a majority has accepted epoch 2, the old leader can commit nothing more, even if it is still running somewhere.",
     },
     {
       atMs: 1_462,
-      text: "Synchronisation: n1 has accepted epoch 2, but its current epoch is still 1, and it lacks ⟨1,1⟩.",
-      question: "When may n2 propose new transactions?",
+      text: "The second phase is synchronisation. n1 has accepted epoch 2, but it still lacks the write ⟨1,1⟩.",
+      question: "When may n2 start proposing new writes?",
       answers: [
-        "When a quorum has its history on disk",
-        "Now, since n1 can catch up during the broadcast",
+        "When a majority has saved n2's history",
+        "Now, because n1 can catch up along the way",
       ],
       right: 0,
       because:
-        "n1 stores the history, and then makes 2 its current epoch. With its acknowledgement n2 is established, and broadcast begins.",
+        "n1 saves the history and confirms it. Only then does the third phase begin, called broadcast, in which the leader handles new writes.",
     },
   ],
   endMs: 1_600,
   conclusion:
-    "Discovery ends the earlier epochs, and synchronisation gives a quorum one history. So all transactions of a leader are delivered after those of the leaders before it.",
+    "Discovery shuts out earlier leaders, and synchronisation gives a majority the same history. So a leader's writes always come after those of the leaders before it.",
 };
 
 const stranded: Lesson = {
@@ -56,34 +56,34 @@ const stranded: Lesson = {
   steps: [
     {
       atMs: 545,
-      text: "The leader n3 is cut off. It has given the write k0=6 the zxid ⟨1,2⟩, and stored it. Its proposals are lost.",
-      question: "What does the client of this write get?",
+      text: "The leader, n3, has been cut off. It has given a client's write, k0=6, the id ⟨1,2⟩ and saved it, but its proposals reach nobody.",
+      question: "What is the client told?",
       answers: [
-        "A confirmation, since the leader has it on disk",
+        "That it worked, because the leader has it on disk",
         "Later, that the outcome is unknown",
-        "An error that says that it has failed",
+        "That the write has failed",
       ],
       right: 1,
       because:
-        "n3 resigns when no quorum answers its pings. It cannot tell whether another server has received the proposal.",
+        "n3 resigns when no majority answers its pings. It cannot tell whether another server received the proposal, so it cannot say what will become of it.",
     },
     {
       atMs: 1_640,
-      text: "n1 and n2 have established epoch 2, and committed k1=10 as ⟨2,2⟩. (In the paper the counter starts again in each epoch; here it continues.) The history of n3 ends with ⟨1,2⟩. Now the links are repaired.",
+      text: "n1 and n2 have begun epoch 2, and have committed another write as ⟨2,2⟩. (Our counter keeps counting across epochs, unlike the paper's.) Now n3, which still has ⟨1,2⟩, is reconnected.",
       question: "What happens to ⟨1,2⟩?",
       answers: [
-        "It is truncated, and never delivered",
-        "It is delivered before ⟨2,2⟩, since it is older",
-        "It is delivered after ⟨2,2⟩",
+        "It is deleted, and never applied",
+        "It is applied before ⟨2,2⟩, because it is older",
+        "It is applied after ⟨2,2⟩",
       ],
       right: 0,
       because:
-        "It was not in the initial history of epoch 2. n2 sends TRUNC with the last zxid that both have, and then its own transactions.",
+        "The write was not in the history with which epoch 2 began. The new leader tells n3 to cut its history back to where they agree, and then sends the rest.",
     },
   ],
   endMs: 1_950,
   conclusion:
-    "A proposal is in the initial history of the next established epoch, or it is lost for good. A leader computes each transaction from the state before it, so a late one could not be applied.",
+    "A proposal either makes it into the next epoch's starting history, or is lost for good. It cannot be applied late, because each write was computed from the state just before it.",
 };
 
 export const LESSONS: readonly Lesson[] = [history, stranded];

@@ -26,6 +26,8 @@ export function clientsOf(frame: Frame<ServerView>): readonly Client[] {
 
 export class Chronicle implements Spectator {
   readonly clients: Track<readonly Client[]> = new Track();
+  /** Everything that has happened to the clients, with the state in which it left them. */
+  readonly events: (ClientEvent & { readonly atMs: number; readonly client: ClientState })[] = [];
   private readonly tell: (sentence: Sentence) => void;
   private simulation: { readonly now: number } = { now: 0 };
   /** The view of the most up-to-date server so far, the one with the highest zxid. */
@@ -84,6 +86,7 @@ export class Chronicle implements Spectator {
       pausedMs: state.isPaused ? (before.pausedMs ?? this.simulation.now) : undefined,
       isExpired: before.isExpired && before.session === state.session,
     });
+    this.events.push({ ...event, atMs: this.simulation.now, client: state });
     const isMajor = ["acquired", "paused", "resumed", "expired"].includes(event.type);
     this.tell({ text: `Client ${state.name} ${eventText(state, event)}`, isMajor });
   }

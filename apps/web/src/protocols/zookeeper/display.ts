@@ -6,6 +6,7 @@ import type { Frame } from "../../play/frame.ts";
 import type { Display, Headline } from "../display.ts";
 import { Chronicle, type Client, clientsOf } from "./chronicle.ts";
 import { GOALS } from "./goals.ts";
+import { explain } from "./messages.ts";
 import { ZooKeeperPicture } from "./picture.tsx";
 import { hex, type ServerView, serverView, shownServer } from "./view.ts";
 
@@ -15,8 +16,8 @@ const OPENING_MS = 450;
 export const display: Display<ServerView> = {
   subject,
   title: "ZooKeeper",
-  purpose:
-    "These servers replicate a tree of znodes with Zab. Each client has a session, and an ephemeral znode below /members that lasts as long as the session.",
+  guide:
+    "The servers are at the top, their tree of znodes is in the middle, and the clients are at the bottom. A zxid is the id of the last write that a server has applied.",
   sizes: [3, 5],
   settings: { recipes: 1 },
   speed: 1,
@@ -27,6 +28,7 @@ export const display: Display<ServerView> = {
     session.seek(OPENING_MS);
   },
   chronicle: (tell) => new Chronicle(tell),
+  explain,
   view: (process, before) => serverView(serverOf(process), before),
   stateText: ({ role, zxid, znodes, watches }) => {
     const watched = watches.map(({ session, path }) => `, ${hex(session)} watches ${path}`);
@@ -46,8 +48,8 @@ function headlineOf(frame: Frame<ServerView>): Headline {
   const { nodes, running } = frame;
   if (running.length <= nodes.length / 2) {
     return {
-      text: `No quorum: only ${running.length} of ${nodes.length} servers run`,
-      explanation: "Nothing can be written, and no session expires.",
+      text: `No quorum: only ${running.length} of ${nodes.length} servers are up`,
+      explanation: "Without a majority, nothing can be written and no session expires.",
       tone: "bad",
     };
   }
@@ -65,7 +67,7 @@ function headlineOf(frame: Frame<ServerView>): Headline {
   if (!running.some(({ view }) => view!.role === "leader")) {
     return {
       text: "The servers look for a leader",
-      explanation: "Writes wait, and the timeouts of sessions do not run.",
+      explanation: "Until they have one, writes wait and sessions do not time out.",
       tone: "waiting",
     };
   }
@@ -82,7 +84,7 @@ function headlineOf(frame: Frame<ServerView>): Headline {
     text: `Client ${holder.name} holds the lock${holder.isPaused ? ", but is paused" : ""}`,
     explanation: holder.isPaused
       ? "It sends no pings, so its session expires after the timeout."
-      : "Its znode has the lowest number below /lock. A waiting client watches the znode before its own.",
+      : "Its znode has the lowest number in /lock. Each waiting client watches the znode ahead of its own.",
     tone: holder.isPaused ? "waiting" : "good",
   };
 }
@@ -90,7 +92,9 @@ function headlineOf(frame: Frame<ServerView>): Headline {
 function afterExpiry({ name, lock }: Client, holder: Client | undefined): Headline {
   const successor = holder === undefined ? "" : `Client ${holder.name} holds the lock. `;
   const belief =
-    lock === "held" ? "acts as the holder until it reconnects" : "learns it when it reconnects";
+    lock === "held"
+      ? "believes that it holds the lock until it reconnects"
+      : "will find out when it reconnects";
   return {
     text: `The session of client ${name} has expired`,
     explanation: `Its ephemeral znodes are deleted. ${successor}Client ${name} ${belief}.`,

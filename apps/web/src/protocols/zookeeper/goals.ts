@@ -7,30 +7,30 @@ import type { ServerView } from "./view.ts";
 export const GOALS: readonly Goal<ServerView>[] = [
   {
     title: "Wait for the lock",
-    task: "Client A takes the lock. Press Lock at client B, too.",
+    task: "Client A is taking the lock. Press Lock on client B's card as well.",
     lesson:
-      "Each client has created an ephemeral znode with a sequence number. The lowest number holds the lock, and the next one has a watch on it.",
+      "Each client created a numbered ephemeral znode. The lowest number holds the lock, and the next client watches it.",
     isReached: ({ nodes }) => nodes.some(({ view }) => view?.watches.length),
   },
   {
     title: "Let a session expire",
     task: "Pause the client that holds the lock, and wait for its session timeout.",
     lesson:
-      "Without pings the session has expired. That deleted its ephemeral znodes, and fired the watch. The paused client has learned nothing of it.",
+      "The client stopped sending pings, so its session expired. That deleted its znodes and triggered the watch, but the client does not know yet.",
     isReached: (frame) => clientsOf(frame).some(({ isExpired }) => isExpired),
   },
   {
     title: "Resume",
     task: "Resume that client, and watch its card.",
     lesson:
-      "It acted as the holder until a server told it of the expiry. So a resource outside of ZooKeeper must check the holder's sequence number.",
+      "It believed that it held the lock until a server told it otherwise. That is why a protected resource must check the holder's number.",
     isReached: (frame) => !clientsOf(frame).some(({ isExpired }) => isExpired),
   },
   {
     title: "Lose a server",
-    task: "Select the server to which a client is connected, and crash it.",
+    task: "Click a server that a client is connected to, and press Crash.",
     lesson:
-      "The client has continued its session at another server, with all its znodes. A session belongs to the ensemble, not to a connection.",
+      "The client moved to another server and kept its znodes, because all servers know its session.",
     isReached: ({ happenings }, sinceMs) => {
       return happenings.some(
         ({ atMs, text }) => atMs > sinceMs && text.includes("continues its session"),

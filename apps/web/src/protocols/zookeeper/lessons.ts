@@ -14,29 +14,29 @@ const lock: Lesson = {
   steps: [
     {
       atMs: 1_000,
-      text: "ZooKeeper has no call for locks. Client A has created an ephemeral znode below /lock, and the server has appended a sequence number. Now B and C do the same.",
+      text: "ZooKeeper has no built-in locks, so clients build them. Client A has created an ephemeral znode in /lock, and the server has added a number to its name. Now B and C do the same.",
       question: "How does a client find out whether it holds the lock?",
       answers: [
         "Its “create” fails if another client has the lock",
-        "It looks for a child with a lower number",
+        "It checks for a znode with a lower number",
       ],
       right: 1,
       because:
-        "All writes have one order, so the numbers form a queue. A client that is not the first sets a watch on the znode before its own.",
+        "All writes happen in one order, so the numbers form a queue. A client that is not first sets a watch on the znode just ahead of its own.",
     },
     {
       atMs: 1_600,
-      text: "B watches the znode of A, and C that of B. Now A gives the lock up: it deletes its znode.",
+      text: "B is watching A's znode, and C is watching B's. Now A releases the lock by deleting its znode.",
       question: "Which clients are notified?",
-      answers: ["Only B", "B and C", "None: they have to ask again"],
+      answers: ["Only B", "B and C", "None, so they have to ask again"],
       right: 0,
       because:
-        "The watch fires once, and is gone. B lists the children again, since the deleted znode may have been that of a waiting client, not of the holder.",
+        "Only B has a watch on that znode. B then lists /lock again, because the znode ahead of it might have belonged to a client that just gave up waiting.",
     },
   ],
   endMs: 1_900,
   conclusion:
-    "Sequence numbers order the clients, and watches replace polling. Each release notifies one client, however many wait.",
+    "The numbers put the clients in order, and watches save them from polling. Each release wakes one client, however many are waiting.",
 };
 
 const move: Lesson = {
@@ -47,28 +47,29 @@ const move: Lesson = {
   steps: [
     {
       atMs: 1_500,
-      text: "Client B is connected to n2, and waits for the lock. Now n2 crashes.",
-      question: "What happens to the ephemeral znodes of B?",
+      text: "Client B is connected to the server n2, and is waiting for the lock. Now n2 crashes.",
+      question: "What happens to B's ephemeral znodes?",
       answers: [
-        "They are deleted with the connection",
-        "They stay, if B reconnects within its timeout",
+        "They are deleted together with the connection",
+        "They stay, if B reconnects before its session times out",
       ],
       right: 1,
-      because: "Sessions are replicated like the tree. A connection is only the way to one.",
+      because:
+        "Ephemeral znodes belong to a session, and all servers know every session. B can continue its session on any of them before it times out.",
     },
     {
       atMs: 1_540,
-      text: "The znodes of B are still there, but its watch is gone: it was only in the memory of n2.",
-      question: "Can B miss the release of the lock?",
+      text: "B's znodes are still there, but its watch is gone, because a watch exists only in one server's memory.",
+      question: "Could B miss the release of the lock?",
       answers: ["No, if it sets its watch again", "Yes, so it has to poll the lock from now on"],
       right: 0,
       because:
-        "B continues its session at n3, reads the children again, and renews its watch. Later A releases the lock, and B is notified.",
+        "B reconnects to n3, looks at /lock again, and sets a new watch. When A releases the lock later, B is notified.",
     },
   ],
   endMs: 2_400,
   conclusion:
-    "The loss of a server costs its clients a reconnection. They keep their sessions, their ephemeral znodes and their places in the queue.",
+    "When a server crashes, its clients only have to reconnect. They keep their sessions, their ephemeral znodes and their places in the queue.",
 };
 
 const expiry: Lesson = {
@@ -79,42 +80,44 @@ const expiry: Lesson = {
   steps: [
     {
       atMs: 1_600,
-      text: "Client A holds the lock, and stops for a long garbage collection. Its connection stays open, but it sends no pings. Its session timeout is 2 seconds.",
-      question: "Does B wait until A runs again?",
-      answers: ["No, the session of A expires with its znodes", "Yes, only A can delete its znode"],
+      text: "Client A holds the lock, and then freezes in a long garbage collection. It stops sending the pings that keep its session alive, and its session timeout is 2 seconds.",
+      question: "Does B have to wait until A wakes up?",
+      answers: [
+        "No, A's session expires, and its znodes go with it",
+        "Yes, only A can delete its znode",
+      ],
       right: 0,
       because:
-        "The servers cannot distinguish a paused client from a crashed one. The leader ends the session with a write, which fires the watch of B.",
+        "The servers cannot tell a frozen client from a crashed one. They end A's session and delete its znodes, which triggers B's watch.",
     },
     {
       atMs: 4_900,
-      text: "B holds the lock. Now A runs again, in the middle of its work.",
-      question: "What does A assume?",
+      text: "B now holds the lock. A wakes up, in the middle of its work.",
+      question: "What does A believe?",
       answers: [
-        "That it has lost the lock: it was notified before B",
+        "That it has lost the lock, because it was told first",
         "That it still holds the lock",
       ],
       right: 1,
-      because:
-        "It learns of the expiry only when it reconnects. Until then, two clients act as the holder.",
+      because: "A finds out only when it reconnects. Until then, two clients act as the holder.",
     },
     {
       atMs: 5_000,
-      text: "A has no connection yet, and writes to a database that the lock protects.",
-      question: "What keeps this write from doing harm?",
+      text: "Before it has reconnected, A writes to a database that the lock is meant to protect.",
+      question: "What can keep this write from doing harm?",
       answers: [
         "A longer session timeout",
-        "A check of the session by A, just before the write",
-        "A check of the sequence number by the database",
+        "A checks its session just before the write",
+        "The database checks the lock's number",
       ],
       right: 2,
       because:
-        "A pause can be longer than any timeout, and begin after any check. The number in the znode's name serves as a fencing token: 0 for A, 1 for B.",
+        "A freeze can outlast any timeout, and can begin right after any check. But A's number is 0 and B's is 1, so the database can refuse the older one.",
     },
   ],
   endMs: 5_500,
   conclusion:
-    "An expiry frees the lock of a client that may be dead. ZooKeeper rejects all later requests of that session, but other resources need a fencing token.",
+    "Expiry frees the lock of a client that may be dead. ZooKeeper refuses that session from then on, but other systems need the lock's number, called a fencing token, to do the same.",
 };
 
 export const LESSONS: readonly Lesson[] = [lock, move, expiry];

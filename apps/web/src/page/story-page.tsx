@@ -1,0 +1,121 @@
+/** The pages of the Stories view: the list of stories, one step of a story, and its summary. */
+
+import type { ComponentChildren } from "preact";
+
+import { type Listing, STORIES } from "../stories/catalogue.ts";
+import type { Beat } from "../stories/performance.ts";
+import { StoryPicture } from "../stories/picture.tsx";
+import type { Story } from "../stories/story.ts";
+
+export function StoryList(): ComponentChildren {
+  return (
+    <main class="stories">
+      <h1>Stories</h1>
+      <p class="hint">
+        Each story explains one protocol from the beginning, and takes about five minutes. You need
+        no prior knowledge. The pictures show the real code, running in a simulator in your browser.
+      </p>
+      <ol>
+        {STORIES.map(({ name, title, question }) => (
+          <li key={name}>
+            <a class="card" href={`#story/${name}`}>
+              <b>{title}</b> {question}
+            </a>
+          </li>
+        ))}
+      </ol>
+    </main>
+  );
+}
+
+interface StoryPageProps {
+  readonly listing: Listing;
+  readonly story: Story;
+  readonly beats: readonly Beat[];
+  readonly index: number;
+  readonly clockMs: number;
+  readonly onGo: (index: number) => void;
+  readonly onAgain: () => void;
+}
+
+export function StoryPage(props: StoryPageProps): ComponentChildren {
+  const { listing, beats, index, clockMs, onGo, onAgain } = props;
+  const beat = beats[index];
+  return (
+    <main class="story">
+      <div class="title">
+        <h1>{listing.title}</h1>
+        <p>{beat?.title ?? "Summary"}</p>
+        <p class="hint">{`${index + 1} of ${beats.length + 1}`}</p>
+      </div>
+      <progress value={index} max={beats.length} aria-label="Progress through the story" />
+      {beat === undefined ? (
+        <Summary {...props} />
+      ) : (
+        <section class="card stage" aria-label="Picture" aria-busy={clockMs !== Infinity}>
+          <StoryPicture key={beat.scene.title} beat={beat} clockMs={clockMs} />
+        </section>
+      )}
+      <p class="sentence" aria-live="polite">
+        <span>
+          {beat?.step.text
+            .split("*")
+            .map((part, i) => (i % 2 === 0 ? part : <dfn key={i}>{part}</dfn>))}
+        </span>
+      </p>
+      <div class="buttons turn">
+        <button
+          type="button"
+          id="back"
+          title="Key: left arrow"
+          disabled={index === 0}
+          onClick={() => onGo(index - 1)}
+        >
+          ← Back
+        </button>
+        {beat === undefined ? (
+          <a class="button primary" id="to-quiz" href={`#lessons/${listing.protocols[0]}`}>
+            Take the quizzes →
+          </a>
+        ) : (
+          <>
+            <button
+              type="button"
+              id="again"
+              disabled={beat.fromMs === beat.toMs && beat.trips.length === 0}
+              onClick={onAgain}
+            >
+              Watch again
+            </button>
+            <button
+              type="button"
+              class="primary"
+              id="next"
+              title="Key: right arrow"
+              onClick={() => onGo(index + 1)}
+            >
+              Next →
+            </button>
+          </>
+        )}
+      </div>
+    </main>
+  );
+}
+
+function Summary({ listing, story }: StoryPageProps): ComponentChildren {
+  return (
+    <section class="card summary" aria-label="Summary" tabIndex={0}>
+      <ul>
+        {story.summary.map((point) => (
+          <li key={point}>{point}</li>
+        ))}
+      </ul>
+      <p class="hint">{story.omitted}</p>
+      <p class="buttons">
+        <a href={`#${listing.protocols[0]}`}>Break it yourself in free play</a>
+        <a href="#stories">All stories</a>
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,107 @@
+/** The Stories view. It shows either the list of stories, or one step of a story. */
+
+import { render } from "preact";
+
+import { loadStyle } from "../protocols/catalogue.ts";
+import { type Listing, STORIES } from "../stories/catalogue.ts";
+import { Pace } from "../stories/pace.ts";
+import { type Beat, perform } from "../stories/performance.ts";
+import type { Story } from "../stories/story.ts";
+import { Animation, prefersStillness } from "./animation.ts";
+import { saveAddress } from "./location.ts";
+import { Navigation } from "./navigation.tsx";
+import { StoryList, StoryPage } from "./story-page.tsx";
+
+interface Telling {
+  readonly listing: Listing;
+  readonly story: Story;
+  readonly beats: readonly Beat[];
+}
+
+export class Storyteller {
+  private readonly root: HTMLElement;
+  private readonly animation: Animation = new Animation((ms) => this.advance(ms));
+  private telling: Telling | undefined;
+  /** Index of the step on screen. It equals the number of steps on the summary. */
+  private index = 0;
+  /** The pace of the current step while it is playing. Without one, the picture shows the end of the step. */
+  private pace: Pace | undefined;
+  private playedMs = 0;
+
+  constructor(root: HTMLElement) {
+    this.root = root;
+  }
+
+  /** Shows the list for `#stories`, and a step for `#story/NAME/STEP`. */
+  async open(hash: string): Promise<void> {
+    const [, name, step] = hash.split("/");
+    const listing = STORIES.find((each) => each.name === name);
+    await loadStyle("story");
+    if (listing === undefined) return this.draw();
+    const { story } = await listing.load();
+    this.telling = { listing, story, beats: await perform(story) };
+    this.show((Math.trunc(Number(step)) || 1) - 1, false);
+    document.querySelector<HTMLElement>("#next")?.focus({ preventScroll: true });
+  }
+
+  close(): void {
+    this.animation.stop();
+  }
+
+  /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
+  press(key: string): boolean {
+    if (this.telling === undefined) return false;
+    if (key === "ArrowRight" || key === " ") this.go(this.index + 1, true);
+    else if (key === "ArrowLeft") this.go(this.index - 1, false);
+    else return false;
+    return true;
+  }
+
+  private go(index: number, isPlayed: boolean): void {
+    this.show(index, isPlayed && !prefersStillness());
+    saveAddress(`story/${this.telling!.listing.name}/${this.index + 1}`, "replace");
+  }
+
+  private show(index: number, isPlayed: boolean): void {
+    const { beats } = this.telling!;
+    this.index = Math.min(beats.length, Math.max(0, index));
+    const beat = beats[this.index];
+    this.pace = isPlayed && beat !== undefined ? new Pace(beat) : undefined;
+    this.playedMs = 0;
+    this.animation.start();
+    this.advance(0);
+  }
+
+  private get clockMs(): number {
+    return this.pace?.clockAt(this.playedMs) ?? Infinity;
+  }
+
+  private advance(passedMs: number): void {
+    this.playedMs += passedMs;
+    if (this.clockMs === Infinity) this.animation.stop();
+    this.draw();
+  }
+
+  private draw(): void {
+    const { telling, index } = this;
+    render(
+      <>
+        <header>
+          <Navigation current="stories" protocol={telling?.listing.protocols[0]} />
+        </header>
+        {telling === undefined ? (
+          <StoryList />
+        ) : (
+          <StoryPage
+            {...telling}
+            index={index}
+            clockMs={this.clockMs}
+            onGo={(to) => this.go(to, to > index)}
+            onAgain={() => this.show(index, true)}
+          />
+        )}
+      </>,
+      this.root,
+    );
+  }
+}

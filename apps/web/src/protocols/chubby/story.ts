@@ -1,0 +1,202 @@
+/** The story of Chubby: two workers take turns writing to a file server. */
+
+import type { Frame } from "../../play/frame.ts";
+import { type Card, type Row, row, type Scene, type Story, timerRow } from "../../stories/story.ts";
+import { stateAt } from "./grace.ts";
+import { type Lease, leasesOf } from "./leases.ts";
+import type { CellView } from "./view.ts";
+
+function card(frame: Frame<CellView>, id: string): Card {
+  const { role, generation } = frame.node(id).view!;
+  const { clients, holders, writes } = leasesOf(frame);
+  const sequencer = row("sequencer", ...(generation === undefined ? [] : [generation]));
+  if (role === "replica") return { role };
+  if (role === "master") {
+    const holder = holders.at(frame.atMs)?.client;
+    const lease = leaseRow("holder's lease", frame, clients.get(holder ?? "")?.atMaster);
+    const lock = row("lock", holder === undefined ? "free" : `held by ${holder}`);
+    return {
+      role: frame.settings["servers"] === 1 ? undefined : role,
+      tone: "leading",
+      rows: [lock, ...lease],
+    };
+  }
+  if (role === "file server") {
+    const last = writes.findLast(({ atMs }) => atMs <= frame.atMs);
+    const tone = last?.isAccepted === true ? "good" : "bad";
+    const items =
+      last === undefined
+        ? []
+        : [{ text: `${last.client} ${last.isAccepted ? "accepted" : "rejected"}`, tone } as const];
+    return {
+      rows: [
+        { label: "last write", items },
+        { ...sequencer, label: "highest sequencer" },
+      ],
+    };
+  }
+  const sessions = clients.get(id)!;
+  const isInJeopardy = stateAt(sessions, frame.atMs) === "jeopardy";
+  return {
+    role: isInJeopardy ? "lease is over" : generation === undefined ? "worker" : "has the lock",
+    tone: isInJeopardy ? "trying" : generation === undefined ? undefined : "good",
+    rows: [
+      ...leaseRow("lease", frame, sessions.atClient),
+      ...(generation === undefined ? [] : [sequencer]),
+    ],
+  };
+}
+
+function leaseRow(label: string, frame: Frame, leases: readonly Lease[] = []): readonly Row[] {
+  const lease = leases.findLast(({ fromMs }) => fromMs <= frame.atMs);
+  return lease === undefined ? [] : [timerRow(label, frame, lease.fromMs, lease.endMs)];
+}
+
+const wording: NonNullable<Scene["wording"]> = [
+  [/^acquire/, "lock, please"],
+  [/^held/, "granted"],
+  [/^write, sequencer (\d+)/, "write #$1"],
+];
+
+const locking: Scene<CellView> = {
+  title: "One writer at a time",
+  run: "chubby@2,servers=1,fileServer=1,seed=1,scenario=steady",
+  startMs: 15,
+  cast: {
+    fs: { at: [0, 0.5], name: "File server" },
+    c1: { at: [0.5, 0] },
+    c2: { at: [0.5, 1] },
+    n1: { at: [1, 0.5], name: "Chubby" },
+  },
+  card,
+  wording,
+  steps: [
+    {
+      text: "This server stores a report, which gets garbled if two programs work on it at the same time.",
+      state: { fs: /last write: empty/ },
+    },
+    {
+      text: "Two workers, c1 and c2, can both do the job, so they need a way to take turns.",
+      state: { c1: /worker/, c2: /worker/ },
+      reveals: ["c1", "c2"],
+    },
+    {
+      text: "Chubby is a service that hands out *locks*, and only the worker that holds the lock may write.",
+      state: { n1: /lock: free/ },
+      reveals: ["n1"],
+    },
+    {
+      text: "A crashed worker must not keep a lock for ever, so each worker gets a *session* that lasts only for a limited time, its *lease*.",
+      messages: ["n1>c1,c2 first lease"],
+      reveals: ["lease", "holder's lease"],
+    },
+    {
+      text: "A worker that is running keeps sending *KeepAlive* messages, and Chubby answers each with a new lease before the old one ends.",
+      messages: ["c1>n1 KeepAlive", "n1>c1 new lease"],
+    },
+    {
+      text: "c1 asks for the lock, and gets it together with a *sequencer*, a number that is higher for every new holder.",
+      do: [{ node: "c1", what: "Acquire" }],
+      messages: ["c1>n1 lock, please", "n1>c1 granted"],
+      state: { n1: /held by c1/, c1: /has the lock/ },
+      reveals: ["sequencer", "highest sequencer"],
+    },
+    {
+      text: "c1 attaches its sequencer to each write, and the file server remembers the highest one that it has seen.",
+      messages: ["c1>fs write"],
+      state: { fs: /c1 accepted/ },
+    },
+    {
+      text: "c2 asks too, but the lock is taken.",
+      do: [{ node: "c2", what: "Acquire" }],
+      messages: ["c2>n1 lock, please", "n1>c2 refused"],
+      state: { n1: /held by c1/ },
+    },
+    {
+      title: "The holder freezes",
+      text: "Now c1 freezes just before its next write, and sends no more KeepAlives.",
+      do: ["pause.c1"],
+      state: { c1: /frozen/, n1: /held by c1/ },
+      lastsMs: 300,
+    },
+    {
+      text: "Chubby cannot tell a freeze from a crash, so when the lease runs out, it ends the session and frees the lock.",
+      state: { n1: /lock: free/, c1: /frozen; sequencer/ },
+    },
+    {
+      text: "This time c2 gets the lock, with a higher sequencer.",
+      do: [{ node: "c2", what: "Acquire" }],
+      messages: ["c2>n1 lock, please", "n1>c2 granted"],
+      state: { n1: /held by c2/ },
+    },
+    {
+      text: "c2 writes, and the file server now knows the higher number.",
+      messages: ["c2>fs write"],
+      state: { fs: /c2 accepted/ },
+    },
+    {
+      text: "c1 wakes up and sends the write that it had begun, but its sequencer is too low, so the file server rejects it.",
+      do: ["resume.c1"],
+      messages: ["c1>fs write"],
+      state: { fs: /c1 rejected/ },
+    },
+  ],
+};
+
+const failover: Scene<CellView> = {
+  title: "Chubby itself fails",
+  run: "chubby@2,fileServer=1,seed=14,scenario=steady",
+  startMs: 1_500,
+  cast: {
+    c1: { at: [0, 0.5] },
+    n1: { at: [0.55, 0] },
+    n2: { at: [0.55, 1] },
+    n3: { at: [1, 0.5] },
+  },
+  card,
+  wording,
+  steps: [
+    {
+      text: "Chubby must survive crashes too, so it really runs on several servers, its *replicas*, which elect one *master* to answer the workers.",
+      state: { n1: /master/, n2: /replica/, n3: /replica/ },
+    },
+    {
+      text: "Before the master grants a lock, it stores that fact on a majority of the replicas, using the Paxos protocol.",
+      do: [{ node: "c1", what: "Acquire" }],
+      messages: ["n1>n2,n3 Paxos accept", "n1>c1 granted"],
+      state: { c1: /has the lock/ },
+    },
+    {
+      text: "Now the master and another replica crash, and the last one is no majority, so nobody renews c1's lease.",
+      do: ["crash.n1", "crash.n2"],
+      state: { n1: /crashed/, n3: /replica/, c1: /has the lock/ },
+      lastsMs: 300,
+    },
+    {
+      text: "When its lease ends, c1 is in *jeopardy*: it stops using the lock, but keeps looking for a master during a *grace period*.",
+      state: { c1: /lease is over/ },
+    },
+    {
+      text: "The two restart, and the replicas elect a new master, which knows from their stored data that c1 holds the lock.",
+      do: ["start.n1", "start.n2"],
+      state: { n2: /master; lock: held by c1/ },
+    },
+    {
+      text: "c1 gets a new lease before the grace period is over, so it keeps its lock and has only noticed a delay.",
+      messages: ["n2>c1 new lease"],
+      state: { c1: /has the lock/ },
+    },
+  ],
+};
+
+export const story: Story = {
+  scenes: [locking, failover],
+  summary: [
+    "Chubby is a lock service. Programs use it to make sure that only one of them does a job at a time.",
+    "A lock belongs to a session, which lives only while KeepAlives renew its lease. A crashed holder therefore loses its lock.",
+    "A frozen holder may still act after it has lost the lock. The sequencer, also called a fencing token, lets other servers reject its writes.",
+    "Chubby keeps its data on several replicas with Paxos. If the master fails, clients pause, and keep their locks if a new master appears within the grace period.",
+  ],
+  omitted:
+    "Chubby also stores small files, which clients cache, and a group of replicas is called a cell. Here a lease lasts 2 seconds and the grace period 3. In Google's paper, they last 12 and 45 seconds.",
+};

@@ -1,0 +1,177 @@
+/** The story of vector clocks: Ada and Bob choose lunch on two servers. */
+
+import { type Copy, type EventId, isSame } from "@quorate/specs/vector-clocks";
+
+import type { Frame } from "../../play/frame.ts";
+import { type Card, type Request, row, type Scene, type Story } from "../../stories/story.ts";
+import { History } from "./history.ts";
+
+/** Shows the value that a server keeps if it goes by timestamps. */
+function byTimestamp(frame: Frame<Copy>, id: string): Card {
+  if (id === "Ada" || id === "Bob") return {};
+  const { latest } = frame.node(id).view!;
+  if (latest === undefined) return { role: "server", rows: [row("lunch")] };
+  return {
+    role: "server",
+    rows: [row("lunch", latest.value), row("written at", `${latest.wallMs} ms`)],
+  };
+}
+
+/** Shows a server's vector clock, and the values that it keeps, each with the vector of its write. */
+function byVector(frame: Frame<Copy>, id: string): Card {
+  if (id === "Ada" || id === "Bob") return {};
+  const events = History.of(frame).flatMap(({ event }) => event ?? []);
+  const vectorOf = (wanted: EventId | undefined): string => {
+    const stamp = events.find((event) => wanted !== undefined && isSame(event, wanted))?.stamp;
+    return `[${frame.nodes.map((node) => stamp?.get(node.id) ?? 0).join(", ")}]`;
+  };
+  const values = frame
+    .node(id)
+    .view!.siblings.values.map((write) => `${write.value} ${vectorOf(write)}`);
+  const clock = vectorOf(events.findLast(({ node }) => node === id));
+  return { role: "server", rows: [row("clock", clock), row("lunch", ...values)] };
+}
+
+function choose(client: string, node: string, dish: string): Request {
+  return { client, node, what: ["write", dish] };
+}
+
+function send(node: string, to: string): Request {
+  return { node, what: ["send", to] };
+}
+
+const TWO_SERVERS = {
+  run: "vector-clocks@1,nodes=2,seed=1,scenario=steady",
+  cast: { Ada: { at: [0, 0] }, Bob: { at: [0, 1] }, n1: { at: [0.8, 0] }, n2: { at: [0.8, 1] } },
+  wording: [[/^write /, ""]],
+} as const;
+
+const alone: Scene<Copy> = {
+  ...TWO_SERVERS,
+  title: "One server",
+  cast: { Ada: { at: [0.05, 0.1] }, Bob: { at: [0.05, 0.9] }, n1: { at: [0.8, 0.5] } },
+  card: byTimestamp,
+  steps: [
+    {
+      text: "Ada and Bob are planning lunch in an app that runs on one server, n1.",
+      state: { n1: /lunch: empty/ },
+    },
+    {
+      text: "Ada chooses pizza, and the server saves it.",
+      do: [choose("Ada", "n1", "pizza")],
+      messages: ["Ada>n1 pizza"],
+      state: { n1: /lunch: pizza/ },
+      reveals: ["Ada"],
+    },
+    {
+      text: "Bob sees her choice and changes it to sushi, and with one server it is obvious which write replaces which.",
+      do: [choose("Bob", "n1", "sushi")],
+      messages: ["Bob>n1 sushi"],
+      state: { n1: /lunch: sushi;/ },
+      reveals: ["Bob"],
+    },
+  ],
+};
+
+const timestamps: Scene<Copy> = {
+  ...TWO_SERVERS,
+  title: "Two servers lose a write",
+  card: byTimestamp,
+  steps: [
+    {
+      text: "Now the app runs on two servers, and each accepts writes by itself, so that it keeps working when the other cannot be reached.",
+      state: { "*": /lunch: empty/ },
+      lastsMs: 9,
+    },
+    {
+      text: "Ada chooses pizza, and her server notes the time of the write, its *timestamp*.",
+      do: [choose("Ada", "n1", "pizza")],
+      messages: ["Ada>n1 pizza"],
+      state: { n1: /pizza/ },
+      lastsMs: 9,
+      reveals: ["written at"],
+    },
+    {
+      text: "A moment later Bob chooses sushi on the other server, without having seen Ada's choice.",
+      do: [choose("Bob", "n2", "sushi")],
+      messages: ["Bob>n2 sushi"],
+      state: { n1: /pizza/, n2: /sushi/ },
+    },
+    {
+      text: "When the servers compare notes and keep the later timestamp, Ada's choice disappears, and nobody is told.",
+      do: [send("n1", "n2"), send("n2", "n1")],
+      messages: ["n1>n2 pizza", "n2>n1 sushi"],
+      state: { "*": /lunch: sushi;/ },
+    },
+  ],
+};
+
+const vectors: Scene<Copy> = {
+  ...TWO_SERVERS,
+  title: "Counting instead of timing",
+  card: byVector,
+  steps: [
+    {
+      text: "What matters is whether Bob had seen Ada's write, so we start again and give each server a *vector clock*: one counter for n1, and one for n2.",
+      state: { "*": /clock: \[0, 0\]/ },
+    },
+    {
+      text: "A server adds one to its own counter for every write, send or receive, so Ada's pizza is stamped [1, 0].",
+      do: [choose("Ada", "n1", "pizza")],
+      messages: ["Ada>n1 pizza"],
+      state: { n1: /pizza \[1, 0\]/ },
+    },
+    {
+      text: "Bob's sushi raises n2's counter instead, and is stamped [0, 1].",
+      do: [choose("Bob", "n2", "sushi")],
+      messages: ["Bob>n2 sushi"],
+      state: { n2: /sushi \[0, 1\]/ },
+    },
+    {
+      text: "Each stamp is ahead of the other in one place, which proves that neither writer knew of the other: the writes are *concurrent*.",
+      state: { n1: /pizza \[1, 0\]/, n2: /sushi \[0, 1\]/ },
+    },
+    {
+      text: "n1 sends its data with its clock, now [2, 0], and n2 takes the larger of each counter and adds one to its own, which gives [2, 2].",
+      do: [send("n1", "n2")],
+      messages: ["n1>n2 pizza"],
+      state: { n1: /clock: \[2, 0\]/, n2: /clock: \[2, 2\]/ },
+    },
+    {
+      text: "Because the two writes are concurrent, n2 keeps both as *siblings*, and leaves the choice to the app.",
+      state: { n2: /pizza \[1, 0\], sushi \[0, 1\]/ },
+    },
+    {
+      title: "Settling the conflict",
+      text: "Bob sees both and settles on curry, whose stamp [2, 3] is behind neither of them in any place, so it replaces both.",
+      do: [choose("Bob", "n2", "curry")],
+      messages: ["Bob>n2 curry"],
+      state: { n2: /lunch: curry \[2, 3\]$/ },
+    },
+    {
+      text: "The network may lose a message, and then the servers simply disagree for a little longer.",
+      do: ["sever.n2.n1", send("n2", "n1")],
+      messages: ["n2>n1 curry ✕"],
+      state: { n1: /lunch: pizza/ },
+    },
+    {
+      text: "When the next one arrives, the stamps tell n1 that pizza *happened before* curry, so it can safely drop the pizza.",
+      do: ["heal", send("n2", "n1")],
+      messages: ["n2>n1 curry"],
+      state: { "*": /lunch: curry \[2, 3\]$/ },
+    },
+  ],
+};
+
+export const story: Story = {
+  scenes: [alone, timestamps, vectors],
+  summary: [
+    "A timestamp cannot tell whether one writer had seen another's write, so keeping the latest one silently loses data.",
+    "A vector clock has one counter per server. A server increases its own for each event, and takes the larger of each counter when it receives a message.",
+    "If no counter of one stamp is higher than in another, the first event happened before the second, and the newer write may replace the older.",
+    "If each stamp is ahead somewhere, the writes are concurrent. Vector clocks detect that conflict, but the application has to resolve it.",
+    "Lost messages and wrong wall clocks do no harm, but a server must remember its counter across a crash.",
+  ],
+  omitted:
+    "In the quizzes, each server stores the value in both ways at once, by timestamp and as siblings, so that you can compare them. To find the siblings, the real code uses a compact relative of vector clocks, called dotted version vectors.",
+};

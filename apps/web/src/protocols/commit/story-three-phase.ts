@@ -1,0 +1,205 @@
+/** The story of three-phase commit: booking a flight, a hotel and a car together. */
+
+import type { Scene, Story } from "../../stories/story.ts";
+import { BEGIN, card } from "./story-cards.ts";
+import type { CommitView } from "./view.ts";
+
+const ORIGINAL = "three-phase@1,nodes=4,quorum=0,seed=1,scenario=steady";
+const TRIP = {
+  startMs: 20,
+  card,
+  cast: {
+    n1: { at: [0, 0.5], name: "Agency" },
+    n2: { at: [0.5, 0], name: "Flight" },
+    n3: { at: [1, 0.5], name: "Hotel" },
+    n4: { at: [0.5, 1], name: "Car" },
+  },
+} as const;
+const PREPARED = { n2: /prepared/, n3: /prepared/, n4: /prepared/ };
+
+const alone: Scene<CommitView> = {
+  title: "One server",
+  run: "two-phase@1,nodes=1,seed=1,scenario=steady",
+  startMs: 20,
+  cast: { n1: { at: [0.5, 0.5], name: "Agency" } },
+  card,
+  steps: [
+    {
+      text: "Ada wants a flight, a hotel and a car, all three or none, and such an all-or-nothing change is a *transaction*.",
+      state: { n1: /open/ },
+    },
+    {
+      text: "If one server holds all the bookings, it can simply *commit* them, which makes them permanent, or *abort*, which undoes them.",
+      do: [BEGIN],
+      state: { n1: /committed/ },
+    },
+  ],
+};
+
+const twoPhases: Scene<CommitView> = {
+  ...TRIP,
+  title: "Why two phases are not enough",
+  run: "two-phase@1,nodes=4,seed=1,scenario=steady",
+  steps: [
+    {
+      text: "But the bookings are on three servers, the *participants*, so the agency acts as their *coordinator*.",
+      state: { n1: /coordinator/, n2: /participant/ },
+      reveals: ["role"],
+    },
+    {
+      text: "In two-phase commit, it asks them to *prepare*: each locks its booking, votes yes, and waits for the decision.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3,n4 prepare"],
+      state: PREPARED,
+      reveals: ["data"],
+    },
+    {
+      text: "If the coordinator crashes now, they are *blocked* until it returns, because for all they know it may have committed.",
+      do: ["crash.n1"],
+      messages: ["n2,n3,n4>n1 inquire ✕"],
+      state: PREPARED,
+      lastsMs: 2_000,
+    },
+  ],
+};
+
+const threePhases: Scene<CommitView> = {
+  ...TRIP,
+  title: "A third phase",
+  run: ORIGINAL,
+  steps: [
+    {
+      text: "Three-phase commit begins in the same way, with a prepare.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3,n4 prepare"],
+      state: PREPARED,
+    },
+    {
+      text: "Everyone votes yes, but instead of committing, the coordinator takes half a step, the *pre-commit*.",
+      messages: ["n2,n3,n4>n1 yes"],
+      state: { n1: /pre-committed/ },
+    },
+    {
+      text: "Its pre-commit message tells each participant that all of them have voted yes.",
+      messages: ["n1>n2,n3,n4 pre-commit"],
+      state: { "*": /pre-committed/ },
+    },
+    {
+      text: "The coordinator commits only after they have confirmed this, so a commit can never take them by surprise.",
+      messages: ["n2,n3,n4>n1 pre-committed"],
+      state: { n1: /status: committed/ },
+    },
+    {
+      text: "In the third phase, everyone commits and unlocks.",
+      messages: ["n1>n2,n3,n4 commit"],
+      state: { "*": /status: committed/ },
+    },
+  ],
+};
+
+const takingOver: Scene<CommitView> = {
+  ...TRIP,
+  title: "The coordinator crashes",
+  run: ORIGINAL,
+  steps: [
+    {
+      text: "Now take another trip, which has just reached the pre-commit.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3,n4 pre-commit"],
+      state: { "*": /pre-committed/ },
+    },
+    {
+      text: "The coordinator crashes, and the participants wait for it in vain.",
+      do: ["crash.n1"],
+      state: { n1: /crashed/, n2: /pre-committed; data: locked/ },
+      lastsMs: 100,
+    },
+    {
+      text: "After a timeout, the flight server takes over, and asks the others how far they got.",
+      messages: ["n2>n3,n4 inquire"],
+    },
+    {
+      text: "They are pre-committed, so all must have voted yes and nobody can have aborted, and the flight server decides to commit.",
+      messages: ["n3,n4>n2 pre-committed"],
+      state: { n2: /status: committed/ },
+    },
+    {
+      text: "So all three commit without the coordinator, whereas if nobody had been pre-committed, they could safely have aborted.",
+      messages: ["n2>n3,n4 commit"],
+      state: {
+        n1: /crashed/,
+        n2: /status: committed/,
+        n3: /status: committed/,
+        n4: /status: committed/,
+      },
+    },
+  ],
+};
+
+const splitting: Scene<CommitView> = {
+  ...TRIP,
+  title: "The network splits",
+  run: ORIGINAL,
+  steps: [
+    {
+      text: "There is a catch, which shows on a third trip, just after everyone has voted yes.",
+      do: [BEGIN],
+      messages: ["n2,n3,n4>n1 yes"],
+      state: PREPARED,
+    },
+    {
+      text: "The network cuts off the car server, which keeps running but misses the pre-commit.",
+      do: ["partition.both.n4"],
+      messages: ["n1>n2,n3 pre-commit", "n1>n4 pre-commit ✕"],
+      state: { n4: /prepared/ },
+    },
+    {
+      text: "Each side takes the other's silence for a crash, so the car aborts while the rest commit, and the transaction is broken.",
+      state: { n2: /status: committed/, n3: /status: committed/, n4: /aborted/ },
+    },
+  ],
+};
+
+const quorums: Scene<CommitView> = {
+  ...TRIP,
+  title: "The cure, and its price",
+  run: "three-phase@1,nodes=4,quorum=1,seed=1,scenario=steady",
+  steps: [
+    {
+      text: "The cure is to let only a *quorum* decide, which here means two of the three participants, so we try once more.",
+      do: [BEGIN],
+      messages: ["n2,n3,n4>n1 yes"],
+      state: PREPARED,
+    },
+    {
+      text: "After the same cut, the flight and the hotel are a quorum, and they commit.",
+      do: ["partition.both.n4"],
+      messages: ["n1>n2,n3 commit"],
+      state: { n2: /status: committed/, n3: /status: committed/, n4: /prepared/ },
+    },
+    {
+      text: "The car server alone is no quorum, so it is blocked, which is the price of never disagreeing.",
+      messages: ["n4>n2,n3 inquire ✕"],
+      state: { n4: /prepared; data: locked/ },
+      lastsMs: 2_000,
+    },
+    {
+      text: "When the network recovers, it learns the decision and commits too.",
+      do: ["heal"],
+      messages: ["*>n4 commit"],
+      state: { "*": /status: committed/ },
+    },
+  ],
+};
+
+export const story: Story = {
+  scenes: [alone, twoPhases, threePhases, takingOver, splitting, quorums],
+  summary: [
+    "Two-phase commit blocks when its coordinator crashes. Three-phase commit adds a pre-commit between the votes and the commit.",
+    "If the coordinator crashes, a participant takes over. It commits if someone is pre-committed, and aborts if nobody is.",
+    "That is only safe if a silent server has really crashed. When the network splits, the two sides can decide differently.",
+    "Requiring a quorum prevents this, but then the side without a quorum blocks. No protocol avoids both problems.",
+  ],
+  omitted:
+    "The simulator runs the real protocol, but its servers hold no bookings, and data that is shown as locked stands for a participant that is waiting for the decision. In the quizzes, the coordinator is n1, and the participants are n2, n3 and n4.",
+};

@@ -1,0 +1,172 @@
+/** The story of two-phase commit: a transfer between two banks. */
+
+import type { Scene, Story } from "../../stories/story.ts";
+import { BEGIN, card } from "./story-cards.ts";
+import type { CommitView } from "./view.ts";
+
+const RUN = "two-phase@1,nodes=3,seed=8,scenario=steady";
+const BANKS = {
+  n1: { at: [0.05, 0.5], name: "Payment app" },
+  n2: { at: [0.95, 0], name: "Ada's bank" },
+  n3: { at: [0.95, 1], name: "Bob's bank" },
+} as const;
+
+const alone: Scene<CommitView> = {
+  title: "One server",
+  run: "two-phase@1,nodes=1,seed=1,scenario=steady",
+  startMs: 20,
+  cast: { n1: { at: [0.5, 0.5], name: "The bank" } },
+  card,
+  steps: [
+    {
+      text: "Ada sends Bob $10, so the bank has to make two changes: take $10 from her account, and add $10 to his.",
+      state: { n1: /status: open/ },
+    },
+    {
+      text: "One server can *commit* both changes, which makes them permanent, in a single write, and such an all-or-nothing group is a *transaction*.",
+      do: [BEGIN],
+      state: { n1: /committed/ },
+    },
+  ],
+};
+
+const problem: Scene<CommitView> = {
+  title: "Two servers",
+  run: RUN,
+  cast: { n2: { at: [0.2, 0.5], name: "Ada's bank" }, n3: { at: [0.8, 0.5], name: "Bob's bank" } },
+  card,
+  steps: [
+    {
+      text: "Now suppose that Ada and Bob use different banks, and each bank can commit only its own half.",
+      state: { n2: /open/, n3: /open/ },
+    },
+    {
+      text: "If Ada's bank went ahead while Bob's bank crashed, her $10 would simply vanish.",
+      do: ["crash.n3"],
+      state: { n2: /open/, n3: /crashed.*open/ },
+    },
+  ],
+};
+
+const committing: Scene<CommitView> = {
+  title: "Ask first, then decide",
+  run: RUN,
+  startMs: 20,
+  cast: BANKS,
+  card,
+  steps: [
+    {
+      text: "So one server, the *coordinator*, decides for everyone, and the banks are its *participants*.",
+      state: { n1: /coordinator/, n2: /participant/, n3: /participant/ },
+      reveals: ["role"],
+    },
+    {
+      text: "In phase one, the coordinator sends *prepare*, and each bank saves its change on disk without making it permanent.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3 prepare"],
+      state: { n2: /prepared/, n3: /prepared/ },
+    },
+    {
+      text: "A prepared bank keeps the account *locked*, so that nothing else can touch the money in the meantime.",
+      state: { n2: /locked/, n3: /locked/ },
+      reveals: ["data"],
+    },
+    {
+      text: "Each bank votes yes, which is a promise to follow the coordinator, and with all votes in, the coordinator records the decision on its disk.",
+      messages: ["n2,n3>n1 yes"],
+      state: { n1: /committed/, n2: /prepared/, n3: /prepared/ },
+    },
+    {
+      text: "In phase two, it tells both banks to commit, and they unlock the accounts.",
+      messages: ["n1>n2,n3 commit"],
+      state: { n2: /committed; data: free/, n3: /committed; data: free/ },
+    },
+    {
+      text: "The banks acknowledge the decision, so the coordinator knows that it need not repeat it.",
+      messages: ["n2,n3>n1 ack"],
+    },
+  ],
+};
+
+const refusing: Scene<CommitView> = {
+  title: "One bank says no",
+  // A participant picks its vote from a list, in which place 17 is "no".
+  run: `${RUN},do=choice.n3.0.17`,
+  startMs: 20,
+  cast: BANKS,
+  card,
+  steps: [
+    {
+      text: "In another transfer, Bob's account has been closed, so his bank has to *abort*, which means to undo its half.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3 prepare"],
+      state: { n2: /prepared/, n3: /aborted/ },
+    },
+    {
+      text: "It votes no, and a single no, or a vote that never arrives, is enough to abort the whole transaction.",
+      messages: ["n2>n1 yes", "n3>n1 no"],
+      state: { n1: /aborted/ },
+    },
+    {
+      text: "Ada's bank undoes its half as well, and no money has moved.",
+      messages: ["n1>n2 abort"],
+      state: { n2: /aborted; data: free/, n3: /aborted/ },
+    },
+  ],
+};
+
+const blocking: Scene<CommitView> = {
+  title: "The coordinator crashes",
+  run: RUN,
+  startMs: 20,
+  cast: BANKS,
+  card,
+  steps: [
+    {
+      text: "A third transfer shows the weak spot, and it begins as usual.",
+      do: [BEGIN],
+      messages: ["n1>n2,n3 prepare"],
+      state: { n2: /prepared/, n3: /prepared/ },
+    },
+    {
+      text: "Both banks vote yes, but the coordinator crashes just then.",
+      do: ["crash.n1"],
+      messages: ["n2,n3>n1 yes ✕"],
+      state: { n1: /crashed/ },
+    },
+    {
+      text: "The banks cannot tell whether it decided to commit or to abort before the crash, so they must not guess, and can only ask.",
+      messages: ["n2,n3>n1 inquire ✕"],
+      state: { n2: /prepared/, n3: /prepared/ },
+    },
+    {
+      text: "They are *blocked*: both accounts stay locked for as long as the coordinator is down.",
+      state: { n2: /locked/, n3: /locked/ },
+      lastsMs: 3_000,
+    },
+    {
+      text: "When the coordinator restarts and is asked again, it looks for a decision on its disk.",
+      do: ["start.n1"],
+      messages: ["n2,n3>n1 inquire"],
+      state: { n1: /coordinator; status: open/ },
+    },
+    {
+      text: "It finds none, so no bank can have committed, and it safely tells both to abort.",
+      messages: ["n1>n2,n3 abort"],
+      state: { n2: /aborted; data: free/, n3: /aborted; data: free/ },
+    },
+  ],
+};
+
+export const story: Story = {
+  scenes: [alone, problem, committing, refusing, blocking],
+  summary: [
+    "Two-phase commit makes a transaction take effect on all of its servers, or on none.",
+    "In phase one, each participant saves its changes, keeps its locks, and votes. After a yes, it may no longer decide alone.",
+    "In phase two, the coordinator commits if all voted yes, and aborts otherwise. It writes a commit to its disk before it tells anyone.",
+    "A server that crashes continues from its disk, so the outcome is the same everywhere.",
+    "While the coordinator is down, participants that voted yes are blocked. That is why real systems replicate the coordinator, for example with Raft.",
+  ],
+  omitted:
+    "The simulator runs the real protocol, but its servers hold no accounts, and data that is shown as locked stands for a participant that is waiting for the decision. In the quizzes, the coordinator is n1, and there are three participants.",
+};

@@ -1,0 +1,223 @@
+/** The story of ZooKeeper: three workers find each other and take turns. */
+
+import type { Frame } from "../../play/frame.ts";
+import {
+  type Card,
+  type Delivery,
+  type Request,
+  row,
+  type Scene,
+  type Story,
+} from "../../stories/story.ts";
+import { type Chronicle, clientsOf } from "./chronicle.ts";
+import type { ServerView } from "./view.ts";
+
+/** Returns a znode's last name, with a sequence number such as `A-0000000001` shortened to `A-1`. */
+function shortName(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1).replace(/-0+(?=\d)/, "-");
+}
+
+function card(frame: Frame<ServerView>, id: string): Card {
+  const client = clientsOf(frame).find(({ name }) => name === id);
+  if (client === undefined) return serverCard(frame, id);
+  const { session, server, lock, isPaused } = client;
+  const watched = frame.nodes
+    .flatMap(({ view }) => view?.watches ?? [])
+    .filter((watch) => watch.session === session);
+  const rows = [
+    row("connected to", ...(server === undefined || session === 0 ? [] : [server])),
+    ...watched.map(({ path }) => row("watches", shortName(path))),
+  ];
+  if (isPaused) return { role: "frozen", tone: "bad", rows };
+  if (lock === "held") return { role: "has the lock", tone: "good", rows };
+  return lock === "wanted" ? { role: "waiting", tone: "trying", rows } : { role: "worker", rows };
+}
+
+function serverCard(frame: Frame<ServerView>, id: string): Card {
+  const { role, znodes } = frame.node(id).view!;
+  const folder = (name: string) => {
+    return row(
+      name,
+      ...znodes
+        .filter(({ path }) => path.startsWith(`${name}/`))
+        .map(({ path }) => shortName(path)),
+    );
+  };
+  if (frame.nodes.length === 1) return { rows: [folder("/members"), folder("/lock")] };
+  return {
+    role: role === "looking" ? "no leader" : role,
+    tone: role === "leader" ? "leading" : undefined,
+    rows: [folder("/lock")],
+  };
+}
+
+/** The clients have connections of their own, so their messages are taken from what the clients report. */
+function outside(frame: Frame<ServerView>): readonly Delivery[] {
+  const { events } = frame.chronicle as Chronicle; // Safe: this display created the chronicle.
+  const requests: Partial<Record<string, string>> = {
+    opened: "connect",
+    reconnected: "reconnect",
+    lock: "create",
+    unlock: "delete",
+    waiting: "watch",
+  };
+  return events.flatMap((event) => {
+    const {
+      atMs,
+      client: { name, server = "" },
+    } = event;
+    if (event.type === "notified")
+      return [{ from: server, to: name, label: `${shortName(event.path)} is gone`, atMs }];
+    const label = requests[event.type];
+    return label === undefined ? [] : [{ from: name, to: server, label, atMs }];
+  });
+}
+
+/** The simulator delivers a command to a client through any server that is up. */
+function tell(client: string, command: string, node = "n1"): Request {
+  return { node, what: [client, command] };
+}
+
+const alone: Scene<ServerView> = {
+  title: "Who is running?",
+  run: "zookeeper@2,nodes=1,recipes=1,seed=1,scenario=steady",
+  cast: {
+    n1: { at: [0.5, 0.5], name: "ZooKeeper" },
+    A: { at: [0, 0] },
+    B: { at: [0, 1] },
+    C: { at: [1, 0.5] },
+  },
+  card,
+  outside,
+  steps: [
+    {
+      text: "ZooKeeper is a server that helps other programs to work together, by keeping tiny files for them, called *znodes*.",
+      state: { n1: /members: empty/ },
+    },
+    {
+      text: "Three workers need to know which of them are running, and which may do a job that only one should do at a time.",
+      state: { A: /worker/, B: /worker/, C: /worker/ },
+      reveals: ["A", "B", "C"],
+    },
+    {
+      text: "Each worker connects and opens a *session*, which lasts for as long as the worker keeps showing signs of life.",
+      messages: ["A,B,C>n1 connect"],
+    },
+    {
+      text: "Each creates a znode in the folder /members, and marks it *ephemeral*, which means that it is deleted when the session ends.",
+      state: { n1: /members: A, B, C/ },
+      reveals: ["/members"],
+    },
+    {
+      title: "Whose turn is it?",
+      text: "To take a *lock* on the job, A creates another ephemeral znode in /lock, and ZooKeeper adds the next free number to its name.",
+      do: [tell("A", "lock")],
+      messages: ["A>n1 create"],
+      state: { n1: /lock: A-0/ },
+      reveals: ["/lock"],
+    },
+    {
+      text: "The workers all follow one rule, that the lowest number holds the lock, so it is A's turn.",
+      state: { A: /has the lock/ },
+    },
+    {
+      text: "B does the same and gets a higher number, so it has to wait.",
+      do: [tell("B", "lock")],
+      messages: ["B>n1 create"],
+      state: { n1: /A-0, B-1/, B: /waiting/ },
+    },
+    {
+      text: "Rather than ask again and again, B sets a *watch* on the znode ahead of it, which is a request to be told once when it changes.",
+      messages: ["B>n1 watch"],
+      state: { B: /watches: A-0/ },
+      reveals: ["watches"],
+    },
+    {
+      text: "C joins the queue, and watches B's znode.",
+      do: [tell("C", "lock")],
+      messages: ["C>n1 watch"],
+      state: { n1: /A-0, B-1, C-2/, C: /watches: B-1/ },
+    },
+    {
+      text: "When A has finished, it deletes its znode, and the watch tells B, which now has the lowest number.",
+      do: [tell("A", "unlock")],
+      messages: ["A>n1 delete", "n1>B A-0 is gone"],
+      state: { B: /has the lock/, C: /waiting/ },
+    },
+    {
+      title: "A worker fails",
+      text: "Now B freezes while it holds the lock, and ZooKeeper hears nothing more from it.",
+      do: [tell("B", "pause")],
+      state: { B: /frozen/, n1: /lock: B-1/ },
+      lastsMs: 500,
+    },
+    {
+      text: "After a timeout, B's session expires and both of its znodes vanish, so the member list is right again and the lock passes to C.",
+      messages: ["n1>C B-1 is gone"],
+      state: { n1: /members: A, C; \/lock: C-2/, C: /has the lock/ },
+    },
+    {
+      text: "When B wakes up, it briefly believes that it still has the lock, so whatever the lock protects should refuse writes with an older number.",
+      do: [tell("B", "resume")],
+      state: { B: /has the lock/, C: /has the lock/ },
+    },
+  ],
+};
+
+const ensemble: Scene<ServerView> = {
+  title: "ZooKeeper itself fails",
+  run: "zookeeper@2,nodes=3,recipes=1,clients=1,seed=1,scenario=steady",
+  startMs: 1_500,
+  cast: { A: { at: [0, 0.5] }, n1: { at: [0.5, 0] }, n2: { at: [0.5, 1] }, n3: { at: [1, 0.5] } },
+  card,
+  outside,
+  steps: [
+    {
+      text: "ZooKeeper must survive crashes too, so it really runs on several servers, an *ensemble*, with one elected *leader* and its *followers*.",
+      state: { n1: /follower/, n2: /follower/, n3: /leader/, A: /connected to: n1/ },
+      reveals: ["connected to"],
+    },
+    {
+      text: "A worker may use any server, but every write is passed on to the leader, which puts all writes in one order.",
+      do: [tell("A", "lock")],
+      messages: ["A>n1 create", "n1>n3 forward"],
+    },
+    {
+      text: "The leader proposes the write to its followers, which save it on their disks.",
+      messages: ["n3>n1,n2 proposal", "n1,n2>n3 saved"],
+    },
+    {
+      text: "Once a majority has saved a write, it is final and every server applies it, and this protocol is called *Zab*.",
+      state: { "*": /lock: A-0/, A: /has the lock/ },
+    },
+    {
+      text: "When A's server crashes, A reconnects to another one, and keeps its session and its lock.",
+      do: ["crash.n1"],
+      messages: ["A>* reconnect"],
+      state: { A: /has the lock; connected to: n[23]/, n3: /lock: A-0/ },
+    },
+    {
+      text: "Later n1 is back, and the leader crashes instead, so writes have to wait.",
+      do: ["start.n1", "crash.n3"],
+      state: { n1: /no leader/, n2: /no leader/ },
+    },
+    {
+      text: "The other two are a majority, so they elect the one with the newest data, and nothing that was final is lost.",
+      messages: ["n1>n2 election", "n2>n1 election"],
+      state: { n2: /^leader; \/lock: A-0/, n1: /follower; \/lock: A-0/ },
+    },
+  ],
+};
+
+export const story: Story = {
+  scenes: [alone, ensemble],
+  summary: [
+    "ZooKeeper keeps a tree of small files, called znodes, from which programs build member lists, locks and leader elections.",
+    "An ephemeral znode disappears when its owner's session ends, so a crashed program cleans up after itself.",
+    "A watch tells a client once that a znode has changed. Numbered znodes and watches together make a fair queue for a lock.",
+    "A frozen client can lose its lock without knowing it, so the protected resource should check the lock's number.",
+    "The servers replicate every write through a leader, using Zab. They keep working while a majority of them runs.",
+  ],
+  omitted:
+    "Each server answers reads from its own copy, which may be slightly behind. Real sequence numbers have ten digits. In the quizzes, each leader's period is called an epoch, and each write has an id called a zxid.",
+};
