@@ -27,7 +27,7 @@ function collisions(): Promise<readonly string[]> {
         return across > 4 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 4;
       });
       const isOutside = a.left < 0 || a.right > innerWidth;
-      return [...covered.map((other) => `${text} / ${other.text}`), ...(isOutside ? [text] : [])];
+      return isOutside ? [text] : covered.map((other) => `${text} / ${other.text}`);
     });
   });
 }

@@ -6,7 +6,7 @@ import type { Frame } from "../play/frame.ts";
 import { Cross } from "../stage/shapes.tsx";
 import { type Arrow, arrowsOf, between, type Box, endsOf } from "./geometry.ts";
 import type { Beat } from "./performance.ts";
-import { TRAVEL_MS } from "./trips.ts";
+import { TRAVEL_MS, type Trip } from "./trips.ts";
 
 interface ArrowsProps {
   readonly beat: Beat;
@@ -24,12 +24,9 @@ export function Arrows({ beat, frame, clockMs, boxes }: ArrowsProps): ComponentC
   const trips = beat.trips.filter(
     ({ arrivesMs }) => !isCrowd || Math.abs(arrivesMs - frame.atMs) < CROWD_MS,
   );
-  const arrows = arrowsOf(trips, boxes)
-    .map((arrow) => ({
-      ...arrow,
-      part: Math.min(1, 1 + (clockMs - arrow.trip.arrivesMs) / TRAVEL_MS),
-    }))
-    .filter(({ part }) => part > 0);
+  const partOf = ({ arrivesMs }: Trip): number =>
+    Math.min(1, 1 + (clockMs - arrivesMs) / TRAVEL_MS);
+  const arrows = arrowsOf(trips, boxes).filter(({ trip }) => partOf(trip) > 0);
   const nodes = frame.nodes.map(({ id }) => id).filter((id) => boxes.has(id));
   const cuts = nodes
     .flatMap((a, i) => nodes.slice(i + 1).map((b) => [a, b] as const))
@@ -50,12 +47,12 @@ export function Arrows({ beat, frame, clockMs, boxes }: ArrowsProps): ComponentC
           );
         })}
         {arrows.map((arrow, i) => (
-          <Shaft key={i} {...arrow} />
+          <Shaft key={i} {...arrow} part={partOf(arrow.trip)} />
         ))}
       </svg>
       {!isCrowd &&
-        arrows.map(({ trip, start, label, text, part }, i) => {
-          const { x, y } = between(start, label, Math.min(1, 2 * part));
+        arrows.map(({ trip, start, label, text }, i) => {
+          const { x, y } = between(start, label, Math.min(1, 2 * partOf(trip)));
           return (
             <span
               key={i}

@@ -50,10 +50,10 @@ export function arrowsOf(
     const end = trip.isLost ? between(start, goal, LOST_REACH) : goal;
     // Two labels between the same cards have to show which arrow each belongs to.
     const text = isShared ? `${trip.label} ${wayOf(start, end)}` : trip.label;
-    const size = { width: text.length * CHARACTER + 16, height: LABEL_HEIGHT };
+    const width = text.length * CHARACTER + 16;
     const places = PLACES.map(({ part, dy }) => {
       const { x, y } = between(start, end, part);
-      return { x, y: y + dy, ...size };
+      return { x, y: y + dy, width, height: LABEL_HEIGHT };
     });
     const label = places.find((place) => !taken.some((box) => overlap(box, place))) ?? places[0]!;
     taken.push(label);

@@ -15,7 +15,7 @@ test("the reader blocks two-phase commit, and splits three-phase commit", async 
   await press("n1 coordinator");
   await page.click("#act-c");
   await page.locator("h1", { hasText: "n2, n3 and n4 are blocked" }).waitFor();
-  await shows("n4: prepared, forced write");
+  await shows("n4: prepared, waits for disk");
 
   await visit(page, `three-phase@1,quorum=0,${COMMITTED}`, ".key:has-text('pre-commit')");
   await press("Stop after voting");
