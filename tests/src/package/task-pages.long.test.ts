@@ -1,9 +1,9 @@
 /**
- * Runs every `js` block of the client's task pages from the packed package, each against an empty key space.
+ * Runs every `js` block of the task pages from the packed package, each against an empty key space.
  *
- * A block that calls neither `connect()` nor `Cluster.start()` continues its page's first example, so it is given a
- * client `q`. If a `text` block follows, the program must print those lines, and it is then killed, because many examples
- * run forever. Any other program must end with status 0.
+ * A block that does not create its own client, cluster or mesh continues its page's first example, so it is given the
+ * `q` or `mesh` of that example. If a `text` block follows, the program must print that text, and it is then killed,
+ * because many examples run forever. Any other program must end with status 0.
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +16,12 @@ import { Cluster } from "quorate/testing";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
-const PAGES = [
+const MESH_PAGES = [
+  "docs/guides/presence.md",
+  "docs/guides/publish-subscribe.md",
+  "docs/guides/rate-limiting.md",
+];
+const CLIENT_PAGES = [
   "client/README.md",
   "docs/guides/cron-job.md",
   "docs/guides/distributed-lock.md",
@@ -34,25 +39,37 @@ const installed = new InstalledPackage();
 before(() => installed.install());
 after(() => installed.remove());
 
-function programOf(code: string, hasOutput: boolean): string {
-  if (/connect\(\)|Cluster\.start\(/.test(code)) return code;
-  // An example with output may print it in the background, so its client stays open until the program is killed.
-  const end = hasOutput ? "setInterval(() => {}, 1000);" : "await q.close();";
-  return `import { connect } from "quorate";\nconst q = connect();\n${code}${end}`;
+/** How a page's examples get the object that they use, and how a program lets go of it. */
+const CLIENT = {
+  open: 'import { connect } from "quorate"; const q = connect();',
+  close: "await q.close();",
+};
+const MESH = {
+  open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", port: 0 });',
+  close: "await mesh.leave();",
+};
+
+function programOf(page: string, code: string, hasOutput: boolean): string {
+  // Without its seed, an example cannot join a mesh that happens to run on this machine.
+  if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code))
+    return code.replace('seeds: ["127.0.0.1"]', "seeds: []");
+  const { open, close } = MESH_PAGES.includes(page) ? MESH : CLIENT;
+  // An example with output may print it in the background, so it keeps running until it is killed.
+  return `${open}\n${code}${hasOutput ? "setInterval(() => {}, 1000);" : close}`;
 }
 
-for (const page of PAGES) {
+for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
   const examples = [...fs.readFileSync(path.join(ROOT, page), "utf8").matchAll(EXAMPLE)];
   assert.ok(examples.length > 0, `${page} has examples`);
   for (const [index, [, code = "", output]] of examples.entries()) {
     test(`example ${index + 1} of ${page} runs`, async (t) => {
       const cluster = await Cluster.start({ nodes: 1 });
       t.after(() => cluster.stop());
-      installed.write("example.mjs", programOf(code, output !== undefined));
+      installed.write("example.mjs", programOf(page, code, output !== undefined));
       const endpoints = cluster.endpoints.join(",");
       // Without `NODE_TEST_CONTEXT`, an example that is itself a test reports its failure in its status.
       const program = installed.start(
-        `env -u NODE_TEST_CONTEXT QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
+        `env -u NODE_TEST_CONTEXT MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
       );
       t.after(() => program.killed());
       if (output === undefined) {
