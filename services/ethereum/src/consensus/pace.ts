@@ -1,7 +1,9 @@
 /** How often a chain makes blocks: the operator's settings, completed by each engine's defaults. */
 
+import type { ChainPlan } from "../genesis/chain-plan.ts";
 import type { BlockTiming } from "../genesis/parameters.ts";
-import type { EngineKind } from "./engines.ts";
+
+type ChainKind = ChainPlan["kind"];
 
 export interface Pace {
   /** Seconds between two blocks while there are transactions. Under proof of work, it is the intended mean. */
@@ -27,7 +29,7 @@ const CONFIRMATIONS = 12;
  * need further blocks to make a transaction final. A period for empty blocks that the operator has set applies to every
  * empty block, as in Besu.
  */
-export function paceOf(kind: EngineKind, timing: BlockTiming = {}): Pace {
+export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
   const periodS =
     timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
   const isAutomatic = isByzantine(kind) && timing.emptyBlockPeriodSeconds === undefined;
@@ -40,7 +42,7 @@ export function paceOf(kind: EngineKind, timing: BlockTiming = {}): Pace {
 }
 
 /** Whether more than two thirds of the validators decide on each block, which is then final at once. */
-export function isByzantine(kind: string): boolean {
+export function isByzantine(kind: ChainKind): boolean {
   return kind === "bft" || kind === "proof-of-stake";
 }
 
@@ -50,7 +52,7 @@ export function isByzantine(kind: string): boolean {
  * @param ageS - The age of the head.
  * @param waitedS - For how long transactions have been waiting for the next block.
  */
-export function overdueS(kind: EngineKind, pace: Pace, ageS: number, waitedS: number): number {
+export function overdueS(kind: ChainKind, pace: Pace, ageS: number, waitedS: number): number {
   // The time to mine a block varies in proportion to its mean, so a longer period needs as much more patience.
   if (kind === "proof-of-work") return Math.floor(ageS * Math.min(1, WORK_PERIOD_S / pace.periodS));
   return Math.max(0, 1 + Math.max(ageS - pace.emptyPeriodS, waitedS - pace.periodS));
