@@ -6,7 +6,7 @@
 import { writeFileSync } from "node:fs";
 
 /** The entry points that start nodes. */
-const STARTS_NODES = ["node", "testing"];
+const STARTS_NODES = new Set(["node", "testing"]);
 
 const ADVICE = [
   "cannot run from a bundle, because a node loads worker threads and native code from the package's folder.",
@@ -19,7 +19,7 @@ const ADVICE = [
  * Otherwise the node would start, and fail only when it first needs a thread or stores a large value.
  */
 export function prologueOf(name) {
-  return STARTS_NODES.includes(name) ? `require("./node-files.js").check("quorate/${name}");` : "";
+  return STARTS_NODES.has(name) ? `require("./node-files.js").check("quorate/${name}");` : "";
 }
 
 /**

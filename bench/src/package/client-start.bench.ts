@@ -81,14 +81,14 @@ try {
     }
   }
   const added = (subject: Subject, cost: keyof Costs): number => median(subject, cost) - median(empty, cost);
+  const ratio = (subject: Subject, cost: keyof Costs): string =>
+    peer ? (added(subject, cost) / added(peer, cost)).toFixed(2) : "";
   const rows = subjects.map((subject) => ({
     program: subject.name,
     "added CPU ms": added(subject, "ms").toFixed(1),
     "added MB": added(subject, "mb").toFixed(1),
-    ...(peer && {
-      "CPU ratio": (added(subject, "ms") / added(peer, "ms")).toFixed(2),
-      "memory ratio": (added(subject, "mb") / added(peer, "mb")).toFixed(2),
-    }),
+    "CPU ratio": ratio(subject, "ms"),
+    "memory ratio": ratio(subject, "mb"),
   }));
   report("Importing the client and making one request", rows);
 } finally {

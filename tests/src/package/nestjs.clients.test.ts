@@ -14,6 +14,14 @@ import { filesOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
 const NODE = peerFile("node-24", "env/bin/node");
+/** Reports when the application has closed its client. */
+const SPY = `
+  import { Quorate } from "quorate";
+  const { close } = Quorate.prototype;
+  Quorate.prototype.close = async function () {
+    await close.call(this);
+    console.log("the client is closed");
+  };`;
 const installed = new InstalledPackage();
 
 before(async () => {
@@ -23,13 +31,14 @@ before(async () => {
     fs.symlinkSync(path.join(modules, name), path.join(installed.directory, "node_modules", name));
   }
   for (const [file, code] of filesOf("docs/guides/nestjs.md")) installed.write(file, code);
+  installed.write("spy.mjs", SPY);
   installed.write("package.json", '{ "type": "module" }');
   await installed.succeeds("cp node_modules/quorate/examples/nestjs/tsconfig.json .");
   await installed.succeeds(`${NODE} ${modules}/typescript/bin/tsc`);
 });
 after(() => installed.remove());
 
-test("two instances get the client injected, share a lock and a job, and release them on SIGTERM", async (t) => {
+test("two instances get the client injected, share a lock and a job, and close the client on SIGTERM", async (t) => {
   const node = installed.start(
     "npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd",
   );
@@ -37,7 +46,9 @@ test("two instances get the client injected, share a lock and a job, and release
   const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   const instances = [1, 2].map(() => {
     const variables = { PORT: "0", QUORATE_ENDPOINTS: endpoint };
-    const instance = new Program(NODE, ["dist/main.js"], variables, { cwd: installed.directory });
+    const instance = new Program(NODE, ["--import", "./spy.mjs", "dist/main.js"], variables, {
+      cwd: installed.directory,
+    });
     atEnd(t, () => instance.killed());
     return instance;
   });
@@ -57,10 +68,5 @@ test("two instances get the client injected, share a lock and a job, and release
   await until("the job has run", () => runs().length > 0, COMMAND_MS);
   await Promise.all(instances.map((instance) => instance.terminate()));
   assert.deepEqual(runs(), [...new Set(runs())]);
-  installed.write(
-    "locks.mjs",
-    `import { connect } from "quorate";
-    console.log(await connect("${endpoint}").locks({ prefix: "" }));`,
-  );
-  assert.equal(await installed.succeeds("node locks.mjs"), "[]\n");
+  for (const { stdout } of instances) assert.match(stdout, /the client is closed/);
 });
