@@ -198,16 +198,12 @@ function chosenSuites() {
   const chosen = names.length > 0 ? names : known.filter((name) => !SUITES[name].isOnRequest);
   return chosen.map((name) => {
     if (!known.includes(name)) fail(`there is no suite ${name}, only ${known.join(", ")}`);
-    const {
-      kind,
-      only = [],
-      except = [],
-      ...settings
-    } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
+    const suite = { ...SUITES[name], ...(sample && SUITES[name].sample) };
+    const { kind, only = [], except = [], env, atOnce, prepareNode, skipped } = suite;
     // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its suite.
     const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
     if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);
-    return { name, files: testFiles([kind], only, except), ...settings };
+    return { name, files: testFiles([kind], only, except), env, atOnce, prepareNode, skipped };
   });
 }
 

@@ -171,7 +171,8 @@ test("a transaction is a span with its phases and its outcome", async (t) => {
   const result = await transactions.run(
     async (tx) => {
       await own();
-      for (const name of ["left", "right"]) tx.keyspace(name).put("secret-key", "secret-value");
+      for (const name of ["left", "right"])
+        await tx.keyspace(name).put("secret-key", "secret-value");
     },
     { key: "secret" },
   );

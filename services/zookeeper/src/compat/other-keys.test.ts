@@ -119,7 +119,7 @@ function prepare(t: TestContext): (entries: string) => ZooConfig {
   write("dynamic", "server.1=a:3:4");
   return (entries) => {
     const all = [...BASE.match(/\S+/g)!, ...entries.split("&").toReversed()].map((entry) => {
-      return entry.replace("DIR", directory).replace("-Dz.", "-Dzookeeper.");
+      return entry.replace("DIR", inProperties(directory)).replace("-Dz.", "-Dzookeeper.");
     });
     write("zoo.cfg", all.filter((entry) => !entry.startsWith("-D")).join("\n"));
     const file = path.join(directory, "zoo.cfg");
@@ -212,17 +212,21 @@ test(
   },
 );
 
-test("options also come from the variables of Kafka's script, of Debian's service and of Java", (t) => {
-  const directory = temporaryDirectory(t);
-  const file = path.join(directory, "zoo.cfg");
-  writeFileSync(file, "");
-  for (const name of ["KAFKA_OPTS", "JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
-    assert.deepEqual(jvmOptions(file, { [name]: "-Da" }), ["-Da"], name);
-  writeFileSync(path.join(directory, "environment"), 'JAVA_OPTS="-Db"');
-  const { PATH } = process.env;
-  assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
-  assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
-});
+test(
+  "options also come from the variables of Kafka's script, of Debian's service and of Java",
+  NEEDS_SHELL,
+  (t) => {
+    const directory = temporaryDirectory(t);
+    const file = path.join(directory, "zoo.cfg");
+    writeFileSync(file, "");
+    for (const name of ["KAFKA_OPTS", "JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
+      assert.deepEqual(jvmOptions(file, { [name]: "-Da" }), ["-Da"], name);
+    writeFileSync(path.join(directory, "environment"), 'JAVA_OPTS="-Db"');
+    const { PATH } = process.env;
+    assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
+    assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
+  },
+);
 
 test("ZOO_LOG_DIR is named as having no effect", (t) => {
   const directory = temporaryDirectory(t);
