@@ -1,9 +1,9 @@
-# All known differences from the originals. `npm run generate` writes the tables of the guides from this list.
+# All known differences from the originals. `npm run generate` writes the tables of the compatibility pages from this list.
 # The differential tests accept a mismatch only if an entry `matches` it.
 etcd:
   - case: version
     original: its own; `downgrade` prepares the data for the release before
-    quorate: "3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](#move-back-to-etcd) instead"
+    quorate: "3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](../guides/etcd-migration.md#move-back-to-etcd) instead"
   - case: version in metrics, body of `/health`
     original: its version; 3.4 has no `reason`
     quorate: as 3.7
@@ -46,7 +46,7 @@ etcd:
     quorate: hashes the keys at that revision; earlier revisions are rejected
   - case: a gRPC call at a member that has had no leader for three seconds
     original: waits for its timeout
-    quorate: "[fails at once](#when-a-member-is-cut-off), unless it needs no quorum"
+    quorate: "[fails at once](../guides/etcd.md#when-a-member-is-cut-off), unless it needs no quorum"
   - case: "`dbSize`"
     original: includes free space, which counts against the quota
     quorate: equals `dbSizeInUse`, because free space does not count
@@ -55,7 +55,7 @@ etcd:
     quorate: always JSON with `level`, `ts` and `msg`; most messages have other words
   - case: "`--wal-dir`"
     original: holds the log's files
-    quorate: holds [a folder](#put-the-write-ahead-log-on-its-own-disk) with the log and the checkpoints
+    quorate: holds [a folder](../guides/etcd-configuration.md#put-the-write-ahead-log-on-its-own-disk) with the log and the checkpoints
   - case: size of a request
     original: counts some 18 bytes more
     quorate: counts the client's bytes
@@ -136,7 +136,7 @@ etcd:
     quorate: waits
   - case: "`--force-new-cluster`"
     original: "3.4 acts at every start with data; ids stay"
-    quorate: "[acts once](#force-a-new-cluster); ids change, unless it was the only member"
+    quorate: "[acts once](../guides/etcd.md#force-a-new-cluster); ids change, unless it was the only member"
   - case: exit status after SIGTERM
     original: "143"
     quorate: "0"

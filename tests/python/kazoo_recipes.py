@@ -71,7 +71,7 @@ def together(*steps):
 
 
 def repeated_after_disconnection(recipe):
-    """For recipes that need a stable connection with ZooKeeper too (docs/guides/zookeeper.md).
+    """For recipes that need a stable connection with ZooKeeper too (docs/reference/zookeeper-compatibility.md).
 
     Each attempt gets a new path. An attempt that fails without a disconnection fails the recipe.
     """

@@ -1,6 +1,6 @@
 /**
  * An operator moves the data of a real etcd to Quorate, loses two of three machines, and moves back to etcd, as
- * docs/guides/etcd.md describes it.
+ * docs/guides/etcd-migration.md describes it.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Three members with TLS and users move from etcd to Quorate and back, by the commands in docs/guides/etcd.md. */
+/** Three members with TLS and users move from etcd to Quorate and back, by the commands in docs/guides/etcd-migration.md. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -23,7 +23,7 @@ const LOGIN = "20s";
 const NAMES = ["infra0", "infra1", "infra2"];
 const [TRY, SAVE, RESTORE] = Array.from(
   fs
-    .readFileSync(path.join(ROOT, "docs/guides/etcd.md"), "utf8")
+    .readFileSync(path.join(ROOT, "docs/guides/etcd-migration.md"), "utf8")
     .matchAll(/^ {3}```sh\n(.*?)```/gms),
   ([, commands]) => commands!,
 );
@@ -85,7 +85,7 @@ class Machines {
     }
   }
 
-  /** Moves the cluster to another server program, by following steps 2 to 5 of docs/guides/etcd.md. */
+  /** Moves the cluster to another server program, by following steps 2 to 5 of docs/guides/etcd-migration.md. */
   async moveTo(program: string, ...args: readonly string[]): Promise<void> {
     const hashOf = ({ status, stdout, stderr }: Ran): string => {
       assert.equal(status, 0, stderr);

@@ -1,6 +1,6 @@
 /**
  * Tests where this server deviates from ZooKeeper on purpose, and where it follows ZooKeeper although that surprises
- * users. Each test has the title of a table row in docs/guides/zookeeper.md.
+ * users. Each test has the title of a table row in docs/reference/zookeeper-compatibility.md.
  */
 
 import assert from "node:assert/strict";
@@ -40,7 +40,7 @@ const EPHEMERAL = 1;
 const CONTAINER = 4;
 const TTL = 5;
 const MINUTE_MS = 60_000;
-const PAGE = new URL("../../../../docs/guides/zookeeper.md", import.meta.url);
+const PAGE = new URL("../../../../docs/reference/zookeeper-compatibility.md", import.meta.url);
 
 /** Titles of the tests below. */
 const decisions: string[] = [];
