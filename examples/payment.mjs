@@ -1,6 +1,6 @@
 // A payment on a private chain of three validators: sent through one of them, and verified at another one after the first has crashed.
 //
-//     npm install quorate viem @ethereumjs/vm@10 classic-level@3
+//     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
 //     node payment.mjs
 
 import { Cluster } from "quorate/testing";

@@ -15,6 +15,7 @@ import { readKeystore } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
 import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
+import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { ethereumOperations } from "./operations.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
@@ -38,6 +39,11 @@ export function prepare(
   const settings = { ...given, validators };
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
+  if (!hasNativeRecovery()) {
+    host.logger.warn(
+      "Ethereum checks signatures in slow JavaScript; for native code: npm install secp256k1@5",
+    );
+  }
   return kind === "dev"
     ? prepareDevelopment(host, settings, plan)
     : prepareNetwork(host, settings, plan, kind);

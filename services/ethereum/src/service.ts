@@ -17,7 +17,7 @@ export const ethereum: Service<EthereumSettings> = {
   hasThread: true,
   fixedSettings,
   needsMemberList: (given, founderCount) => chainPlanOf(given, founderCount).kind !== "dev",
-  packages: ["@ethereumjs/vm@10", "classic-level@3"],
+  packages: ["@ethereumjs/vm@10", "classic-level@3", "secp256k1@5"],
   isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
   load: () => import("./prepare.ts"),
 };

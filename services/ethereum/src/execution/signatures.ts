@@ -24,6 +24,11 @@ export function fastestRecovery(): Recover {
   return native === undefined ? ecrecover : nativeRecovery(native);
 }
 
+/** Whether the optional `secp256k1` package is installed, and has a build for this platform. */
+export function hasNativeRecovery(): boolean {
+  return loadNative() !== undefined;
+}
+
 function loadNative(): Native | undefined {
   try {
     // Load the bindings directly, because the package's main module would fall back to a slow JavaScript
