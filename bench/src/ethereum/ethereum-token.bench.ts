@@ -114,7 +114,9 @@ try {
 }
 const rows = [...best].flatMap(([work, times]) => {
   return Array.from(times, ([server, time]): Row => {
-    return { work, server, "CPU µs each": Math.round(time), "quorate to it": (times.get("quorate")! / time).toFixed(2) };
+    // The system counts processor time in steps of 10 ms, so a very fast server can show 0.
+    const ratio = time === 0 ? "" : (times.get("quorate")! / time).toFixed(2);
+    return { work, server, "CPU µs each": Math.round(time), "quorate to it": ratio };
   });
 });
 report("processor time of an ERC-20 token", rows);

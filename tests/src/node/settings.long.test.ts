@@ -14,6 +14,7 @@ const USUAL: Flags = { "--services": "etcd,transactions,ethereum", "--keyspaces"
 
 const SLIPS: readonly (readonly [Flags, RegExp])[] = [
   [{ "--chain-id": "5" }, /--chain-id is 31337 on n[12], but 5 on n3/],
+  [{ "--hardfork": "prague" }, /--hardfork is osaka on n[12], but prague on n3/],
   [{ "--keyspaces": "b,a" }, /name 1 of --keyspaces is a on n[12], but b on n3/],
   [{ "--consensus": "etcd=paxos" }, /--consensus for etcd is raft on n[12], but paxos on n3/],
 ];
