@@ -45,14 +45,14 @@ export function watchedInstructions(rules: Common): Instructions {
         leftAtStore.set(frame.interpreter, frame.gasLeft);
         return gasHandler(frame, gas, common);
       };
-      return { ...entry, gasHandler: watched };
+      return { opcodeInfo, opHandler, gasHandler: watched };
     }
     if (!DEPENDS_ON_LIMIT.has(opcodeInfo.name)) return entry;
     const watched: Instruction["opHandler"] = (frame, common) => {
       dependent.add(frame.interpreter);
       return opHandler(frame, common);
     };
-    return { ...entry, opHandler: watched };
+    return { opcodeInfo, opHandler: watched, gasHandler };
   });
 }
 

@@ -20,17 +20,10 @@ import { paramsEVM } from "@ethereumjs/evm";
 import { paramsTx } from "@ethereumjs/tx";
 import { paramsVM } from "@ethereumjs/vm";
 
-import type { ExecutionParameters } from "../genesis/parameters.ts";
+import type { ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
 import { blobProofs } from "./blob-proofs.ts";
 import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
-
-/**
- * The supported hardforks. Both include the system writes at the start of a block (EIP-2935, EIP-4788). Later hardforks
- * are left out because they are still being specified, and libraries and nodes disagree about what a transfer costs
- * under them.
- */
-export type HardforkName = "prague" | "osaka";
 
 const customCrypto: CustomCrypto = {
   ecrecover: fastestRecovery(),

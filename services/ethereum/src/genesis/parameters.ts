@@ -1,6 +1,11 @@
 /** The parameters of a chain that a genesis file or a flag can set. A parameter that is undefined has its default. */
 
-import type { HardforkName } from "../execution/rules.ts";
+/**
+ * The supported hardforks. Both include the system writes at the start of a block (EIP-2935, EIP-4788). Later hardforks
+ * are left out because they are still being specified, and libraries and nodes disagree about what a transfer costs
+ * under them.
+ */
+export type HardforkName = "prague" | "osaka";
 
 /** When the consensus engine creates blocks. */
 export interface BlockTiming {
