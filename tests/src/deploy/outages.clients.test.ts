@@ -133,7 +133,11 @@ const TESTS: Readonly<Record<string, (scene: Scene, t: TestContext) => Promise<v
     const stop = repeat(1000, async () =>
       operate(cluster, "members", "step-down", await cluster.leader()),
     );
-    await prometheus.fires("FrequentElections").finally(stop);
+    try {
+      await prometheus.fires("FrequentElections");
+    } finally {
+      await stop();
+    }
     await prometheus.fires();
   },
 
@@ -173,7 +177,11 @@ async function breaksDisk({ cluster, prometheus }: Scene, t: TestContext): Promi
       disk.thaw();
       await pause(50);
     });
-    await prometheus.fires("DiskSlow n3").finally(stop);
+    try {
+      await prometheus.fires("DiskSlow n3");
+    } finally {
+      await stop();
+    }
 
     // A disk that hangs completes no sync at all, so the sync times cannot show it. It must not look like a
     // state that differs, either, although the member refuses clients in both cases.

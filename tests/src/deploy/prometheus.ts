@@ -26,7 +26,9 @@ export class Prometheus {
   constructor(cluster: Cluster) {
     const { directory, host, names, security } = cluster;
     const rules = RULES.map((rule) => ({
-      ...rule,
+      alert: rule.alert,
+      labels: rule.labels,
+      annotations: rule.annotations,
       expr: rule.expr.replaceAll(/\b\d+[mh]\b/g, (time) => WINDOWS[time] ?? assert.fail(time)),
       for: rule.for && "2s",
     }));

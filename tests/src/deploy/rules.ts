@@ -8,6 +8,8 @@ interface Rule {
   readonly alert: string;
   readonly expr: string;
   readonly for?: string;
+  readonly labels: object;
+  readonly annotations: object;
 }
 
 // The cast is safe because promtool checks the file in `rules.clients.test.ts`.
