@@ -81,10 +81,10 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
 
 /** Offers the protocol's story, because the running cluster means little to someone who does not know the protocol. */
 function StoryOffer({ protocol }: { readonly protocol: string }): ComponentChildren {
-  const { name, title } = storyOf(protocol)!;
+  const { name } = storyOf(protocol)!;
   return (
     <a id="to-story" href={`#story/${name}`}>
-      {`${title}: new to you? `}
+      {"New to this protocol? "}
       <b>Start with the story →</b>
     </a>
   );

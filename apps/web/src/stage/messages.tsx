@@ -9,7 +9,7 @@ import { Cross, MessageShape, type Point } from "./shapes.tsx";
 interface MessagesProps extends Pick<StageProps, "frame" | "display" | "onOpen"> {
   /** Returns where a message is in the picture. */
   readonly placeOf: (travelling: Travelling) => Point;
-  /** The picture's width, within which the labels have to stay. */
+  /** The width of the area within which the labels have to stay. */
   readonly width: number;
 }
 

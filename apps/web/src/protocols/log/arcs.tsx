@@ -43,7 +43,8 @@ export function Arcs(props: StageProps & { readonly layout: Layout }): Component
       })}
       <Messages
         {...props}
-        width={layout.width}
+        // The labels stay left of the nodes, whose names they would otherwise cover.
+        width={layout.nodeX + 8}
         // A lost message travels only half of the way.
         placeOf={({ flight: { from, to, arrivesMs }, part }) =>
           along(from, to, arrivesMs === undefined ? part / 2 : part)

@@ -36,7 +36,7 @@ const MAX_ZOOM = 1.25;
 const MAX_COLUMNS = 8;
 const MIN_WIDE = 560;
 const WIDE = { nodeX: 160, nodeWidth: 92, registerWidth: 54, cellWidth: 62, gap: 9 };
-const NARROW = { nodeX: 26, nodeWidth: 68, registerWidth: 46, cellWidth: 44, gap: 4 };
+const NARROW = { nodeX: 72, nodeWidth: 68, registerWidth: 46, cellWidth: 44, gap: 4 };
 const CHARACTER = 8.6;
 /** The extra width that a node needs when its name and its role share one line. */
 const NAME = 14;

@@ -29,7 +29,7 @@ export function PaxosPicture(props: StageProps): ComponentChildren {
         {shown.length === 0 && <li>No ballot yet</li>}
         {shown.map((ballot) => {
           const phase = phaseOf(frame, ballot);
-          const end = ballot === all.at(-1) ? "abandoned" : "preempted";
+          const end = ballot === all.at(-1) ? "abandoned" : "overtaken";
           const tint = tintOf(numberOf(frame, ballot));
           return (
             <li key={ballotText(ballot)} class={phase === undefined ? undefined : `active ${tint}`}>

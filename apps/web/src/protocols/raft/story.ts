@@ -231,5 +231,5 @@ export const story: Story = {
     "An unconfirmed entry may be kept or dropped. Without a majority, nothing new is committed.",
   ],
   omitted:
-    "The story left out two details. Before every election, a candidate asks whether it could win (the pre-vote), which you saw only when n3 failed. And each new leader adds an empty entry, called a no-op, to its log.",
+    "The story left out two details. Before every election, a candidate asks whether it could win (the pre-vote), which you saw only when n3 tried. And each new leader adds an empty entry, called a no-op, to its log.",
 };
