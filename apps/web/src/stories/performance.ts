@@ -110,7 +110,7 @@ function contradiction(
 }
 
 /** Describes an actor. A node that has crashed keeps the values that it last had, because its disk still holds them. */
-export function cardOf(frame: Frame, scene: Scene, id: string): Card {
+function cardOf(frame: Frame, scene: Scene, id: string): Card {
   const node = frame.nodes.find((each) => each.id === id);
   if (node === undefined) return scene.card(frame, id);
   if (node.view !== undefined) {

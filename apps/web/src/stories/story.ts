@@ -39,7 +39,7 @@ export interface Scene<V = unknown> {
   readonly steps: readonly Step[];
 }
 
-export interface Actor {
+interface Actor {
   /** The actor's place on a wide screen, from 0 to 1 in each direction. A tall screen swaps the two. */
   readonly at: readonly [x: number, y: number];
   /** The name on the actor's card. Default: its id. */
