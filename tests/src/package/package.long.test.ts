@@ -205,7 +205,7 @@ test("types and values are the same for every kind of module", async () => {
       throw new QuorateError("lost", "");
     }`,
   );
-  const election = exampleOf("In a program", "docs/guides/chubby.md");
+  const election = exampleOf("Elect a leader", "docs/guides/chubby.md");
   const report = "declare function sendNextReport(sequencer: string): Promise<void>;";
   installed.write("election.mts", `${election}${report}`);
   const transactions = exampleOf("Without a framework", "docs/guides/transactions.md");
