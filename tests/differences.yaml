@@ -2,10 +2,10 @@
 # The differential tests accept a mismatch only if an entry `matches` it.
 etcd:
   - case: version
-    original: its own; `downgrade` prepares the data for the release before
-    quorate: "3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](../guides/etcd-migration.md#move-back-to-etcd) instead"
+    original: reports its own; `downgrade` prepares the data for the previous release
+    quorate: "reports 3.7.1, with the storage version 3.7.0; `downgrade` is refused: [restore a snapshot](../guides/etcd-migration.md#move-back-to-etcd) instead"
   - case: version in metrics, body of `/health`
-    original: its version; 3.4 has no `reason`
+    original: reports its own version; in 3.4, the body has no `reason`
     quorate: as 3.7
     e2e:
       tests:
@@ -52,16 +52,16 @@ etcd:
     quorate: equals `dbSizeInUse`, because free space does not count
   - case: log messages
     original: have a `caller`; `--log-format=console` writes plain text
-    quorate: always JSON with `level`, `ts` and `msg`; most messages have other words
+    quorate: always JSON with `level`, `ts` and `msg`; most messages are worded differently
   - case: "`--wal-dir`"
     original: holds the log's files
     quorate: holds [a folder](../guides/etcd-configuration.md#put-the-write-ahead-log-on-its-own-disk) with the log and the checkpoints
   - case: size of a request
-    original: counts some 18 bytes more
-    quorate: counts the client's bytes
+    original: adds about 18 bytes before it checks the limit
+    quorate: counts only the bytes that the client sent
   - case: revision in responses to a lagging watch
     original: the newest, so a client that resumes there loses events
-    quorate: the one up to which events were sent
+    quorate: the revision up to which events were sent
   - case: progress request
     original: "3.4 answers at once"
     quorate: answered when all watchers have their events
@@ -73,7 +73,7 @@ etcd:
     quorate: is cancelled
   - case: renewal of a lease
     original: is forwarded to the leader
-    quorate: waits for the disks of a quorum, and up to 100 ms for others if its stream renews periodically
+    quorate: waits until a quorum has it on disk; a periodic renewal also waits up to 100 ms, to be batched with others
   - case: leases after an election
     original: have their full time again, unless checkpoints are enabled
     quorate: expire up to two seconds later
@@ -81,35 +81,35 @@ etcd:
     original: "3.4 grants a lock without a key"
     quorate: "`mutex: session is expired`, at once"
   - case: observers of an election
-    original: also get the leaders in between
-    quorate: get the latest leader
+    original: are told of every leader, including those already replaced
+    quorate: are told of the latest leader only
   - case: space after a compaction
     original: needs `defrag` and `alarm disarm`
     quorate: is free at once; `defrag` only shrinks the file, while the member serves
   - case: quota
-    original: one member's alarm stops all
+    original: one member's alarm stops writes on all members
     quorate: each member checks its own size
   - case: a new voter
     original: votes at once
     quorate: votes when it has caught up, so it can be added while a member is down
   - case: learners
-    original: limited in number and requests
-    quorate: any number without `--max-learners`, all requests
+    original: are limited in number, and serve only some requests
+    quorate: are unlimited unless you set `--max-learners`, and serve all requests
   - case: peer URLs of a member
-    original: several; in 3.4 a learner does not stay one when they change
-    quorate: one, and further ones are refused; a learner stays one
+    original: may be several; in 3.4, changing them ends a learner's learner status
+    quorate: only one, and further ones are refused; a learner stays a learner
   - case: TLS between members
-    original: each URL has its scheme
-    quorate: all have the same; it changes with a restart of all members
+    original: each peer URL chooses `http` or `https`
+    quorate: all members use the same scheme; to change it, restart all of them
   - case: name and client URLs of a member
-    original: are in the log
-    quorate: are known once it has connected; 0.0.0.0 is replaced by its host
+    original: are stored in the replicated log
+    quorate: are known once the member has connected; 0.0.0.0 is replaced by the member's host
   - case: ids of members and cluster
     original: follow from the peer URLs
-    quorate: likewise if `quorate etcd` has founded it; otherwise from the names
+    quorate: the same if `quorate etcd` created the cluster; otherwise they follow from the names
   - case: an expired certificate of the member
     original: starts
-    quorate: is refused; one of `--auto-tls` is replaced
+    quorate: refuses to start, but replaces a certificate that `--auto-tls` made
   - case: a certificate of a client or peer with a `keyUsage` that lacks `digitalSignature`
     original: is accepted
     quorate: is rejected by OpenSSL, with the reason in the log
@@ -120,7 +120,7 @@ etcd:
     original: are served
     quorate: not found
   - case: "`--client-cert-auth` without an authority"
-    original: trusts those of the system
+    original: trusts the system's certificate authorities
     quorate: is refused
   - case: "`--strict-reconfig-check=false`"
     original: a removal that loses the quorum succeeds
@@ -130,8 +130,8 @@ etcd:
     quorate: more than 48 MiB is refused at the start
   - case: the name of a removed member
     original: is reused
-    quorate: likewise, shown as `n1+2` by `quorate members`
-  - case: state `existing` before `member add`
+    quorate: is reused, too; `quorate members` shows the new member as `n1+2`
+  - case: a member starts with the state `existing` before `member add`
     original: exits
     quorate: waits
   - case: "`--force-new-cluster`"
@@ -145,7 +145,7 @@ etcd:
     quorate: can be checked by every member, also after a restart
   - case: MemberList, Status, AuthStatus, list of alarms
     original: "3.5.30 needs a user; 3.7 needs no `root` for AuthStatus"
-    quorate: need none, as Patroni 3.0 expects
+    quorate: need no user, as Patroni 3.0 expects
   - case: JSON requests of web pages
     original: follow `--cors`, by default `*`
     quorate: rejected, unless `--cors` is given and allows them

@@ -7,10 +7,20 @@ const INTRODUCTION = `# Settings
 
 <!-- Written by npm run generate. -->
 
-A setting has the same name everywhere: the flag \`--data-dir\` overrides the variable \`QUORATE_DATA_DIR\`, which overrides
-\`dataDir\` in the JSON file of \`--config\` or \`QUORATE_CONFIG\`. \`quorate serve\` has all flags, and \`quorate up\` those without †,
-which marks settings of a single node. \`quorate etcd\` and \`quorate zookeeper\` translate the original's settings, and read the others
-from variables or the file. \`quorate/node\` and \`quorate/testing\` take \`flags: { dataDir }\`.
+You can give each setting as a flag, as an environment variable, or in a JSON file. For example, these three set the same data directory:
+
+\`\`\`sh
+quorate serve --data-dir /var/lib/quorate
+QUORATE_DATA_DIR=/var/lib/quorate quorate serve
+quorate serve --config quorate.json    # the file contains { "dataDir": "/var/lib/quorate" }
+\`\`\`
+
+A flag overrides a variable, and a variable overrides the file. You can also name the file in \`QUORATE_CONFIG\`.
+
+- \`quorate serve\` accepts every flag on this page.
+- \`quorate up\` starts several nodes, so it does not accept the flags marked with †, which apply to a single node.
+- \`quorate etcd\` and \`quorate zookeeper\` take etcd's and ZooKeeper's own settings, and translate them. Give any other setting as a variable or in the file.
+- In code, \`quorate/node\` and \`quorate/testing\` take settings under the names that they have in the file: \`flags: { dataDir }\`.
 `;
 
 const parts = Array.from(sections, ([title, table]) => {
