@@ -1,4 +1,4 @@
-# All known differences from the originals. `npm run generate` writes the tables of the compatibility pages from this list.
+# All known differences from the originals. `npm run generate` writes the tables in the documentation from this list.
 # The differential tests accept a mismatch only if an entry `matches` it.
 etcd:
   - case: version

@@ -1,13 +1,19 @@
-/** Writes the compatibility tables of the reference from `tests/differences.yaml`. With `--check`, fails if one is outdated. */
+/** Writes the compatibility tables in the documentation from `tests/differences.yaml`. With `--check`, fails if one is outdated. */
 import { readFileSync, writeFileSync } from "node:fs";
 
 import { DIFFERENCES } from "../tests/dist/differential/differences.js";
 
 const TABLE = /(?<=<!-- from tests\/differences\.yaml -->).*?(?=<!-- end -->)/s;
 const TITLES = { case: "case", original: "original", quorate: "Quorate", source: "source" };
+/** The page that shows each service's table, relative to `docs/`. */
+const PAGES = {
+  etcd: "reference/etcd-compatibility.md",
+  zookeeper: "reference/zookeeper-compatibility.md",
+  ethereum: "guides/ethereum.md",
+};
 
 for (const [service, entries] of Object.entries(DIFFERENCES)) {
-  const file = new URL(`../docs/reference/${service}-compatibility.md`, import.meta.url);
+  const file = new URL(`../docs/${PAGES[service]}`, import.meta.url);
   const page = readFileSync(file, "utf8");
   const columns = Object.keys(TITLES).filter((column) => entries.some((entry) => column in entry));
   const row = (entry) => `| ${columns.map((column) => cell(entry, column)).join(" | ")} |\n`;
