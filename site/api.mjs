@@ -55,6 +55,12 @@ const OPTIONS = {
 /** Matches the titles of sections whose content is kept but whose heading is dropped. */
 const GROUP = /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|\w+ Signature)$/;
 
+/**
+ * Matches a docstring's reference to an entry of the troubleshooting page. Docstrings give it as a plain path, because
+ * a relative link would lead nowhere in an editor's tooltip.
+ */
+const HELP = /(?<=See )docs\/troubleshooting\.md(#[\w-]+)/g;
+
 /** Writes `index.md` and the pages of the entry points. */
 export async function writeApi(directory) {
   const typedoc = await Application.bootstrapWithPlugins({
@@ -63,7 +69,10 @@ export async function writeApi(directory) {
     out: directory,
   });
   typedoc.renderer.on(MarkdownPageEvent.END, (page) => {
-    const text = compact(page.contents);
+    const text = compact(page.contents).replaceAll(
+      HELP,
+      "[troubleshooting](../troubleshooting.md$1).",
+    );
     page.contents = page.model.name === APPENDIX ? asAppendix(text, page.model.parent.name) : text;
   });
   const project = await typedoc.convert();

@@ -1,9 +1,9 @@
 /**
  * The `quorate` command: converts arguments into an exit status. Errors are printed as one line that begins with
- * `quorate: `; only bugs are printed with a stack.
+ * `quorate: `; only bugs are printed with a stack. In a terminal, a second line points to the troubleshooting page.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { helpAt, QuorateError } from "@quorate/calls";
 import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
 import { type Command, CommanderError } from "commander";
@@ -39,7 +39,11 @@ export async function main(
     return status;
   } catch (error) {
     if (error instanceof CommanderError && root) return concludeParsing(error, root, terminal);
-    return conclude(error, terminal);
+    const status = conclude(error, terminal);
+    // Scripts and logs get only the error, because they take its line to be the last one.
+    const help = terminal.interactive ? helpFor(error, status) : undefined;
+    if (help !== undefined) terminal.warn(`See ${help}`);
+    return status;
   }
 }
 
@@ -80,6 +84,16 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
   const stack = error instanceof Error ? error.stack : String(error);
   terminal.warn(`quorate: internal error: ${stack ?? "unknown"}`);
   return EXIT.bug;
+}
+
+/** Returns the entry of the troubleshooting page for an error, or undefined if its message needs no explanation. */
+function helpFor(error: unknown, status: ExitStatus): string | undefined {
+  if (error instanceof QuorateError) return error.help;
+  const code = isCliError(error) ? error.fault.code : undefined;
+  if (status === EXIT.usage || code === "reported") return undefined;
+  if (code === "unreachable") return helpAt("no-answer-from-the-cluster");
+  if (error instanceof Error && EXPECTED.has(error.name)) return helpAt("a-node-does-not-start");
+  return helpAt(`exit-status-${status}`);
 }
 
 /**

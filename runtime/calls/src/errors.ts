@@ -1,13 +1,15 @@
 /**
- * - `unavailable`: no node could serve the call in time.
- * - `refused`: a node has rejected the call. The message has its reason.
- * - `lost`: the lock, the leadership or the lease has ended.
- * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the keys again.
- * - `conflict`: other clients kept changing the keys of a transaction.
- * - `busy`: another client holds the lock.
- * - `aborted`: a transaction across databases was aborted.
- * - `participant`: a database or service of a transaction has failed.
- * - `closed`: the client was closed.
+ * What went wrong in a failed call. Each code has an entry on the troubleshooting page, which says what to do.
+ *
+ * - `unavailable`: no node could serve the call in time. See docs/troubleshooting.md#unavailable
+ * - `refused`: a node has rejected the call. The message has its reason. See docs/troubleshooting.md#refused
+ * - `lost`: the lock, the leadership or the lease has ended. See docs/troubleshooting.md#lost
+ * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the keys again. See docs/troubleshooting.md#compacted
+ * - `conflict`: other clients kept changing the keys of a transaction. See docs/troubleshooting.md#conflict
+ * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
+ * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
+ * - `participant`: a database or service of a transaction has failed. See docs/troubleshooting.md#participant
+ * - `closed`: the client was closed. See docs/troubleshooting.md#closed
  */
 export type QuorateErrorCode =
   | "unavailable"
@@ -29,6 +31,14 @@ export type CallOutcome = "never" | "unknown";
 
 const BRAND = Symbol.for("quorate.error");
 
+/**
+ * Returns the path of an entry on the troubleshooting page. It leads to the copy that comes with the package, which
+ * matches the installed release and needs no network.
+ */
+export function helpAt(anchor: string): string {
+  return `node_modules/quorate/docs/troubleshooting.md#${anchor}`;
+}
+
 /** The error class that all Quorate clients throw. Errors of individual services, such as `ChubbyError`, extend it. */
 export class QuorateError extends Error {
   override readonly name: string = "QuorateError";
@@ -36,6 +46,8 @@ export class QuorateError extends Error {
   readonly outcome: CallOutcome;
   /** The error message without the remark that the outcome is unknown. */
   readonly summary: string;
+  /** Where to read what this code means and what to do. It is a field and not a getter, so that Node prints it with the error. */
+  readonly help: string;
 
   constructor(
     code: QuorateErrorCode,
@@ -50,6 +62,7 @@ export class QuorateError extends Error {
     this.summary = reason;
     this.code = code;
     this.outcome = outcome;
+    this.help = helpAt(code);
     Object.defineProperty(this, BRAND, { value: true });
   }
 

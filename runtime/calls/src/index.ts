@@ -3,6 +3,7 @@ export {
   type CallOutcome,
   closed,
   hasCode,
+  helpAt,
   QuorateError,
   type QuorateErrorCode,
 } from "./errors.ts";
