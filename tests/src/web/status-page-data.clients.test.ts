@@ -246,7 +246,7 @@ test("an operator sees the transactions in doubt", async (t) => {
 test("watches show the writes at other nodes, also after a node is killed", async () => {
   const leader = await cluster.leader();
   await cluster.process(leader === "n1" ? "n2" : leader).killed();
-  await page.getByRole("heading", { name: "no node can be lost" }).waitFor();
+  await page.getByRole("heading", { name: "One more failure can stop the cluster" }).waitFor();
   for (const [group, tab] of [
     ["zookeeper", "Znodes"],
     ["etcd", "Keys"],

@@ -25,7 +25,11 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
         Date.now = () => now() + 172_800_000;
       });
       await page.goto(`http://${cluster.http(other!)}/`);
-      await page.getByRole("heading", { name: "1 more node can be lost" }).waitFor();
+      await page
+        .getByRole("heading", {
+          name: "Healthy: 3 of 3 members are up. The cluster can tolerate 1 failure.",
+        })
+        .waitFor();
       await page
         .getByText(new RegExp(`${leader} elected leader in term`))
         .first()
@@ -39,13 +43,13 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
       assert.ok(await address.evaluate((element) => element.isConnected));
 
       await page.getByLabel("Member", { exact: true }).selectOption(leader);
-      await page.getByText("This needs an operator").waitFor();
+      await page.getByText("Only operators may do this").waitFor();
       assert.ok(await page.getByRole("button", { name: "Transfer leadership" }).isDisabled());
       await page.getByLabel("Operator token").fill(readOperatorToken(defaultTokenFile()));
       await page.keyboard.press("Enter");
       await page.getByRole("button", { name: "Transfer leadership" }).click();
       const result = page.locator("#result:not(:empty)");
-      assert.equal(await result.textContent(), `Done: transfer leadership, ${leader}`);
+      assert.equal(await result.textContent(), `${leader} has handed over its leadership.`);
       await page.getByText(`${leader} stepped down as leader`).first().waitFor();
       assert.notEqual(await cluster.leader(), leader);
       const command = `npx quorate members remove ${leader} --endpoints ${cluster.http(other!)}`;
@@ -53,10 +57,10 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
 
       // A double click must not count as the confirmation.
       await page.getByRole("button", { name: "Remove" }).dblclick();
-      await page.getByRole("button", { name: `Remove ${leader} for good?` }).waitFor();
+      await page.getByRole("button", { name: `Remove ${leader} permanently?` }).waitFor();
 
       await cluster.process(third!).killed();
-      await page.getByRole("heading", { name: "no node can be lost" }).waitFor();
+      await page.getByRole("heading", { name: "One more failure can stop the cluster" }).waitFor();
       await page.getByText(`without ${leader} only 1 of the 2 voters`).waitFor();
       assert.ok(await page.getByRole("button", { name: "Remove" }).isDisabled());
       assert.deepEqual(problems, []);
@@ -84,11 +88,11 @@ test("the status page does not guess about nodes that do not answer", () =>
         await route.fulfill({ json: view });
       });
       await page.goto(`http://${cluster.http(cluster.others(leader)[0]!)}/`);
-      await page.getByRole("heading", { name: "Working, but no node can be lost" }).waitFor();
+      await page.getByRole("heading", { name: "At risk: 2 of 3 members are up." }).waitFor();
       hasLog = false;
-      await page.getByRole("heading", { name: "2 of 3 nodes work" }).waitFor();
+      await page.getByRole("heading", { name: "Degraded: 2 of 3 members are up." }).waitFor();
       await page.route("**/cluster", (route) => route.abort());
-      await page.getByRole("heading", { name: "Not known" }).waitFor();
+      await page.getByRole("heading", { name: "Status unknown" }).waitFor();
     } finally {
       await browser.close();
     }
@@ -116,7 +120,7 @@ test("the status page names all alarms, their service and the remedies, and fits
         assert.ok(table!.width <= main!.width, `the table fits into ${width} pixels`);
       }
       await new Etcdctl(cluster.etcd("n1")).do(["alarm", "disarm"]);
-      await page.getByRole("heading", { name: "Working, on one node" }).waitFor();
+      await page.getByRole("heading", { name: "Healthy: the only member is up." }).waitFor();
       assert.doesNotMatch(await page.locator("#explanation").innerText(), /alarm/);
     } finally {
       await browser.close();

@@ -16,6 +16,8 @@ interface Action {
   readonly label: string;
   /** The subcommand of `quorate members`, which is also the last segment of the request's path. */
   readonly command: string;
+  /** What the page says once the action has succeeded. */
+  readonly done: string;
   /** Why the cluster would refuse the action, or an empty string if it is possible. */
   readonly refusal: string;
 }
@@ -43,16 +45,16 @@ export function Actions({ members }: { readonly members: readonly Member[] }): C
   // reader has operator rights.
   const trial = usePolled("/members/remove", { name, dryRun: true }, headers, CONFIRM_MS);
   const isDenied = trial?.refusal?.code === "forbidden";
-  const run = async ({ label, command }: Action): Promise<void> => {
+  const run = async ({ command, done }: Action): Promise<void> => {
     setResult("");
     setRunning(true);
     const { refusal } = await post(`/members/${command}`, { name }, headers);
     setRunning(false);
-    setResult(refusal?.error ?? `Done: ${label.toLowerCase()}, ${name}`);
+    setResult(refusal?.error ?? done);
   };
   return (
     <section class="card actions">
-      <h2>Change the members</h2>
+      <h2>Manage members</h2>
       <p class="row">
         <label for="member">Member</label>
         <select id="member" value={name} onChange={(event) => choose(event.currentTarget.value)}>
@@ -104,7 +106,7 @@ function ActionRow({ action, name, isEnabled, onRun }: ActionRowProps): Componen
   return (
     <p class="row">
       <button type="button" disabled={!isEnabled || refusal !== ""} onClick={onClick}>
-        {isAsking ? `Remove ${name} for good?` : label}
+        {isAsking ? `Remove ${name} permanently?` : label}
       </button>
       <code>{`npx quorate members ${command} ${name} --endpoints ${ENDPOINTS}`}</code>
       <span class="hint">{refusal}</span>
@@ -120,21 +122,24 @@ function actionsOn(
   const groups = groupsOf(members);
   const leads = groups.some(({ leader }) => leader === name);
   const learns = groups.some(({ learners }) => learners.includes(name));
-  const fixed = "the nodes replicate no log, so their number is fixed";
+  const fixed = "The members are fixed, because none of this cluster’s services replicates a log.";
   return [
     {
       label: "Transfer leadership",
       command: "step-down",
-      refusal: leads ? "" : `${name} leads no group`,
+      done: `${name} has handed over its leadership.`,
+      refusal: leads ? "" : `${name} is not a leader.`,
     },
     {
       label: "Promote to voter",
       command: "promote",
-      refusal: learns ? "" : `${name} is no learner`,
+      done: `${name} is now a voter.`,
+      refusal: learns ? "" : `Only a learner (a member without a vote) can be promoted.`,
     },
     {
       label: "Remove",
       command: "remove",
+      done: `${name} was removed from the cluster.`,
       refusal: groups.length === 0 ? fixed : (trial?.error ?? ""),
     },
   ];

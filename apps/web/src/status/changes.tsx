@@ -42,7 +42,7 @@ export function Watch({ group, path, isOffered }: WatchProps): ComponentChildren
       add("The watch has started.");
       return readLines(response, ({ changes, isIncomplete }) => {
         if (changes.length > 0) add(...changes);
-        if (isIncomplete) add("Changes may be missing here.");
+        if (isIncomplete) add("Some changes may be missing here.");
       });
     };
     const follow = async (): Promise<void> => {
@@ -65,8 +65,8 @@ export function Watch({ group, path, isOffered }: WatchProps): ComponentChildren
       </p>
       {lines.length === 0 && (
         <p class="hint">
-          A watch lists each change {path === "" ? "of a key" : `at or below ${path}`}, the latest
-          first.
+          Press Watch to see changes {path === "" ? "to any key" : `at or below ${path}`} as they
+          happen, newest first.
         </p>
       )}
       {lines.length > 0 && (

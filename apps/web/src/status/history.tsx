@@ -33,7 +33,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
           ))}
         </div>
         <p class="row">
-          <label for="moment">Values at</label>
+          <label for="moment">Show values at</label>
           <input
             id="moment"
             type="range"
@@ -59,7 +59,9 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
             </li>
           ))}
         </ol>
-        {events.length === 0 && <p class="hint">None yet.</p>}
+        {events.length === 0 && (
+          <p class="hint">Nothing has happened yet. Elections and failures will appear here.</p>
+        )}
       </section>
     </>
   );
@@ -81,10 +83,10 @@ function chartsOf(histories: readonly MemberHistory[]) {
     highest("99th percentile", byNode("p99Ms")),
   ];
   return [
-    { title: "Applied entries", format: rate, lines: byNode("entries") },
-    { title: "Latency of writes, slowest node", format: ms, lines: latency },
-    { title: "Durable write of the log, mean", format: ms, lines: byNode("syncMs") },
-    { title: "Memory", format: size, lines: byNode("residentBytes") },
+    { title: "Log entries applied", format: rate, lines: byNode("entries") },
+    { title: "Write latency on the slowest member", format: ms, lines: latency },
+    { title: "Average disk sync time", format: ms, lines: byNode("syncMs") },
+    { title: "Memory used", format: size, lines: byNode("residentBytes") },
   ];
 }
 

@@ -19,7 +19,7 @@ export function Locks({ groups }: { readonly groups: readonly string[] }): Compo
   return (
     <>
       <label class="row">
-        Name contains
+        Filter by name
         <input
           type="text"
           autocapitalize="none"
@@ -61,7 +61,7 @@ function LocksOf({ group, filter }: Record<"group" | "filter", string>): Compone
       <Access group={group} refusal={refusal} />
       <Pager pages={pages} next={value?.next} />
       {value?.locks.length === 0 && (
-        <p class="hint">{`No ${filter && "such "}lock that you may read is ${isWhole ? "held" : "on this page"}.`}</p>
+        <p class="hint">{`No ${filter && "matching "}lock is ${isWhole ? "held right now" : "on this page"}. You see only the locks that you have permission to read.`}</p>
       )}
       {value !== undefined && value.locks.length > 0 && (
         <table class="things queues" aria-label={`Locks of ${group}`}>

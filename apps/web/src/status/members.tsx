@@ -17,17 +17,17 @@ interface MembersProps {
 
 const COLUMNS = [
   "Health",
-  "Group",
+  "Service",
   "Role",
   "Term",
-  "Commit",
+  "Committed",
   "Applied",
-  "Lag",
-  "Sends to",
+  "Behind",
+  "Connected to",
   "Uptime",
   "Addresses",
 ] as const;
-const NUMBERS = new Set(["Term", "Commit", "Applied", "Lag", "Uptime"]);
+const NUMBERS = new Set(["Term", "Committed", "Applied", "Behind", "Uptime"]);
 
 type Cells = Partial<Record<(typeof COLUMNS)[number], ComponentChildren>>;
 
@@ -38,7 +38,7 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
       <table class="members" role="table" aria-labelledby="members-title">
         <thead role="rowgroup">
           <tr role="row">
-            {["Node", ...COLUMNS].map((column) => (
+            {["Member", ...COLUMNS].map((column) => (
               <th key={column} role="columnheader" scope="col" class={classOf(column)}>
                 {column}
               </th>
@@ -49,6 +49,14 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
           {cluster.members.flatMap((member) => rowsOf(member, groups))}
         </tbody>
       </table>
+      {groups.length > 0 && (
+        <p class="hint">
+          Each service orders its writes in a log. <b>Committed</b> counts the entries that are safe
+          on a majority of the members, <b>Applied</b> those that this member has executed, and{" "}
+          <b>Behind</b> those that it has yet to execute. The <b>Term</b> goes up with each
+          election.
+        </p>
+      )}
     </section>
   );
 }
@@ -87,12 +95,12 @@ function nodeCells({ report, reason, http, services }: Member): Cells {
   if (report === undefined) return { Health: health("unreachable", reason), Addresses };
   const { residentBytes = 0, memoryBytes } = report.counters;
   const memory =
-    memoryBytes === undefined ? "" : `${size(residentBytes)} of ${size(memoryBytes)} memory`;
+    memoryBytes === undefined ? "" : `uses ${size(residentBytes)} of ${size(memoryBytes)} memory`;
   const failure = Object.entries(report.failures ?? {})[0]?.join(" has failed: ");
   return {
     Health: health(report.healthy ? (failure ?? alarmsOf(report.groups)) : report.reason, memory),
-    "Sends to": Object.entries(report.peers).map(([peer, isUp]) => {
-      return isUp ? `${peer} ` : <span key={peer} class="bad">{`not ${peer} `}</span>;
+    "Connected to": Object.entries(report.peers).map(([peer, isUp]) => {
+      return isUp ? `${peer} ` : <div key={peer} class="bad">{`no link to ${peer}`}</div>;
     }),
     Uptime: duration(report.uptimeMs),
     Addresses,
@@ -102,7 +110,7 @@ function nodeCells({ report, reason, http, services }: Member): Cells {
 function health(fault: string | undefined, note: string | undefined): ComponentChildren {
   return (
     <>
-      <span class={fault === undefined ? "good" : "bad"}>{fault ?? "ok"}</span>
+      <span class={fault === undefined ? "good" : "bad"}>{fault ?? "healthy"}</span>
       <div class="hint">{note}</div>
     </>
   );
@@ -111,12 +119,12 @@ function health(fault: string | undefined, note: string | undefined): ComponentC
 function groupCells(group: Group, summaries: readonly Summary[]): Cells {
   const highest = summaries.find(({ name }) => name === group.name)?.commitIndex ?? 0;
   return {
-    Group: group.name,
+    Service: group.name,
     Role: <span class={group.role}>{group.role}</span>,
     Term: group.term,
-    Commit: count(group.commitIndex),
+    Committed: count(group.commitIndex),
     Applied: count(group.appliedIndex),
-    Lag: count(Math.max(0, highest - group.appliedIndex)),
+    Behind: count(Math.max(0, highest - group.appliedIndex)),
   };
 }
 

@@ -23,7 +23,10 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   if (cluster === undefined) return <p>{isStale ? "This node does not answer." : "Loading…"}</p>;
   const { answeredBy, clusterId, version, members } = cluster;
   const { tone, text } = isStale
-    ? { tone: "bad", text: `Not known: ${answeredBy} does not answer` }
+    ? {
+        tone: "bad",
+        text: `Status unknown: ${answeredBy}, which serves this page, does not answer.`,
+      }
     : verdictOf(members);
   const tabs = tabsOf(groups.map(({ name }) => name));
   const wanted = currentRoute();
@@ -43,14 +46,14 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
             </a>
           ))}
         </nav>
-        <p class="hint">{`cluster ${clusterId}, version ${version}, answered by ${answeredBy}`}</p>
+        <p class="hint">{`Served by ${answeredBy} · cluster ${clusterId} · version ${version}`}</p>
       </header>
       <main class={isStale ? "stale" : undefined}>
         <div class={`headline ${tone}`}>
           <h1>{text}</h1>
           <p id="explanation">
             {isStale
-              ? `The values below are ${duration(monitor.ageMs)} old.`
+              ? `The values below are ${duration(monitor.ageMs)} old. The cluster may still be working, so try another member’s page.`
               : explanationOf(members)}
           </p>
         </div>
@@ -80,7 +83,7 @@ function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
   for (const group of groups.filter(isStore)) {
     tabs.set(
       group,
-      isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " of ")}` : "Znodes",
+      isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " in ")}` : "Znodes",
     );
   }
   if (groups.some(hasLocks)) tabs.set("locks", "Locks");

@@ -30,6 +30,14 @@ const LOCAL = new Set([
   "hashesPerSecond",
 ]);
 
+/** Labels for the metrics whose names do not explain themselves. All others are labelled with their names. */
+const LABELS: Readonly<Record<string, string>> = {
+  bytes: "data size",
+  liveBytes: "data size",
+  nodes: "znodes",
+  pending: "pending requests",
+};
+
 export function Services({ members, monitor }: ServicesProps): ComponentChildren {
   const services = monitor.groups.map((group) => withLog(group, members, monitor.rateOf(group)));
   return (
@@ -58,12 +66,13 @@ function withLog(group: Summary, members: readonly Member[], rate: number | unde
   const { name, engine, leader, term, stats, size: state } = group;
   const all = groupsOf(members).flatMap((each) => (each.name === name ? [each.stats] : []));
   const values = new Map([
-    ["entries/s", rate === undefined ? "–" : decimal(rate)],
+    ["log entries per second", rate === undefined ? "–" : decimal(rate)],
     ...Object.entries(stats).map(([stat, value]) => labelled(stat, value, all)),
   ]);
-  if (state !== undefined) values.set("data", `${size(state.bytes)} of ${size(state.maxBytes)}`);
-  const led = leader === null ? "no leader" : `led by ${leader} in term ${term}`;
-  return { name, note: `${engine}, ${led}`, values };
+  if (state !== undefined)
+    values.set("quota used", `${size(state.bytes)} of ${size(state.maxBytes)}`);
+  const led = leader === null ? "no leader" : `${leader} is the leader (term ${term})`;
+  return { name, note: `on ${engine} · ${led}`, values };
 }
 
 /**
@@ -77,7 +86,7 @@ function withoutLog(members: readonly Member[]): readonly Service[] {
     const values = all.flatMap(Object.keys).map((stat) => {
       return labelled(stat, Math.max(...all.map((each) => each[stat] ?? 0)), all);
     });
-    const note = `on ${all.length} ${all.length === 1 ? "node" : "nodes"}`;
+    const note = `runs on ${all.length} ${all.length === 1 ? "node" : "nodes"}`;
     return { name, note, values: new Map(values) };
   });
 }
@@ -88,7 +97,7 @@ function withoutLog(members: readonly Member[]): readonly Service[] {
  */
 function labelled(stat: string, shared: number, nodes: readonly Stats[]): [string, string] {
   const value = LOCAL.has(stat) ? nodes.reduce((sum, each) => sum + (each[stat] ?? 0), 0) : shared;
-  const label = stat.replaceAll(/_|(?=[A-Z])/g, " ").toLowerCase();
-  if (!label.endsWith("bytes")) return [label, count(value)];
-  return [label.replace(/ ?bytes$/, "") || "data", size(value)];
+  const words = stat.replaceAll(/_|(?=[A-Z])/g, " ").toLowerCase();
+  const label = LABELS[stat] ?? words.replace(/ bytes$/, "");
+  return [label, words.endsWith("bytes") ? size(value) : count(value)];
 }

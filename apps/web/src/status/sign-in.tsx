@@ -63,8 +63,8 @@ export function Refused({ refusal }: Pick<AccessProps, "refusal">): ComponentChi
     <>
       <p>
         {operatorToken !== "" && "This token was refused. "}
-        This needs an operator’s certificate or the node’s token, by default in{" "}
-        <code>~/.config/quorate/operator-token</code>.
+        Only operators may do this. Use an operator’s certificate, or enter the token. By default,
+        you find it on the node’s machine in <code>~/.config/quorate/operator-token</code>.
       </p>
       <OperatorToken />
     </>

@@ -2,6 +2,7 @@
  * Summarizes the state of each replication group and of the whole cluster, from the reports of the nodes that answer.
  */
 
+import { counted } from "./format.ts";
 import type { Group, Member } from "./reports.ts";
 
 /** A group as its leader reports it, with the highest commit index of all members. */
@@ -60,45 +61,69 @@ export function alarmsOf(groups: readonly Group[]): string | undefined {
   return names.size === 0 ? undefined : `ALARM ${[...names].join(", ")}`;
 }
 
+/** Returns the page's headline, which says whether the cluster works and how many more failures it can tolerate. */
 export function verdictOf(members: readonly Member[]): Verdict {
   const summaries = summariesOf(members);
+  const answering = members.filter(({ report }) => report !== undefined).length;
+  const up = `${answering} of ${members.length} members ${answering === 1 ? "is" : "are"} up.`;
   const broken = summaries.find(({ spare }) => spare < 0);
   if (broken !== undefined) {
-    const why = broken.leader === null ? "no leader" : "too few nodes";
-    return { tone: "bad", text: `No quorum: ${why}. Writes wait.` };
+    const lack = broken.leader === null ? "leader" : "quorum";
+    return {
+      tone: "bad",
+      text: `Unavailable: ${up} Writes wait, because ${broken.name} has no ${lack}.`,
+    };
   }
   const alarmed = groupsOf(members).filter(({ alarms = [] }) => alarms.length > 0);
   if (alarmed.length > 0) {
     const names = [...new Set(alarmed.map(({ name }) => name))].join(", ");
     return { tone: "bad", text: `Writes to ${names} are rejected: ${alarmsOf(alarmed)}` };
   }
-  if (summaries.length === 0) {
-    // This cluster runs only services without a replicated log. How many nodes they need depends on the service, so
-    // just report how many work.
-    const able = members.filter(({ report }) => report?.healthy === true).length;
-    if (able === members.length) return { tone: "good", text: "Working" };
-    return { tone: "waiting", text: `${able} of ${members.length} nodes work` };
+  const healthy = members.filter(isHealthy).length;
+  const isWhole = healthy === members.length;
+  const tone = isWhole ? "good" : "waiting";
+  const state = isWhole ? "Healthy" : "Degraded";
+  if (members.length === 1) {
+    return {
+      tone,
+      text: `${state}: the only member is up. There is no other to take over if it fails.`,
+    };
   }
-  if (members.length === 1) return { tone: "good", text: "Working, on one node" };
+  // A member that answers may still be unable to serve, and "3 of 3 members are up" would hide that.
+  const counts =
+    healthy === answering ? up : `${healthy} of ${members.length} members are healthy.`;
+  // Without a replicated log, the number of members that a service needs depends on the service, so promise nothing.
+  if (summaries.length === 0) return { tone, text: `${state}: ${counts}` };
   const spare = Math.min(...summaries.map((each) => each.spare));
-  if (spare === 0) return { tone: "waiting", text: "Working, but no node can be lost" };
-  return {
-    tone: "good",
-    text: `Working; ${spare} more ${spare === 1 ? "node" : "nodes"} can be lost`,
-  };
+  if (spare === 0) {
+    return { tone: "waiting", text: `At risk: ${counts} One more failure can stop the cluster.` };
+  }
+  const failures = counted(spare, isWhole ? "failure" : "more failure");
+  return { tone, text: `${state}: ${counts} The cluster can tolerate ${failures}.` };
 }
 
-/** Returns the text below the headline: which members are not answering, and how to clear any alarms. */
+function isHealthy({ report }: Member): boolean {
+  return report?.healthy === true && Object.keys(report.failures ?? {}).length === 0;
+}
+
+/** Returns the text below the headline: which members are not answering, and what the operator can do. */
 export function explanationOf(members: readonly Member[]): string {
-  const silent = members.filter(({ report }) => report === undefined);
-  const names = silent.map(({ name, reason }) => `${name} (${reason})`).join(", ");
-  const sentences = [names === "" ? "Every member answers." : `Not answering: ${names}.`];
+  const sentences = members
+    .filter(({ report }) => report === undefined)
+    .map(({ name, reason }) => `${name} does not answer (${reason}).`);
+  if (summariesOf(members).some(({ spare }) => spare < 0)) {
+    sentences.push(
+      "More than half of the voting members must be running and able to reach each other.",
+    );
+  }
   const alarms = groupsOf(members).flatMap((group) => group.alarms ?? []);
   if (alarms.includes("NOSPACE")) {
-    sentences.push("Delete keys that are not needed, then run “quorate kv compact”.");
+    sentences.push(
+      "The store is full. Delete the keys that you do not need, then run “quorate kv compact”.",
+    );
   }
   if (alarms.length > 0) {
-    sentences.push("An alarm that a client has raised ends with “etcdctl alarm disarm”.");
+    sentences.push("If a client has raised the alarm, clear it with “etcdctl alarm disarm”.");
   }
-  return sentences.join(" ");
+  return sentences.join(" ") || "All members answer. This page updates every second.";
 }

@@ -48,7 +48,7 @@ function OwnTransactions({ nowMs }: { readonly nowMs: number }): ComponentChildr
       </h2>
       <Refused refusal={refusal} />
       {problems.map(([name, reason]) => (
-        <p key={name} class="bad">{`${name} cannot be asked: ${reason}`}</p>
+        <p key={name} class="bad">{`Cannot list the transactions of ${name}: ${reason}`}</p>
       ))}
       {value !== undefined && all.length === 0 && (
         <p>No transaction is in doubt{problems.length > 0 && " at the other participants"}.</p>
@@ -67,8 +67,10 @@ function OwnTransactions({ nowMs }: { readonly nowMs: number }): ComponentChildr
             <tbody>{all.slice(from, from + PAGE).map((tx) => rowOf(tx, nowMs))}</tbody>
           </table>
           <p class="hint">
-            A prepared branch keeps its locks. This aborts an undecided transaction, and ends its
-            branches: <code>npx quorate tx resolve TRANSACTION --endpoints {ENDPOINTS}</code>
+            These transactions have not finished in all of their databases. A branch is the part in
+            one database, and keeps its locks while it is prepared. To finish a transaction now, or
+            abort it if it is undecided, run{" "}
+            <code>npx quorate tx resolve TRANSACTION --endpoints {ENDPOINTS}</code>
           </p>
         </>
       )}
@@ -113,7 +115,7 @@ function ForeignBranches({ keyspace }: { readonly keyspace: string }): Component
   return (
     <section class="card">
       <h2>
-        <b>Prepared in {keyspace}</b> by other coordinators, which must end them
+        <b>Prepared in {keyspace}</b> and waiting for another coordinator to commit or abort them
       </h2>
       <ul class="path">
         {txs.slice(0, PAGE).map((tx) => (
