@@ -25,6 +25,7 @@ function read() {
         help: { type: "boolean", short: "h" },
         json: { type: "boolean" },
         quick: { type: "boolean" },
+        write: { type: "boolean" },
         formatting: { type: "boolean" },
         beside: { type: "string" },
         clients: { type: "string" },
@@ -59,7 +60,8 @@ const { help = false, ...flags } = values;
 for (const name of positionals) {
   if (!available.includes(name)) fail(`there is no benchmark ${name}, only ${available.join(", ")}`);
 }
-const names = positionals.length > 0 ? positionals : available;
+// A run of all benchmarks leaves out the summary, which would only repeat some of them.
+const names = positionals.length > 0 ? positionals : available.filter((name) => help || name !== "summary");
 // Node parses these extra certificates at every start, which can double its startup time. No benchmark needs them.
 delete process.env["NODE_EXTRA_CA_CERTS"];
 const passed = Object.entries(flags).flatMap(([flag, value]) => {

@@ -68,11 +68,21 @@ export function chart(panels: readonly Panel[], legendLines: number = 0): string
     height += LEGEND + LINE * Math.max(legendLines, panel.series.length);
     return lines;
   });
+  return image(panels.map(({ title }) => title).join("; "), WIDTH, height, body);
+}
+
+/** Wraps SVG elements in an image that has the charts' background and style classes, for light and dark pages. */
+export function image(
+  title: string,
+  width: number,
+  height: number,
+  body: readonly string[],
+): string {
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
-    `<title>${escaped(panels.map(({ title }) => title).join("; "))}</title>`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">`,
+    `<title>${escaped(title)}</title>`,
     `<style>${STYLE}\n</style>`,
-    `<rect class="ground" width="${WIDTH}" height="${height}" rx="6"/>`,
+    `<rect class="ground" width="${width}" height="${height}" rx="6"/>`,
     ...body,
     "</svg>\n",
   ].join("\n");
@@ -154,7 +164,8 @@ function round(value: number): number {
   return Math.round(value * 10) / 10;
 }
 
-function text(x: number, y: number, content: string, classes: string): string {
+/** Returns an SVG text element. `classes` are style classes of {@link image}, separated by spaces. */
+export function text(x: number, y: number, content: string, classes: string): string {
   return `<text class="${classes}" x="${x}" y="${round(y)}">${escaped(content)}</text>`;
 }
 

@@ -8,7 +8,8 @@
  *
  *     npm run bench -w bench -- chubby
  *
- * `QUORATE_BENCH_MS` is the length of a round (4,000, at most 8,000).
+ * `QUORATE_BENCH_MS` is the length of a round (4,000, at most 8,000). `--quick` leaves out ZooKeeper, whose JVM needs
+ * a long warm-up.
  */
 
 import { cpuSeconds, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
@@ -45,7 +46,7 @@ async function start(): Promise<readonly System[]> {
     systems.push({ ...etcd, pairs: (...load) => etcdPairs(etcd, ...load) });
   }
   const kind = serverKinds().find(({ name }) => name === "zookeeper");
-  if (kind !== undefined) {
+  if (kind !== undefined && !process.argv.includes("--quick")) {
     const servers = await ZooKeeperServers.start(kind);
     const pairs = (clients: number, ms: number) => zooKeeperPairs(servers, clients, ms);
     systems.push({ name: kind.name, pids: () => servers.pids, pairs, stop: () => servers.stop() });

@@ -5,7 +5,8 @@
  * The callers run in the leader's process, and each waits for a result before it sends its next command. A command is
  * 90 bytes of JSON that set a key in a map.
  *
- * The first run builds hashicorp/raft from Debian's packages. `--quick` runs a tenth of the commands.
+ * The first run builds hashicorp/raft from Debian's packages. `QUORATE_BENCH_SCALE` (1) multiplies the number of
+ * commands, and `--quick` runs a tenth of them.
  */
 
 import fs from "node:fs";
@@ -27,7 +28,7 @@ interface Status {
 }
 
 const NAMES = ["a", "b", "c"];
-const SCALE = process.argv.includes("--quick") ? 0.1 : 1;
+const SCALE = process.argv.includes("--quick") ? 0.1 : Number(process.env["QUORATE_BENCH_SCALE"] ?? 1);
 /** The busiest load comes first, because it also warms up the JIT compiler. */
 const LOADS = [
   { callers: 1024, commands: 100_000 },

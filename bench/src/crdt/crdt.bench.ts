@@ -8,7 +8,8 @@
  * and friendsforever.json.gz from https://github.com/josephg/editing-traces (commit 762fa6c, CC BY 4.0).
  *
  * Each measurement runs in its own process, and is repeated for Quorate and Yjs, with the best result counting.
- * `--quick` measures once and omits Loro and Automerge; `--formatting` measures formatted text only.
+ * `--quick` measures once and omits Loro and Automerge; `--formatting` measures formatted text only. `--only remote`
+ * measures only the merging of remote edits, one at a time.
  */
 
 import { spawnSync } from "node:child_process";
@@ -213,9 +214,18 @@ try {
   const all = isRecorded ? RECORDED : [GENERATED];
   const traces = only === undefined ? all : [only];
   const isFormattingOnly = process.argv.includes("--formatting");
-  const rows = isFormattingOnly ? [] : traces.flatMap((trace) => servicesNamed(trace));
-  if (!isFormattingOnly) rows.push(timed(traces[0]!, "3,000 past clients", "pastClients"));
-  rows.push(...formattingRows());
+  const rows: Row[] = [];
+  if (option("--only") === "remote") {
+    for (const trace of traces) {
+      work("yjs", "prepare", trace);
+      rows.push(timed(trace, "remote, singly", "remote"));
+    }
+  } else {
+    if (!isFormattingOnly) {
+      rows.push(...traces.flatMap((trace) => servicesNamed(trace)), timed(traces[0]!, "3,000 past clients", "pastClients"));
+    }
+    rows.push(...formattingRows());
+  }
   report("CRDT documents: CPU time, heap and bytes as ratios to Yjs 13.6.33", rows);
 } finally {
   rmSync(scratch, { recursive: true });

@@ -11,6 +11,7 @@
  *
  * `QUORATE_BENCH_NODES` is the size of the cluster (1), and `QUORATE_BENCH_ROUNDS` the number of rounds (3).
  * `QUORATE_BENCH_MS` is the length of a round (10,000, the longest that Hocuspocus waits before it stores a document).
+ * `--quick` opens 300 documents, and leaves out the embedded server and the time to open.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -27,10 +28,11 @@ import { percentile, report, type Row } from "../report.ts";
 import { fill, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
 import { HOCUSPOCUS, measureTyping, rowOf, type Server, startNodes } from "./servers.ts";
 
+const IS_QUICK = process.argv.includes("--quick");
 const NODES = Number(process.env["QUORATE_BENCH_NODES"] ?? 1);
 const PEOPLE = 3;
 const SETTINGS: LoadSettings = {
-  documents: 1000,
+  documents: IS_QUICK ? 300 : 1000,
   peoplePerDocument: PEOPLE,
   lettersPerSecond: 0.5,
   content: writtenText(PEOPLE, 3000),
@@ -100,14 +102,16 @@ process.execPath = peerFile("node-22", "env/bin/node");
 const servers: Server[] = [];
 try {
   servers.push(await startNodes(NODES));
-  servers.push(await startEmbedded());
+  if (!IS_QUICK) servers.push(await startEmbedded());
   servers.push(await startHocuspocus());
   await Promise.all(servers.map(({ urls }) => fill(urls, SETTINGS)));
-  await pause(CLOSING_MS);
-  report("opening a stored document", await measureOpening(servers));
+  if (!IS_QUICK) {
+    await pause(CLOSING_MS);
+    report("opening a stored document", await measureOpening(servers));
+  }
   const measured = await measureTyping(servers, SETTINGS, 10_000);
   report(
-    "3,000 people type into 1,000 documents",
+    `${PEOPLE * SETTINGS.documents} people type into ${SETTINGS.documents} documents`,
     measured.map((each) => rowOf(each, measured.at(-1)!)),
   );
 } finally {

@@ -7,6 +7,7 @@
  *
  * With `--beside`, we compare with Quorate in another built checkout of this repository instead of etcd.
  * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 5), and `QUORATE_BENCH_MS` is the length of a round (2,000).
+ * `--quick` measures only puts with 1 and 64 clients, after a warm-up as long as twelve rounds.
  */
 
 import { OTHER_CHECKOUT } from "../beside.ts";
@@ -14,23 +15,25 @@ import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
 import { report, type Row } from "../report.ts";
 import { measure, type Measured, type Operation, typical } from "./etcd-load.ts";
 
+const IS_QUICK = process.argv.includes("--quick");
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
 /**
  * Warm-up time for each operation. On two busy cores, three processes take about this long to JIT-compile their hot
  * paths.
  */
-const WARM_UP_MS = { put: 30_000, get: 5000 };
-const CLIENTS = [1, 64, 512];
+const WARM_UP_MS = { put: IS_QUICK ? 12 * ROUND_MS : 30_000, get: 5000 };
+const OPERATIONS: readonly Operation[] = IS_QUICK ? ["put"] : ["put", "get"];
+const CLIENTS = IS_QUICK ? [1, 64] : [1, 64, 512];
 
 async function compare(clusters: readonly Cluster[]): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const cluster of clusters) {
-    for (const operation of ["put", "get"] as const) {
+    for (const operation of OPERATIONS) {
       await measure(cluster, operation, 64, WARM_UP_MS[operation]);
     }
   }
-  for (const operation of ["put", "get"] as const) {
+  for (const operation of OPERATIONS) {
     for (const clients of CLIENTS) {
       const rounds = clusters.map((): Measured[] => []);
       for (let round = 0; round < ROUNDS; round++) {

@@ -9,6 +9,7 @@
  * Hardhat 3 and anvil are measured too if they are installed. The nodes take turns, and each one's best round counts.
  * The floor is `runTx` of the bare EVM library in this process, with the state in plain maps. It has no trie, no
  * signature and no JSON-RPC. `--quick` runs a small size, to check that the benchmark works.
+ * `QUORATE_BENCH_ROUNDS` is the number of measured rounds (3).
  */
 
 import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
@@ -23,7 +24,7 @@ import { signTransfers, tokenDeployment } from "./ethereum-transactions.ts";
 
 const IS_QUICK = process.argv.includes("--quick");
 /** The first round warms up, and does not count. */
-const ROUNDS = IS_QUICK ? 2 : 4;
+const ROUNDS = 1 + (IS_QUICK ? 1 : Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3));
 const BLOCK = 250;
 /** The number of operations of each kind in one round. */
 const COUNT = IS_QUICK ? BLOCK : 3 * BLOCK;

@@ -4,6 +4,8 @@
  * counts. Writes also go to a relay (relay.ts), which shows what the machine allows.
  *
  *     npm run bench -w bench -- zookeeper
+ *
+ * `--quick` measures only small writes with 1 and 64 connections, and leaves out the relay.
  */
 
 import { type Relay, startRelay } from "./relay.ts";
@@ -11,6 +13,7 @@ import { report, type Row } from "../report.ts";
 import { type LoadOptions, loadZooKeeper, type ZooKeeperMeasured } from "./zookeeper-load.ts";
 import { serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 
+const IS_QUICK = process.argv.includes("--quick");
 const ROUNDS = 2;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
 /**
@@ -33,15 +36,15 @@ const LOADS: readonly Load[] = [
   { operation: "get", connections: 64, pipeline: 16, valueBytes: 100 },
 ];
 
-const relay = await startRelay();
-const all: (Relay | ZooKeeperServers)[] = [relay];
+const relay = IS_QUICK ? undefined : await startRelay();
+const all: (Relay | ZooKeeperServers)[] = relay === undefined ? [] : [relay];
 try {
   for (const kind of serverKinds()) all.push(await ZooKeeperServers.start(kind));
   for (const { host, ports, pids } of all) {
     await loadZooKeeper(ports, pids, { ...WARM_UP, host, durationMs: WARM_UP_MS });
   }
   const rows: Row[] = [];
-  for (const load of LOADS) {
+  for (const load of IS_QUICK ? LOADS.slice(0, 2) : LOADS) {
     const compared = all.filter((servers) => servers !== relay || load.operation === "set");
     const best = new Map<Relay | ZooKeeperServers, ZooKeeperMeasured>();
     for (let round = 0; round < ROUNDS; round++) {

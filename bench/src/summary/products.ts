@@ -1,0 +1,162 @@
+/**
+ * Says for each product which benchmarks the summary runs, and which of their rows it shows. Where a benchmark has both
+ * a load that suits Quorate and one that does not, the summary shows both.
+ *
+ * The sizes are chosen so that all products together take less than six minutes on two cores.
+ */
+
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+import { etcdProgram, peerFile } from "@quorate/testkit/peers/installed";
+
+import type { Comparison } from "./results.ts";
+import { runBenchmark } from "./rows.ts";
+
+export interface Product {
+  readonly name: string;
+  /** Returns the name and the installed version of the system that the product is compared with. */
+  readonly peer: () => string;
+  readonly measure: () => readonly Comparison[];
+}
+
+const RATE = { unit: "/s", better: "higher" } as const;
+const MEMORY = { unit: "MB", better: "lower" } as const;
+const CPU_TIME = { unit: "µs", better: "lower" } as const;
+
+function etcd(): readonly Comparison[] {
+  const cell = runBenchmark(["etcd", "--quick"], { MS: 1000, ROUNDS: 3 });
+  const rates = (clients: number) => ({
+    ...RATE,
+    ours: cell("per s", { clients, server: "quorate" }),
+    theirs: cell("per s", { clients, server: "etcd" }),
+  });
+  return [
+    { what: "writes, 64 clients", ...rates(64), isFeatured: true },
+    { what: "writes, one client", ...rates(1) },
+  ];
+}
+
+function zooKeeper(): readonly Comparison[] {
+  const cell = runBenchmark(["zookeeper", "--quick"], { MS: 2000 });
+  const rates = (connections: number) => ({
+    ...RATE,
+    ours: cell("per s", { connections, server: "quorate" }),
+    theirs: cell("per s", { connections, server: "zookeeper" }),
+  });
+  return [
+    { what: "writes, 64 clients", ...rates(64), isFeatured: true },
+    { what: "writes, one client", ...rates(1) },
+  ];
+}
+
+function serf(): readonly Comparison[] {
+  const cell = runBenchmark(["serf"], { MS: 12_000 });
+  const both = (column: string) => ({ ours: cell(column, { agent: "quorate" }), theirs: cell(column, { agent: "serf" }) });
+  return [
+    { what: "memory of an idle agent", ...MEMORY, ...both("MB") },
+    { what: "CPU use of an idle agent", unit: "%", better: "lower", ...both("% of a core") },
+  ];
+}
+
+function chubby(): readonly Comparison[] {
+  const cell = runBenchmark(["chubby", "--quick"], { MS: 2000 });
+  // The slower of Quorate's two rows is the one that an application gets from `cell.lock`.
+  const ours = cell("pairs per s", { system: "quorate, opened each time" });
+  return [{ what: "locks taken and released, 64 clients", ...RATE, ours, theirs: cell("pairs per s", { system: "etcd" }) }];
+}
+
+function raft(): readonly Comparison[] {
+  const cell = runBenchmark(["open"], { SCALE: 0.4 });
+  const times = (callers: number) => ({
+    ...CPU_TIME,
+    ours: cell("CPU µs per command", { callers, system: "open" }),
+    theirs: cell("CPU µs per command", { callers, system: "hashicorp/raft" }),
+  });
+  return [
+    { what: "CPU time per command, 64 callers", ...times(64) },
+    { what: "CPU time per command, one caller", ...times(1) },
+  ];
+}
+
+function documents(): readonly Comparison[] {
+  const cell = runBenchmark(["hocuspocus", "--quick"], { ROUNDS: 1 });
+  const [ours, theirs] = [{ server: "one node" }, { server: "Hocuspocus" }];
+  const perEdit = (server: typeof ours): number => 1e6 / cell("edits per CPU s", server);
+  return [
+    { what: "CPU time per edit, 900 editors", ...CPU_TIME, ours: perEdit(ours), theirs: perEdit(theirs), isFeatured: true },
+    { what: "memory, 300 open documents", ...MEMORY, ours: cell("MB per process", ours), theirs: cell("MB per process", theirs) },
+  ];
+}
+
+function transactions(): readonly Comparison[] {
+  const cell = runBenchmark(["run-cost"], { MS: 700, ONLY: "one update" });
+  const times = (benchmark: string, baseline: string) => {
+    const total = (what: string): number => 1000 * (cell("client ms", { benchmark, what }) + cell("servers ms", { benchmark, what }));
+    return { ...CPU_TIME, ours: total("run"), theirs: total(baseline) };
+  };
+  return [
+    { what: "CPU time, two databases (prepare and commit)", ...times("one update in each (target 1.3)", "bare prepares and commits"), isFeatured: true },
+    { what: "CPU time, one database (commit)", ...times("one update in PostgreSQL (target 1.5)", "local transaction") },
+  ];
+}
+
+function mesh(): readonly Comparison[] {
+  const cell = runBenchmark(["mesh-cost", "--only", "memory"]);
+  return ["counters", "registers"].map((type) => {
+    return { what: `memory for 100,000 ${type}`, ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) };
+  });
+}
+
+function crdts(): readonly Comparison[] {
+  const text = runBenchmark(["crdt", "--quick", "--only", "remote"]);
+  const list = runBenchmark(["catch-up"]);
+  const yjsMs = text("Yjs", {});
+  const missed = { work: "bytes: one title changed (target: 3)" };
+  return [
+    { what: "CPU time to merge 20,000 text edits", unit: "ms", better: "lower", ours: yjsMs * text("ours/Yjs", {}), theirs: yjsMs },
+    { what: "download after one missed edit", unit: "bytes", better: "lower", ours: list("Quorate", missed), theirs: list("Yjs", missed) },
+  ];
+}
+
+function ethereum(): readonly Comparison[] {
+  const cell = runBenchmark(["ethereum-token"], { ROUNDS: 2 });
+  const times = (work: string) => ({
+    ...CPU_TIME,
+    ours: cell("CPU µs each", { work, server: "quorate" }),
+    theirs: cell("CPU µs each", { work, server: "hardhat 3" }),
+  });
+  return [
+    { what: "CPU time per token transfer", ...times("transfer, 250 in a block") },
+    { what: "CPU time per call between contracts", ...times("call between contracts") },
+  ];
+}
+
+/** Runs a program, and returns the first version number that it prints. */
+function versionFrom(program: string, ...args: readonly string[]): string {
+  return /\d+\.\d+\.\d+/.exec(execFileSync(program, args, { encoding: "utf8" }))![0];
+}
+
+function npmVersion(manifest: string): string {
+  return (JSON.parse(readFileSync(manifest, "utf8")) as { readonly version: string }).version;
+}
+
+const debianVersion = (name: string): string => versionFrom("dpkg-query", "--show", name);
+const peerVersion = (peer: string, name: string): string => npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
+const etcdPeer = (): string => `etcd ${versionFrom(etcdProgram("etcd"), "--version")}`;
+
+/** The products in the order of the table, by their names for `--only`. */
+export const PRODUCTS: Readonly<Record<string, Product>> = {
+  etcd: { name: "etcd API", peer: etcdPeer, measure: etcd },
+  zookeeper: { name: "ZooKeeper API", peer: () => `ZooKeeper ${debianVersion("zookeeper")}`, measure: zooKeeper },
+  serf: { name: "Serf agent", peer: () => `Serf ${debianVersion("serf")}`, measure: serf },
+  chubby: { name: "Chubby locks", peer: etcdPeer, measure: chubby },
+  // tools/peers.sh builds this peer from Debian 12's sources, which have this version.
+  raft: { name: "Raft library", peer: () => "hashicorp/raft 1.1.2", measure: raft },
+  documents: { name: "Documents", peer: () => `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}`, measure: documents },
+  transactions: { name: "Transactions", peer: () => "plain SQL, without recovery", measure: transactions },
+  mesh: { name: "Mesh", peer: () => `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}`, measure: mesh },
+  crdts: { name: "CRDTs", peer: () => `Yjs ${npmVersion(fileURLToPath(import.meta.resolve("yjs/package.json")))}`, measure: crdts },
+  ethereum: { name: "Ethereum node", peer: () => `Hardhat ${peerVersion("solidity", "hardhat")}`, measure: ethereum },
+};

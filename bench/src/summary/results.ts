@@ -1,0 +1,37 @@
+/** The results that the summary keeps in bench/summary.json, and the one ratio by which it compares them. */
+
+/** One quantity, measured for Quorate and for the system that it is compared with. */
+export interface Comparison {
+  /** What was measured, in words that fit on one line of the plot. */
+  readonly what: string;
+  readonly unit: string;
+  /** Whether a higher value is better, as for a rate, or a lower one, as for memory or time. */
+  readonly better: "higher" | "lower";
+  readonly ours: number;
+  readonly theirs: number;
+  /** Whether the front page shows this row too. It always shows the worst loss. */
+  readonly isFeatured?: boolean;
+}
+
+/** The outcome of one product's benchmarks. It has a date and a machine of its own, because it can be repeated alone. */
+export interface Result {
+  readonly product: string;
+  /** The system that the product is compared with, with its version. */
+  readonly peer: string;
+  readonly date: string;
+  readonly machine: string;
+  readonly comparisons: readonly Comparison[];
+}
+
+/** Returns how many times better Quorate is. Whatever the unit, a ratio above 1 is a win and one below 1 is a loss. */
+export function advantage({ better, ours, theirs }: Comparison): number {
+  return better === "higher" ? ours / theirs : theirs / ours;
+}
+
+/** Puts a ratio from {@link advantage} into words, such as "3.3× better" or "1.5× worse". */
+export function verdict(ratio: number): string {
+  const factor = Math.max(ratio, 1 / ratio);
+  // Two runs of the same benchmark differ by more than a tenth.
+  if (factor < 1.1) return "about equal";
+  return `${factor.toFixed(factor < 10 ? 1 : 0)}× ${ratio > 1 ? "better" : "worse"}`;
+}
