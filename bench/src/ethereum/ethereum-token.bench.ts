@@ -71,7 +71,8 @@ async function workOf(round: number): Promise<readonly Work[]> {
     const balance = await node.call("eth_call", balanceOf(indexes.at(-1)!), "latest");
     if (Number(balance) !== 1) throw new Error(`${node.name} has not executed all transfers`);
   };
-  const loops = Array.from({ length: COUNT / 25 }, () => ({ from, data: LOOP }));
+  // Hardhat runs these calls so quickly that fewer of them would take only a few ticks of the 10 ms CPU clock.
+  const loops = Array.from({ length: COUNT / 10 }, () => ({ from, data: LOOP }));
   return [
     queries("estimate of a transfer", "eth_estimateGas", indexes.map(transfer)),
     { name: "transfer, 250 in a block", operations: COUNT, calls: indexes.map(transfer), run },

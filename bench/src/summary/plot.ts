@@ -24,9 +24,9 @@ export function plot(results: readonly Result[]): string {
     Math.round(MARGIN + VERDICT_WIDTH + (span * Math.log(ratio / low)) / Math.log(high / low));
   const equal = xOf(1);
   const body = [
-    text(equal - 8, 24, "← Quorate is worse", "look1 title end"),
-    text(equal + 8, 24, "Quorate is better →", "look0 title"),
-    text(equal, 24 + LINE, "logarithmic scale", "axis middle"),
+    text(MARGIN, 24, "How Quorate compares (logarithmic scale)", "title"),
+    text(equal - 8, 24 + LINE, "← worse", "look1 end"),
+    text(equal + 8, 24 + LINE, "better →", "look0"),
   ];
   let y = 34 + LINE;
   for (const { product, peer, comparisons } of results) {
