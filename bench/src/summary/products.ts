@@ -104,9 +104,11 @@ function transactions(): readonly Comparison[] {
 
 function mesh(): readonly Comparison[] {
   const cell = runBenchmark(["mesh-cost", "--only", "memory"]);
-  return ["counters", "registers"].map((type) => {
-    return { what: `memory for 100,000 ${type}`, ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) };
-  });
+  const sizes = (type: string) => ({ ...MEMORY, ours: cell("MB", { type }), theirs: cell("Redis MB", { type }) });
+  return [
+    { what: "memory for 100,000 counters", ...sizes("counters") },
+    { what: "memory for 100,000 registers", ...sizes("registers") },
+  ];
 }
 
 function crdts(): readonly Comparison[] {
