@@ -77,6 +77,31 @@ test("search finds a guide, and leads by keyboard to a call with its docstring",
   await page.getByText('parseSequencer("exclusive@17/locks/backup")').waitFor();
 });
 
+test("a search for a common task lists its page for users first", async (t) => {
+  const page = await open(t, "");
+  await page.getByRole("button", { name: "Search" }).click();
+  for (const [words, expected] of [
+    ["cron", "guides/cron-job.html"],
+    ["troubleshooting", "troubleshooting.html"],
+    ["leader election", "guides/leader-election.html"],
+    ["install", "start/package.html"],
+    ["distributed lock", "guides/distributed-lock.html"],
+  ]) {
+    // Wait for the previous results to go, because they would be taken for the new ones.
+    await page.getByRole("searchbox").fill("");
+    const first = page.getByRole("option").first();
+    await first.waitFor({ state: "detached" });
+    await page.getByRole("searchbox").fill(words);
+    assert.equal((await first.getAttribute("href")).split("#")[0], BASE + expected, words);
+  }
+});
+
+test("the API reference links each error code to its entry on the troubleshooting page", () => {
+  const text = readFileSync(`${PAGES}/api/quorate.md`, "utf8");
+  assert.match(text, /`lost`: .*\]\(\.\.\/troubleshooting\.md#lost\)/);
+  assert.doesNotMatch(text, /See docs\/troubleshooting/);
+});
+
 test("each protocol of the lab runs within a page under Protocols", async (t) => {
   const page = await open(t, "protocols/raft.html");
   const shown = new Set();

@@ -21,6 +21,18 @@ const searchRoles = {
   },
 };
 
+/**
+ * Returns the weight of a section in the search results. Most visitors look for a guide, so the API reference and the
+ * pages for contributors rank lower, and a whole page about a subject ranks above a section of another page.
+ *
+ * VitePress sends this function to the browser as text, so it cannot use anything else in this file.
+ */
+function weightOf(id, _term, { titles }) {
+  const weight = titles.length === 0 ? 2 : 1;
+  if (/\/(internals|kernel|findings|CHANGELOG)\b/.test(id)) return 0.4 * weight;
+  return id.includes("/api/") ? 0.6 : weight;
+}
+
 export default {
   title: "Quorate",
   description: "Raft, Paxos, Zab, gossip, atomic commit, CRDTs and blockchains in TypeScript.",
@@ -67,8 +79,7 @@ export default {
       provider: "local",
       options: {
         detailedView: false,
-        // Rank API pages lower. Otherwise their many short entries would come before the guides in the results.
-        miniSearch: { searchOptions: { boostDocument: (id) => (id.includes("/api/") ? 0.6 : 1) } },
+        miniSearch: { searchOptions: { boostDocument: weightOf } },
       },
     },
   },
