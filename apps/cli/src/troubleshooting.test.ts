@@ -16,11 +16,13 @@ const ROOT = new URL("../../../", import.meta.url);
 const read = (file: string): string => readFileSync(new URL(file, ROOT), "utf8");
 
 const PAGE = read("docs/troubleshooting.md");
-const ANCHORS = Array.from(PAGE.matchAll(/^#+ (.*)/gm), ([, title]) =>
-  title!
-    .toLowerCase()
-    .replaceAll(/[^\w -]/g, "")
-    .replaceAll(" ", "-"),
+const ANCHORS = new Set(
+  Array.from(PAGE.matchAll(/^#+ (.*)/gm), ([, title]) =>
+    title!
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  ),
 );
 
 /** Matches the places at which the code joins two strings in the middle of a phrase. */
@@ -39,7 +41,7 @@ test("each error code has an entry, and its docstring refers to that entry", () 
   const codes = literalsOf(file, "type QuorateErrorCode");
   assert.ok(codes.includes("unavailable"));
   for (const code of codes) {
-    assert.ok(ANCHORS.includes(code), code);
+    assert.ok(ANCHORS.has(code), code);
     assert.match(read(file), new RegExp(`\`${code}\`: .* See docs/troubleshooting.md#${code}\\s`));
   }
 });
@@ -56,7 +58,7 @@ test("each reason of a ChubbyError and each exit status is explained", () => {
   );
   const failures = Object.values(EXIT).filter((status) => status !== EXIT.fine);
   assert.deepEqual(
-    failures.filter((status) => !ANCHORS.includes(`exit-status-${status}`)),
+    failures.filter((status) => !ANCHORS.has(`exit-status-${status}`)),
     [],
   );
 });
@@ -102,6 +104,6 @@ test("a command that fails points to its entry, but only in a terminal", async (
   assert.deepEqual(await pointers(false, ...unanswered), []);
   assert.deepEqual(await pointers(true, "status", "--endpoints", "no address"), []);
   for (const [, anchor] of read("apps/cli/src/main.ts").matchAll(/helpAt\("(.*?)"\)/g)) {
-    assert.ok(ANCHORS.includes(anchor!), anchor);
+    assert.ok(ANCHORS.has(anchor!), anchor);
   }
 });
