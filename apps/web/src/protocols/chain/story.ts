@@ -1,4 +1,7 @@
-/** The story of blockchains, told about proof of work: Ada pays with a coin, and then tries to spend one twice. */
+/**
+ * The story of blockchains. With proof of work, Ada pays with a coin and then spends one twice. With validators that
+ * vote, her payment is final at once.
+ */
 
 import { paymentOf } from "@quorate/specs/blockchain";
 
@@ -27,6 +30,11 @@ function card(frame: Frame<ChainView>, id: string): Card {
       row("latest hashes", ...latest.map(({ hash }) => shortOf(hash))),
     ],
   };
+}
+
+/** Leaves out the hashes, because validators never hold different blocks at the same height. */
+function validatorCard(frame: Frame<ChainView>, id: string): Card {
+  return { role: "validator", rows: card(frame, id).rows!.slice(0, 2) };
 }
 
 function pay(node: string, payee: string): Request {
@@ -68,7 +76,7 @@ const alone: Scene<ChainView> = {
       reveals: ["Ada", "blocks"],
     },
     {
-      text: "Each block has a fingerprint, its *hash*, and contains the hash of the block before it, so the blocks form a *chain*.",
+      text: "Each block has a fingerprint, its *hash*, shown here as three characters, and includes the previous block's hash, so they form a *chain*.",
       state: { n1: /blocks: 2;/ },
       reveals: ["latest hashes"],
     },
@@ -97,7 +105,11 @@ const mining: Scene<ChainView> = {
       state: { "*": /owner: Ada/ },
     },
     {
-      text: "A block only counts if its hash is unusually small, which takes a huge number of guesses, and n2 is the first to get lucky.",
+      text: "Anyone could run a thousand miners and win any vote, so the right to add a block has to cost something: computing time.",
+      state: { "*": /blocks: 0/ },
+    },
+    {
+      text: "A block only counts if its hash is unusually small, so miners keep changing a spare number in it, and n2 is the first to get lucky.",
       state: { n2: /owner: Bob; blocks: 1;/, n1: /blocks: 0/, n3: /blocks: 0/ },
     },
     {
@@ -122,6 +134,10 @@ const mining: Scene<ChainView> = {
       messages: ["*>n3 missing blocks"],
       state: { "*": /owner: Bob; blocks: 3;/ },
     },
+    {
+      text: "A recent block can thus be replaced, so Bob waits for more blocks on top of his payment, its *confirmations*, which make that less likely.",
+      state: { "*": /owner: Bob; blocks: 3;/ },
+    },
   ],
 };
 
@@ -131,7 +147,7 @@ const cheating: Scene<ChainView> = {
   run: "proof-of-work@1,nodes=3,seed=16,scenario=steady",
   steps: [
     {
-      text: "That rule can be abused, so start once more, and suppose that Ada secretly runs n1 and n2, and disconnects them.",
+      text: "Following the most work can be abused, so start once more, and suppose that Ada secretly runs n1 and n2, and disconnects them.",
       do: ["partition.both.n3"],
       state: { "*": /owner: Ada; blocks: 0/ },
     },
@@ -152,22 +168,71 @@ const cheating: Scene<ChainView> = {
       messages: ["*>n3 missing blocks"],
       state: { "*": /sister/ },
     },
+  ],
+};
+
+const voting: Scene<ChainView> = {
+  title: "Voting instead of mining",
+  run: "proof-of-stake@1,nodes=4,seed=1,scenario=steady",
+  startMs: 800,
+  cast: { n1: { at: [0.1, 0] }, n2: { at: [0.9, 0] }, n3: { at: [0.1, 1] }, n4: { at: [0.9, 1] } },
+  card: validatorCard,
+  wording,
+  steps: [
     {
-      text: "A cheat with less than half of the power tends to fall behind instead, so each further block on top of a payment, a *confirmation*, makes it safer.",
-      state: { "*": /sister; blocks: 4;/ },
+      text: "Four companies that know each other need no mining, because their servers, the *validators*, can simply vote on each block.",
+      state: { "*": /validator; coin's owner: Ada; blocks: 0/ },
+    },
+    {
+      text: "The validators take turns to propose a block, and n1 proposes one in which Ada pays Bob.",
+      do: [{ node: "n1", what: ["1", "Bob"] }],
+      messages: ["n1>n2,n3,n4 propose block 1"],
+    },
+    {
+      text: "Each checks the block and sends all the others a signed vote, its *prevote*, although we draw only those that reach n1.",
+      messages: ["n2,n3,n4>n1 prevote"],
+      state: { "*": /blocks: 0/ },
+    },
+    {
+      text: "A validator that sees prevotes from more than two thirds, here three of four, promises to stick to the block with a *precommit*.",
+      messages: ["n2,n3,n4>n1 precommit"],
+    },
+    {
+      text: "Three precommits make the block *final*: it will never be replaced, so Bob need not wait for confirmations.",
+      state: { "*": /owner: Bob; blocks: 1$/ },
+    },
+    {
+      text: "Any two groups of three share two validators, so even if one of them lies, the honest one prevents a second, conflicting block.",
+      state: { "*": /owner: Bob; blocks: 1$/ },
+    },
+    {
+      text: "When the network cuts off n4, the other three carry on, and n4 alone cannot make a fork.",
+      do: ["partition.both.n4"],
+      state: { n1: /blocks: 2$/, n2: /blocks: 2$/, n3: /blocks: 2$/, n4: /blocks: 1$/ },
+    },
+    {
+      text: "If n3 crashes as well, no block can get three votes, so the chain stops rather than risk two histories.",
+      do: ["crash.n3"],
+      state: { n1: /blocks: 2$/, n2: /blocks: 2$/, n4: /blocks: 1$/ },
+      lastsMs: 3_000,
+    },
+    {
+      text: "Once both are back, the chain continues where it stopped, and no block has been thrown away.",
+      do: ["heal", "start.n3"],
+      state: { "*": /owner: Bob; blocks: 3$/ },
     },
   ],
 };
 
 export const story: Story = {
-  scenes: [alone, mining, cheating],
+  scenes: [alone, mining, cheating, voting],
   summary: [
     "A blockchain is a list of blocks that strangers keep together. Each block contains the hash of the one before it.",
-    "With proof of work, adding a block takes computing power, so running many fake servers gains nothing.",
-    "When the chain forks, everyone follows the branch with the most work. A recent block can therefore still be replaced, and recipients wait for confirmations.",
-    "Crashes and network faults do not stop the chain, but someone with most of the computing power can undo payments.",
-    "There are other ways to decide who adds a block. In proof of stake, validators who have put up a deposit vote on each one. In proof of authority, known signers take turns.",
+    "With proof of work, adding a block takes computing power. After a fork, everyone follows the branch with the most work, so a recent block can still be replaced.",
+    "Confirmations protect against a cheat with less than half of the computing power, but not against one with more.",
+    "With voting validators, a block is final at once, provided that fewer than a third of them lie. The chain stops unless more than two thirds take part.",
+    "Voting suits organisations that know each other. Proof of stake opens it to strangers, by weighing each vote by a deposit that a cheat can lose.",
   ],
   omitted:
-    "Real payments are signed by the coin's owner, and miners earn a reward for each block. The simulator draws at random when a miner succeeds, instead of trying all the guesses.",
+    "Real payments are signed by the coin's owner, and those in a discarded block go into a later one if they are still valid. Miners earn a reward, and the simulator draws at random when one succeeds. Free play also has proof of authority, in which known signers take turns.",
 };

@@ -86,7 +86,7 @@ const locking: Scene<CellView> = {
       reveals: ["n1"],
     },
     {
-      text: "A crashed worker must not keep a lock for ever, so each worker gets a *session* that lasts only for a limited time, its *lease*.",
+      text: "A crashed worker must not keep a lock for ever, so its locks belong to a *session*, which ends when a countdown, the *lease*, runs out.",
       messages: ["n1>c1,c2 first lease"],
       reveals: ["lease", "holder's lease"],
     },
@@ -95,7 +95,7 @@ const locking: Scene<CellView> = {
       messages: ["c1>n1 KeepAlive", "n1>c1 new lease"],
     },
     {
-      text: "c1 asks for the lock, and gets it together with a *sequencer*, a number that is higher for every new holder.",
+      text: "c1 asks for the lock, and gets it with a *sequencer*, a number whose only rule is that every new holder gets a higher one.",
       do: [{ node: "c1", what: "Acquire" }],
       messages: ["c1>n1 lock, please", "n1>c1 granted"],
       state: { n1: /held by c1/, c1: /has the lock/ },
@@ -161,7 +161,7 @@ const failover: Scene<CellView> = {
       state: { n1: /master/, n2: /replica/, n3: /replica/ },
     },
     {
-      text: "Before the master grants a lock, it stores that fact on a majority of the replicas, using the Paxos protocol.",
+      text: "Before the master grants a lock, it stores that fact on a *majority*, two of the three replicas, with a protocol called Paxos.",
       do: [{ node: "c1", what: "Acquire" }],
       messages: ["n1>n2,n3 Paxos accept", "n1>c1 granted"],
       state: { c1: /has the lock/ },
@@ -173,13 +173,17 @@ const failover: Scene<CellView> = {
       lastsMs: 300,
     },
     {
-      text: "When its lease ends, c1 is in *jeopardy*: it stops using the lock, but keeps looking for a master during a *grace period*.",
+      text: "When its lease ends, c1 is in *jeopardy*: it stops using the lock, and gives it up unless it finds a master within a *grace period*.",
       state: { c1: /lease is over/ },
     },
     {
       text: "The two restart, and the replicas elect a new master, which knows from their stored data that c1 holds the lock.",
       do: ["start.n1", "start.n2"],
       state: { n2: /master; lock: held by c1/ },
+    },
+    {
+      text: "It was not c1's fault that nobody answered, so the new master restarts the countdown instead of freeing the lock.",
+      state: { n2: /held by c1/, c1: /lease is over/ },
     },
     {
       text: "c1 gets a new lease before the grace period is over, so it keeps its lock and has only noticed a delay.",
@@ -194,9 +198,9 @@ export const story: Story = {
   summary: [
     "Chubby is a lock service. Programs use it to make sure that only one of them does a job at a time.",
     "A lock belongs to a session, which lives only while KeepAlives renew its lease. A crashed holder therefore loses its lock.",
-    "A frozen holder may still act after it has lost the lock. The sequencer, also called a fencing token, lets other servers reject its writes.",
+    "A frozen holder may still act after it has lost the lock. The sequencer, also called a fencing token, lets a server reject those writes once it has seen a higher one.",
     "Chubby keeps its data on several replicas with Paxos. If the master fails, clients pause, and keep their locks if a new master appears within the grace period.",
   ],
   omitted:
-    "Chubby also stores small files, which clients cache, and a group of replicas is called a cell. Here a lease lasts 2 seconds and the grace period 3. In Google's paper, they last 12 and 45 seconds.",
+    "Chubby also stores small files, which clients cache, and a group of replicas is called a cell. A real sequencer holds the lock's name and mode as well. Here a lease lasts 2 seconds and the grace period 3. In Google's paper, they last 12 and 45 seconds.",
 };

@@ -116,7 +116,7 @@ const vectors: Scene<Copy> = {
       state: { "*": /clock: \[0, 0\]/ },
     },
     {
-      text: "A server adds one to its own counter for every write, send or receive, so Ada's pizza is stamped [1, 0].",
+      text: "A server adds one to its own counter for each write, and keeps a copy of its clock with the value, so pizza gets the *stamp* [1, 0].",
       do: [choose("Ada", "n1", "pizza")],
       messages: ["Ada>n1 pizza"],
       state: { n1: /pizza \[1, 0\]/ },
@@ -132,10 +132,14 @@ const vectors: Scene<Copy> = {
       state: { n1: /pizza \[1, 0\]/, n2: /sushi \[0, 1\]/ },
     },
     {
-      text: "n1 sends its data with its clock, now [2, 0], and n2 takes the larger of each counter and adds one to its own, which gives [2, 2].",
+      text: "Sending counts as an event too, so n1's clock goes to [2, 0], and travels to n2 together with the pizza.",
       do: [send("n1", "n2")],
+      state: { n1: /clock: \[2, 0\]/, n2: /clock: \[0, 1\]/ },
+    },
+    {
+      text: "n2 takes the larger of each counter from [2, 0] and its own [0, 1], which gives [2, 1], and then counts the receipt: [2, 2].",
       messages: ["n1>n2 pizza"],
-      state: { n1: /clock: \[2, 0\]/, n2: /clock: \[2, 2\]/ },
+      state: { n2: /clock: \[2, 2\]/ },
     },
     {
       text: "Because the two writes are concurrent, n2 keeps both as *siblings*, and leaves the choice to the app.",
@@ -143,7 +147,7 @@ const vectors: Scene<Copy> = {
     },
     {
       title: "Settling the conflict",
-      text: "Bob sees both and settles on curry, whose stamp [2, 3] is behind neither of them in any place, so it replaces both.",
+      text: "Bob sees both and settles on curry, which replaces them, because its stamp [2, 3] is at least as high as theirs in both places.",
       do: [choose("Bob", "n2", "curry")],
       messages: ["Bob>n2 curry"],
       state: { n2: /lunch: curry \[2, 3\]$/ },
@@ -168,10 +172,10 @@ export const story: Story = {
   summary: [
     "A timestamp cannot tell whether one writer had seen another's write, so keeping the latest one silently loses data.",
     "A vector clock has one counter per server. A server increases its own for each event, and takes the larger of each counter when it receives a message.",
-    "If no counter of one stamp is higher than in another, the first event happened before the second, and the newer write may replace the older.",
+    "If stamp B is at least as high as stamp A in every place, then write A happened before write B, and B may replace it.",
     "If each stamp is ahead somewhere, the writes are concurrent. Vector clocks detect that conflict, but the application has to resolve it.",
-    "Lost messages and wrong wall clocks do no harm, but a server must remember its counter across a crash.",
+    "Lost messages and a wrong time of day do no harm, but a server must remember its counter across a crash.",
   ],
   omitted:
-    "In the quizzes, each server stores the value in both ways at once, by timestamp and as siblings, so that you can compare them. To find the siblings, the real code uses a compact relative of vector clocks, called dotted version vectors.",
+    "In the quizzes, each server stores the value both by timestamp and as siblings, so that you can compare them. One counter per server cannot separate two people who write through the same server, so the real code also records what each writer had read (dotted version vectors).",
 };

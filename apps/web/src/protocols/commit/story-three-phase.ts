@@ -26,7 +26,7 @@ const alone: Scene<CommitView> = {
   steps: [
     {
       text: "Ada wants a flight, a hotel and a car, all three or none, and such an all-or-nothing change is a *transaction*.",
-      state: { n1: /open/ },
+      state: { n1: /undecided/ },
     },
     {
       text: "If one server holds all the bookings, it can simply *commit* them, which makes them permanent, or *abort*, which undoes them.",
@@ -54,7 +54,7 @@ const twoPhases: Scene<CommitView> = {
       reveals: ["data"],
     },
     {
-      text: "If the coordinator crashes now, they are *blocked* until it returns, because for all they know it may have committed.",
+      text: "If the coordinator crashes now, they are *blocked* until it returns, because none of them knows whether it decided to commit or to abort.",
       do: ["crash.n1"],
       messages: ["n2,n3,n4>n1 inquire ✕"],
       state: PREPARED,
@@ -85,7 +85,7 @@ const threePhases: Scene<CommitView> = {
       state: { "*": /pre-committed/ },
     },
     {
-      text: "The coordinator commits only after they have confirmed this, so a commit can never take them by surprise.",
+      text: "The coordinator waits for their confirmations before it commits, so nobody commits while a running participant is merely prepared.",
       messages: ["n2,n3,n4>n1 pre-committed"],
       state: { n1: /status: committed/ },
     },
@@ -124,7 +124,7 @@ const takingOver: Scene<CommitView> = {
       state: { n2: /status: committed/ },
     },
     {
-      text: "So all three commit without the coordinator, whereas if nobody had been pre-committed, they could safely have aborted.",
+      text: "So all three commit and unlock, without the coordinator.",
       messages: ["n2>n3,n4 commit"],
       state: {
         n1: /crashed/,
@@ -132,6 +132,10 @@ const takingOver: Scene<CommitView> = {
         n3: /status: committed/,
         n4: /status: committed/,
       },
+    },
+    {
+      text: "Had none of them been pre-committed, the coordinator could not have committed yet, so they could safely have aborted.",
+      state: { n1: /crashed/, n2: /data: free/ },
     },
   ],
 };
@@ -154,7 +158,11 @@ const splitting: Scene<CommitView> = {
       state: { n4: /prepared/ },
     },
     {
-      text: "Each side takes the other's silence for a crash, so the car aborts while the rest commit, and the transaction is broken.",
+      text: "The car server takes the silence for a crash of all the others, and since it is not pre-committed, it aborts.",
+      state: { n4: /aborted/ },
+    },
+    {
+      text: "The others take the car server for crashed and commit without it, so Ada has a flight and a hotel, but no car.",
       state: { n2: /status: committed/, n3: /status: committed/, n4: /aborted/ },
     },
   ],
@@ -166,7 +174,7 @@ const quorums: Scene<CommitView> = {
   run: "three-phase@1,nodes=4,quorum=1,seed=1,scenario=steady",
   steps: [
     {
-      text: "The cure is to let only a *quorum* decide, which here means two of the three participants, so we try once more.",
+      text: "So we try again, and let only a *quorum* decide: more than half of the participants, which only one side of a split can have.",
       do: [BEGIN],
       messages: ["n2,n3,n4>n1 yes"],
       state: PREPARED,
@@ -196,7 +204,7 @@ export const story: Story = {
   scenes: [alone, twoPhases, threePhases, takingOver, splitting, quorums],
   summary: [
     "Two-phase commit blocks when its coordinator crashes. Three-phase commit adds a pre-commit between the votes and the commit.",
-    "If the coordinator crashes, a participant takes over. It commits if someone is pre-committed, and aborts if nobody is.",
+    "If the coordinator crashes, a participant takes over. If someone is pre-committed, it pre-commits the rest and then commits. If nobody is, it aborts.",
     "That is only safe if a silent server has really crashed. When the network splits, the two sides can decide differently.",
     "Requiring a quorum prevents this, but then the side without a quorum blocks. No protocol avoids both problems.",
   ],

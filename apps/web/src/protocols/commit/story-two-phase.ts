@@ -20,7 +20,7 @@ const alone: Scene<CommitView> = {
   steps: [
     {
       text: "Ada sends Bob $10, so the bank has to make two changes: take $10 from her account, and add $10 to his.",
-      state: { n1: /status: open/ },
+      state: { n1: /status: undecided/ },
     },
     {
       text: "One server can *commit* both changes, which makes them permanent, in a single write, and such an all-or-nothing group is a *transaction*.",
@@ -38,12 +38,12 @@ const problem: Scene<CommitView> = {
   steps: [
     {
       text: "Now suppose that Ada and Bob use different banks, and each bank can commit only its own half.",
-      state: { n2: /open/, n3: /open/ },
+      state: { n2: /undecided/, n3: /undecided/ },
     },
     {
-      text: "If Ada's bank went ahead while Bob's bank crashed, her $10 would simply vanish.",
+      text: "Bob's bank may crash at any moment, so Ada's bank cannot just go ahead, or her $10 could vanish.",
       do: ["crash.n3"],
-      state: { n2: /open/, n3: /crashed.*open/ },
+      state: { n2: /undecided/, n3: /crashed.*undecided/ },
     },
   ],
 };
@@ -72,8 +72,12 @@ const committing: Scene<CommitView> = {
       reveals: ["data"],
     },
     {
-      text: "Each bank votes yes, which is a promise to follow the coordinator, and with all votes in, the coordinator records the decision on its disk.",
+      text: "Each bank votes yes, which is a promise that it can commit later, even after a crash, and will do as it is told.",
       messages: ["n2,n3>n1 yes"],
+      state: { n2: /prepared/, n3: /prepared/ },
+    },
+    {
+      text: "Because all votes are yes, the coordinator decides to commit, and writes that on its disk before it tells anyone.",
       state: { n1: /committed/, n2: /prepared/, n3: /prepared/ },
     },
     {
@@ -103,7 +107,7 @@ const refusing: Scene<CommitView> = {
       state: { n2: /prepared/, n3: /aborted/ },
     },
     {
-      text: "It votes no, and a single no, or a vote that never arrives, is enough to abort the whole transaction.",
+      text: "Bob's bank votes no, and a single no, or a vote that never arrives, makes the coordinator abort the whole transaction.",
       messages: ["n2>n1 yes", "n3>n1 no"],
       state: { n1: /aborted/ },
     },
@@ -148,7 +152,7 @@ const blocking: Scene<CommitView> = {
       text: "When the coordinator restarts and is asked again, it looks for a decision on its disk.",
       do: ["start.n1"],
       messages: ["n2,n3>n1 inquire"],
-      state: { n1: /coordinator; status: open/ },
+      state: { n1: /coordinator; status: undecided/ },
     },
     {
       text: "It finds none, so no bank can have committed, and it safely tells both to abort.",
@@ -164,8 +168,8 @@ export const story: Story = {
     "Two-phase commit makes a transaction take effect on all of its servers, or on none.",
     "In phase one, each participant saves its changes, keeps its locks, and votes. After a yes, it may no longer decide alone.",
     "In phase two, the coordinator commits if all voted yes, and aborts otherwise. It writes a commit to its disk before it tells anyone.",
-    "A server that crashes continues from its disk, so the outcome is the same everywhere.",
-    "While the coordinator is down, participants that voted yes are blocked. That is why real systems replicate the coordinator, for example with Raft.",
+    "A participant that crashes after its yes finds the prepared change on its disk, and asks the coordinator for the outcome.",
+    "While the coordinator is down, participants that voted yes are blocked. That is why some systems keep its decision on several servers, so that another can take over.",
   ],
   omitted:
     "The simulator runs the real protocol, but its servers hold no accounts, and data that is shown as locked stands for a participant that is waiting for the decision. In the quizzes, the coordinator is n1, and there are three participants.",

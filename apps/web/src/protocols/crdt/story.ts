@@ -88,13 +88,13 @@ const list: Scene<CartView> = {
       state: { "*": /list: bread, milk, tea;/ },
     },
     {
-      text: "A data type whose merge gives the same result in any order, even with repeats, is a conflict-free replicated data type, or *CRDT*.",
+      text: "Changes may arrive in any order, or twice, with the same result, which makes this list a conflict-free replicated data type, or *CRDT*.",
       state: { "*": /list: bread, milk, tea;/ },
       lastsMs: 200,
     },
     {
       title: "When edits collide",
-      text: "The hard case is a real disagreement: offline again, Ada removes the milk, while Bob adds milk once more.",
+      text: "The hard case is a disagreement: offline again, Ada removes the milk, while Bob adds it again, although his list already shows it.",
       do: ["partition.both.n2", edit("n1", "remove", "milk"), edit("n2", "add", "milk")],
       state: { n1: /list: bread, tea;/, n2: /milk/ },
       lastsMs: 50,
@@ -141,7 +141,7 @@ const text: Scene<TextView> = {
       lastsMs: 50,
     },
     {
-      text: "The merge keeps both edits, which shows the limit of CRDTs: the replicas always agree, but the result need not make sense.",
+      text: "The merge keeps both 10 and 11, which shows the limit of CRDTs: the replicas end up equal, but the result need not make sense.",
       do: ["heal"],
       messages: ["n1>n2 edits", "n2>n1 edits"],
       state: { "*": /Meet at 1011/ },
@@ -152,11 +152,11 @@ const text: Scene<TextView> = {
 export const story: Story = {
   scenes: [alone, list, text],
   summary: [
-    "With a CRDT, every replica accepts changes at once, even offline. There is no leader and no vote.",
+    "With a CRDT, every replica accepts changes at once, even offline, without asking any other.",
     "Replicas exchange their changes later. Those that have the same changes have the same value, in whatever order the changes arrived.",
     "Each data type has a fixed rule for changes that collide: in this set an addition beats a removal, a counter adds up, and text keeps both insertions.",
     "A lost message or a broken network only delays the merge. Until then, the replicas show different values.",
-    'A merge cannot enforce a rule such as "sell this seat only once". For that, servers have to agree first, as in Raft.',
+    'A merge cannot enforce a rule such as "sell this seat only once". For that, servers have to agree before they answer, which the story of Raft explains.',
   ],
   omitted:
     'The message "what I have" holds one counter per replica, and the quizzes call it a version vector or a state vector. They also show tombstones: deleted characters whose ids are kept, because other edits may refer to them.',

@@ -16,7 +16,7 @@ function card(frame: Frame<GossipView>, id: string): Card {
   return {
     role: "server",
     rows: [
-      { label: "thinks n3 is", items: [{ text: state, tone }] },
+      ...(id === "n3" ? [] : [{ label: "thinks n3 is", items: [{ text: state, tone }] } as const]),
       row("n3's incarnation", incarnation),
     ],
   };
@@ -69,11 +69,11 @@ const detecting: Scene<GossipView> = {
   card,
   steps: [
     {
-      text: "Each server keeps its own list of who is running, so let us watch what three servers believe about one of them, n3.",
-      state: { "*": /is: alive/ },
+      text: "Servers also use gossip to track which of them are running, so let us watch what n1 and n2 believe about n3.",
+      state: { n1: /is: alive/, n2: /is: alive/ },
     },
     {
-      text: "Once a second, each server picks one other and sends it a *ping*, which is answered with an *ack*.",
+      text: "Once a second, each server asks one other whether it is there, with a *ping*, and the answer is called an *ack*.",
       messages: ["n1>n3 ping", "n3>n1 ack"],
     },
     {
@@ -88,7 +88,7 @@ const detecting: Scene<GossipView> = {
     {
       text: "n2 gets through and passes the ack back, so one broken link causes no false alarm.",
       messages: ["n2>n3 ping", "n3>n2 ack", "n2>n1 ack"],
-      state: { "*": /is: alive/ },
+      state: { n1: /is: alive/, n2: /is: alive/ },
     },
     {
       title: "A false alarm",
@@ -103,15 +103,15 @@ const detecting: Scene<GossipView> = {
       state: { n2: /is: suspect/ },
     },
     {
-      text: "n3 wakes up, hears the rumour, and raises its *incarnation*, a counter that only n3 itself may increase.",
+      text: "n3 wakes up and hears the rumour, and to deny it, raises its *incarnation*, a counter that only n3 itself may increase.",
       do: ["resume.n3"],
-      state: { n3: /alive; n3's incarnation: 2/, n1: /suspect; n3's incarnation: 1/ },
+      state: { n3: /incarnation: 2/, n1: /suspect; n3's incarnation: 1/ },
       reveals: ["n3's incarnation"],
     },
     {
-      text: "News with a higher incarnation is newer, so n3's denial beats the suspicion everywhere.",
+      text: "It announces that it is alive, and this denial beats the suspicion everywhere, because a higher incarnation means newer news.",
       messages: ["n3>n1,n2 n3 is alive"],
-      state: { "*": /alive; n3's incarnation: 2/ },
+      state: { n1: /alive; n3's incarnation: 2/, n2: /alive; n3's incarnation: 2/ },
     },
     {
       title: "A real crash",
@@ -135,7 +135,7 @@ export const story: Story = {
     "The number of servers that know multiplies in each round, so ten times as many servers need only a few more rounds.",
     "Servers find crashes by pinging each other, directly and then through others. A silent server is first suspected, and later declared dead.",
     "A suspect that is still running clears its name with a higher incarnation.",
-    "Servers can disagree for a while, and a long freeze looks like a crash. So gossip must not decide who holds a lock.",
+    "Servers can disagree for a while, and a long freeze looks like a crash. So do not use gossip for a question that must have exactly one answer, such as who gets the last seat.",
   ],
   omitted:
     "This way of detecting crashes is called SWIM. The story drew only the messages that each step was about. A server stops passing on a piece of news after a few repeats, and now and then two servers compare their whole lists.",

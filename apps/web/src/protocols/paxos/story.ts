@@ -89,11 +89,15 @@ const choosing: Scene<PaxosView> = {
       reveals: ["role"],
     },
     {
-      text: "Any server may also act as a *proposer*, which tries to get a lunch chosen, and n1 goes first.",
+      text: "A simple vote could end with one vote each for three lunches, so acceptors need a safe way to change their minds.",
+      state: { "*": /acceptor.*lunch: empty/ },
+    },
+    {
+      text: "A server that tries to get a lunch chosen is a *proposer*, and n1 goes first, while it also remains an acceptor.",
       state: { n1: /proposer/, n2: /acceptor/, n3: /acceptor/ },
     },
     {
-      text: "Proposers may compete, so each attempt has a unique number, its *ballot*, and n1 uses 1.n1, which means round 1 of n1.",
+      text: "Each attempt has a unique number, its *ballot*, here 1.n1: round 1, with the proposer's name to break ties.",
       state: { n1: /proposer; promised: 1.n1/ },
     },
     {
@@ -110,7 +114,7 @@ const choosing: Scene<PaxosView> = {
     },
     {
       title: "Phase 2: proposing a value",
-      text: "With promises from a majority and no lunch reported, n1 is free to propose anything, so it takes Ada's pizza.",
+      text: "With promises from a majority and no lunch reported, n1 may propose anything, so it takes Ada's pizza and accepts it itself.",
       do: ["sever.n1.n3", "sever.n3.n1", suggest("Ada", "n1", "pizza")],
       messages: ["Ada>n1 pizza?"],
       state: { n1: /lunch: pizza;/ },
@@ -138,11 +142,16 @@ const choosing: Scene<PaxosView> = {
       state: { n2: /promised: 2.n3/, n3: /proposer.*lunch: empty/ },
     },
     {
-      text: "n2 promises and reports its pizza, and this is no luck, because any two majorities have a server in common.",
+      text: "n2 promises and reports its pizza, and n3 must adopt it, because it may already have been chosen.",
       messages: ["n2>n3 promise, have pizza"],
+      state: { n3: /lunch: pizza/ },
     },
     {
-      text: "A proposer must take over the reported lunch, or the one from the highest ballot if there are several, so n3 proposes pizza.",
+      text: "A chosen lunch is always reported, because the majority that accepted it and the majority that promises have a server in common.",
+      state: { n2: /promised: 2.n3; lunch: pizza; from ballot: 1.n1/ },
+    },
+    {
+      text: "So n3 proposes pizza, and if several lunches had been reported, it would take the one from the highest ballot.",
       messages: ["n3>n2 accept pizza"],
       state: { n2: /lunch: pizza.*from ballot: 2.n3/ },
     },
@@ -152,11 +161,15 @@ const choosing: Scene<PaxosView> = {
       state: { n3: /lunch: pizza ✓/ },
     },
     {
-      text: "Bob's sushi can only become the next lunch, for which n3 reuses its promises and skips the prepare, a shortcut known as *Multi-Paxos*.",
+      text: "That decision never changes, so Bob's sushi has to go into a second decision, about the next lunch.",
       do: [suggest("Bob", "n3", "sushi")],
       messages: ["Bob>n3 sushi?", "n3>n2 accept sushi"],
       state: { n2: /lunch: pizza ✓.*next lunch: sushi/ },
       reveals: ["Bob"],
+    },
+    {
+      text: "n3 needed no new prepare, because its promises cover all later lunches too, a shortcut known as *Multi-Paxos*.",
+      state: { n2: /promised: 2.n3.*next lunch: sushi/ },
     },
   ],
 };
@@ -180,9 +193,9 @@ const competing: Scene<PaxosView> = {
       state: { n1: /lunch: pizza;/, n2: /lunch: empty/ },
     },
     {
-      text: "n3 assumes that n1 has crashed, and gets n2's promise for ballot 2.n3, with no lunch reported.",
+      text: "n1 gets no answers and gives up, while n3 takes over and gets n2's promise for ballot 2.n3, with no lunch reported.",
       messages: ["n3>n2 prepare 2.n3", "n2>n3 promise"],
-      state: { n2: /promised: 2.n3; lunch: empty/ },
+      state: { n1: /acceptor/, n2: /promised: 2.n3; lunch: empty/ },
     },
     {
       text: "So n3 is free to propose Bob's sushi, and sushi is chosen.",

@@ -172,8 +172,13 @@ const cluster: Scene<LogView> = {
       lastsMs: 350,
     },
     {
-      text: "n3's timer runs out first, but n2 refuses, because a server never supports a candidate whose log is behind its own.",
-      messages: ["n3>n2 could I win?", "n2>n3 no"],
+      text: "n3's timer runs out first, and before it starts a new term, it asks whether it could win.",
+      messages: ["n3>n2 could I win?"],
+      state: { n3: /candidate; term: 1/ },
+    },
+    {
+      text: "n2 says no, because n3 lacks the sushi, and a server never supports a candidate whose log is behind its own.",
+      messages: ["n2>n3 no"],
       state: { n2: /follower; term: 1/ },
     },
     {
@@ -206,7 +211,11 @@ const cluster: Scene<LogView> = {
       state: { n1: /leader; term: 3.*sushi ✓$/, n2: /curry$/ },
     },
     {
-      text: "When the network recovers, n2 makes its log match the new leader's and drops the curry, so Ada has to order it again.",
+      text: "n2 has not heard of this and still calls itself leader, which does no harm, because it cannot commit anything alone.",
+      state: { n1: /leader; term: 3/, n2: /leader; term: 2.*curry$/ },
+    },
+    {
+      text: "When the network recovers, n2 copies the new leader's log and drops the curry, and Ada, who never got a confirmation, has to try again.",
       do: ["heal"],
       messages: ["n1>n2 heartbeat"],
       state: { n2: /follower; term: 3.*sushi ✓$/ },
@@ -231,5 +240,5 @@ export const story: Story = {
     "An unconfirmed entry may be kept or dropped. Without a majority, nothing new is committed.",
   ],
   omitted:
-    "The story left out two details. Before every election, a candidate asks whether it could win (the pre-vote), which you saw only when n3 tried. And each new leader adds an empty entry, called a no-op, to its log.",
+    "A candidate asks whether it could win (the pre-vote) before every election, not only where you saw it. A log is behind if its last entry has an older term, or the same term and an earlier position. The quizzes also show an empty entry, the no-op, with which a new leader commits what it has inherited.",
 };

@@ -110,7 +110,7 @@ const alone: Scene<ServerView> = {
     },
     {
       title: "Whose turn is it?",
-      text: "To take a *lock* on the job, A creates another ephemeral znode in /lock, and ZooKeeper adds the next free number to its name.",
+      text: "The right to do the job is a *lock*, and A asks for it with another ephemeral znode, in /lock, to whose name ZooKeeper adds the next number.",
       do: [tell("A", "lock")],
       messages: ["A>n1 create"],
       state: { n1: /lock: A-0/ },
@@ -127,7 +127,7 @@ const alone: Scene<ServerView> = {
       state: { n1: /A-0, B-1/, B: /waiting/ },
     },
     {
-      text: "Rather than ask again and again, B sets a *watch* on the znode ahead of it, which is a request to be told once when it changes.",
+      text: "Rather than ask again and again, B sets a *watch* on A's znode, so ZooKeeper will notify B the next time that it changes.",
       messages: ["B>n1 watch"],
       state: { B: /watches: A-0/ },
       reveals: ["watches"],
@@ -157,9 +157,13 @@ const alone: Scene<ServerView> = {
       state: { n1: /members: A, C; \/lock: C-2/, C: /has the lock/ },
     },
     {
-      text: "When B wakes up, it briefly believes that it still has the lock, so whatever the lock protects should refuse writes with an older number.",
+      text: "When B wakes up, it briefly believes that it still has the lock, so two workers may act at once.",
       do: [tell("B", "resume")],
       state: { B: /has the lock/, C: /has the lock/ },
+    },
+    {
+      text: "To be safe, workers send their number with each write, so that a database which has seen C's 2 can refuse B's 1.",
+      state: { n1: /lock: C-2/, B: /has the lock/ },
     },
   ],
 };
@@ -187,7 +191,7 @@ const ensemble: Scene<ServerView> = {
       messages: ["n3>n1,n2 proposal", "n1,n2>n3 saved"],
     },
     {
-      text: "Once a majority has saved a write, it is final and every server applies it, and this protocol is called *Zab*.",
+      text: "Once a *majority*, two of the three servers, has saved a write, it is final and all apply it, and this protocol is called *Zab*.",
       state: { "*": /lock: A-0/, A: /has the lock/ },
     },
     {
@@ -197,12 +201,17 @@ const ensemble: Scene<ServerView> = {
       state: { A: /has the lock; connected to: n[23]/, n3: /lock: A-0/ },
     },
     {
-      text: "Later n1 is back, and the leader crashes instead, so writes have to wait.",
-      do: ["start.n1", "crash.n3"],
-      state: { n1: /no leader/, n2: /no leader/ },
+      text: "n1 restarts, and catches up with the leader.",
+      do: ["start.n1"],
+      state: { n1: /follower; \/lock: A-0/, n3: /^leader/ },
     },
     {
-      text: "The other two are a majority, so they elect the one with the newest data, and nothing that was final is lost.",
+      text: "Now the leader crashes, so writes have to wait.",
+      do: ["crash.n3"],
+      state: { n1: /no leader; \/lock: A-0/, n2: /no leader; \/lock: A-0/ },
+    },
+    {
+      text: "The other two are a majority, so they elect a server that has the newest data, and nothing that was final is lost.",
       messages: ["n1>n2 election", "n2>n1 election"],
       state: { n2: /^leader; \/lock: A-0/, n1: /follower; \/lock: A-0/ },
     },
@@ -213,7 +222,7 @@ export const story: Story = {
   scenes: [alone, ensemble],
   summary: [
     "ZooKeeper keeps a tree of small files, called znodes, from which programs build member lists, locks and leader elections.",
-    "An ephemeral znode disappears when its owner's session ends, so a crashed program cleans up after itself.",
+    "An ephemeral znode disappears when its owner's session ends, so a crashed program leaves no stale entry behind.",
     "A watch tells a client once that a znode has changed. Numbered znodes and watches together make a fair queue for a lock.",
     "A frozen client can lose its lock without knowing it, so the protected resource should check the lock's number.",
     "The servers replicate every write through a leader, using Zab. They keep working while a majority of them runs.",
