@@ -132,7 +132,7 @@ const vectors: Scene<Copy> = {
       state: { n1: /pizza \[1, 0\]/, n2: /sushi \[0, 1\]/ },
     },
     {
-      text: "Sending counts as an event too, so n1's clock goes to [2, 0], and travels to n2 together with the pizza.",
+      text: "Sending counts too, so before n1 sends n2 its pizza and its clock, it raises that clock to [2, 0].",
       do: [send("n1", "n2")],
       state: { n1: /clock: \[2, 0\]/, n2: /clock: \[0, 1\]/ },
     },
