@@ -40,7 +40,8 @@ jobs:
         run: |
           registry=$(npm config get registry)
           echo "${registry#https:}:_authToken=\${NPM_TOKEN}" >> ~/.npmrc
-          npm run release
+          # npm refuses provenance for a package's first version unless the access is stated.
+          npm run release -- --access public
 
   image:
     name: Publish the image

@@ -49,3 +49,7 @@ test("the scripts and files that the workflows use exist", () => {
     assert.ok(text.includes(file) && fs.existsSync(path.join(ROOT, file)), file);
   }
 });
+
+test("the first release states its access, without which npm refuses provenance", () => {
+  assert.match(read(".github/workflows/release.yml"), /^ +npm run release -- --access public$/m);
+});
