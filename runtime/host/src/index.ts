@@ -32,7 +32,7 @@ export {
 } from "./group/group.ts";
 export { addProcessMetrics, type NodeMetrics } from "./metrics.ts";
 export { type GroupOptions, type NodeEvent } from "./group/hosted-group.ts";
-export { rejectDirectory, setAsideIfRejected } from "./members/disk-standing.ts";
+export { markReplacement, rejectDirectory, setAsideIfRejected } from "./members/disk-standing.ts";
 export { RecordedDisks } from "./members/known-disks.ts";
 export { memberAddress } from "./members/membership.ts";
 export { clusterIdOf, recoveredToken } from "./cluster-id.ts";

@@ -123,13 +123,17 @@ test("a node waits until it is added, and then has the settings of the cluster",
     members: [founder, self],
     services: ["etcd", "serf"],
     kept: { keyspaces: [], accessFlags: [] },
+    hasEntries: false,
     consensus: new Map([["etcd", "paxos"]]),
   });
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-join-"));
   t.after(() => fs.rmSync(directory, { recursive: true, force: true }));
   assert.equal(readSavedCluster(directory), undefined);
   saveCluster(directory, cluster);
-  assert.deepEqual({ ...readSavedCluster(directory), kept: cluster.kept }, cluster);
+  assert.deepEqual(
+    { ...readSavedCluster(directory), kept: cluster.kept, hasEntries: false },
+    cluster,
+  );
   fs.writeFileSync(path.join(directory, "cluster.json"), "{");
   assert.throws(
     () => readSavedCluster(directory),

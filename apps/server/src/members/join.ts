@@ -41,6 +41,8 @@ export interface JoinOptions extends WaitOptions {
 
 export interface JoinedCluster extends SavedCluster {
   readonly kept: KeptSettings;
+  /** Whether the member that answered has log entries, which proves that the cluster has been founded. */
+  readonly hasEntries: boolean;
 }
 
 /** Timeout for a request that changes the members. */
@@ -197,6 +199,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
     services: services.map(({ name }) => name),
     consensus,
     kept: keptOf(report.groups, report.accessFlags),
+    hasEntries: report.groups.some(({ lastIndex }) => lastIndex > 0),
   };
 }
 

@@ -1,17 +1,18 @@
 /** Runs before a node starts, and makes it join or rejoin an existing cluster if its settings ask for that. */
 
-import { HostError, setAsideIfRejected } from "@quorate/host";
+import { clusterIdOf, HostError, markReplacement, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
 import { DataDirectory } from "@quorate/storage";
 
 import { servicesNamed } from "../catalogue.ts";
 import { PEER } from "../ports.ts";
-import { withKept } from "../settings/kept-settings.ts";
+import { saveKept, withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
 import { memberRequestTls } from "../tls.ts";
 import { join, type JoinOptions } from "./join.ts";
 import { type WaitOptions } from "./persist.ts";
 import { membersOfOtherCluster } from "./rejoin.ts";
+import { saveCluster, type SavedCluster } from "./saved-cluster.ts";
 
 /** Timeout for a member's answer. */
 const ASK_MS = 1500;
@@ -44,10 +45,48 @@ export async function findPlace(
   const joinAs = settings.joinAs || undefined;
   const cluster = await join({ self, contacts, request, mayRejoin, joinAs, ...waiting });
   if (cluster === undefined) return undefined;
-  return {
-    ...withKept(joined(settings, cluster), cluster.kept, "the cluster"),
-    joinedCluster: cluster,
-  };
+  const placed = withKept(joined(settings, cluster), cluster.kept, "the cluster");
+  if (cluster.hasEntries && isFounderWithJoin(given) && !(await hasData(given))) {
+    await prepareReplacement(placed, cluster);
+  }
+  return { ...placed, joinedCluster: cluster };
+}
+
+/**
+ * Creates the data directory of a founder that has heard from its cluster, and marks it as the replacement for a lost one.
+ *
+ * Founders with empty disks accept each other as a new cluster if no other member objects in time. A replacement never
+ * does that, so the data is safe even if the member that has just answered stops now.
+ */
+async function prepareReplacement(
+  { name, dataDir, founders, clusterToken, kept }: CompleteSettings,
+  cluster: SavedCluster,
+): Promise<void> {
+  const names = founders.map((founder) => founder.name);
+  const clusterId = clusterIdOf(names, clusterToken);
+  const directory = await DataDirectory.open({ path: dataDir, clusterId, nodeId: name });
+  try {
+    markReplacement(dataDir);
+    saveKept(dataDir, kept);
+    saveCluster(dataDir, cluster);
+  } finally {
+    await directory.close();
+  }
+}
+
+/**
+ * Whether the node is an initial member that was given `--join` as well as `--cluster`, so that it never founds a second
+ * cluster after losing its disk.
+ */
+function isFounderWithJoin(settings: CompleteSettings): boolean {
+  const { membership, cluster, listeners } = settings;
+  return (
+    membership === "joining" && cluster.length > 1 && listeners === undefined && canRejoin(settings)
+  );
+}
+
+async function hasData({ dataDir }: CompleteSettings): Promise<boolean> {
+  return (await DataDirectory.identityOf(dataDir)) !== undefined;
 }
 
 /**
@@ -75,13 +114,11 @@ async function readyToRejoin(
   // Skip the search for the cluster if the node runs with etcd's or ZooKeeper's flags. Such a node cannot query the
   // other members' HTTP ports, and its start command has already found the cluster.
   if (settings.listeners !== undefined) return settings;
-  const hasData = (await DataDirectory.identityOf(dataDir)) !== undefined;
-  // An initial member can be given `--join` as well as `--cluster`, so that it never founds a second cluster after
-  // losing its disk. While it has its data it must not wait for the others, because after a power cut all would wait.
-  if (hasData && membership === "joining" && settings.cluster.length > 1) {
-    return { ...settings, membership: "founder" };
+  if (await hasData(settings)) {
+    // A founder that has its data must not wait for the others to answer, because after a power cut all would wait.
+    return isFounderWithJoin(settings) ? { ...settings, membership: "founder" } : settings;
   }
-  if (hasData || membership === "joining") return settings;
+  if (membership === "joining") return settings;
   const contacts = await membersOfOtherCluster(settings, request);
   return contacts.length === 0 ? settings : { ...settings, join: contacts, membership: "joining" };
 }
