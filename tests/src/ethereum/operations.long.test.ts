@@ -4,7 +4,8 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { quorate } from "@quorate/testkit/node-process";
+import { COMMAND, quorate } from "@quorate/testkit/node-process";
+import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 import { change } from "../node/member-commands.ts";
@@ -32,19 +33,16 @@ test("a cluster that serves only a chain gets a new member, and continues from t
     await cluster.takesPart("n2", "voters");
     const second = await blockAt("n2", 2);
 
+    // The backup goes through standard output and input, which can be read only once. consortium.long.test.ts uses a file.
     const file = path.join(cluster.directory, "backup");
-    const saved = await quorate("backup", file, "--endpoints", cluster.http("n2"));
-    const [, height] = /ethereum up to block (\d+)/.exec(saved.stdout) ?? assert.fail(saved.stderr);
+    const redirected = (redirection: "<" | ">", ...words: readonly string[]) =>
+      run("sh", ["-c", `"$@" ${redirection} "$0"`, file, process.execPath, COMMAND, ...words]);
+    const saved = await redirected(">", "backup", "-", "--endpoints", cluster.http("n2"));
+    const [, height] = /ethereum up to block (\d+)/.exec(saved.stderr) ?? assert.fail(saved.stderr);
     await cluster.killAll();
     fs.rmSync(cluster.dataDir("n1"), { recursive: true });
-    const members = ["--cluster", `n1=${cluster.peer("n1")}`];
-    const restored = await quorate(
-      "restore",
-      file,
-      "--data-dir",
-      cluster.dataDir("n1"),
-      ...members,
-    );
+    const place = ["--data-dir", cluster.dataDir("n1"), "--cluster", `n1=${cluster.peer("n1")}`];
+    const restored = await redirected("<", "restore", "-", ...place);
     assert.match(restored.stdout, /needs --chain bft .*--empty-block-period 1\./, restored.stderr);
 
     await cluster.start("n1");

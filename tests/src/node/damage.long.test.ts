@@ -187,6 +187,9 @@ test("without a good copy only that key fails, by its name, and backup and recov
     const refused = await command(cluster, "n1", "backup", file);
     assert.match(refused.stderr, /"key[78]" .* is damaged.* --omit-damaged/);
     assert.ok(refused.status !== 0 && !fs.existsSync(file));
+    // A failed backup must not silence the alert on old backups.
+    const metrics = await fetch(`http://${cluster.http("n1")}/metrics`);
+    assert.match(await metrics.text(), /^quorate_backups_total 0$/m);
     const saved = await command(cluster, "n1", "backup", file, "--omit-damaged");
     assert.match(saved.stdout, /Omitted from etcd because of damage: the value of key "key8"/);
     const restored = await quorate("restore", file, "--force", "--data-dir", `${file}.restored`);

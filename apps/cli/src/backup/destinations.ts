@@ -1,10 +1,12 @@
 /** Writes a backup that arrives from a node to a file or to standard output, and verifies its checksums. */
 
 import fs from "node:fs";
+import path from "node:path";
 import { pipeline } from "node:stream/promises";
 
 import { checkBackup } from "@quorate/server";
 import { reasonOf } from "@quorate/server/settings";
+import { syncDirectorySync } from "@quorate/storage";
 
 import { CliError } from "../errors.ts";
 
@@ -42,9 +44,19 @@ export async function toFile(
     });
     const checked = await checkBackup(aside, progress);
     fs.renameSync(aside, file);
+    syncName(file);
     return checked;
   } finally {
     if (fs.existsSync(aside)) fs.rmSync(aside);
+  }
+}
+
+/** Makes a file's new name survive a power cut, because a backup job may delete the older backups next. */
+function syncName(file: string): void {
+  try {
+    syncDirectorySync(path.dirname(file));
+  } catch {
+    // Some network file systems and write-only directories cannot be synced. The backup is good all the same.
   }
 }
 

@@ -81,11 +81,13 @@ const REPAIR_POLL_MS = 10;
  * Encodes a backup as a stream of frames. Releases the groups' snapshots at the end, even if the consumer stops early.
  * @param omitsDamaged - Whether to skip a damaged value of which no member has a good copy. If false, the backup ends
  *   at that value with a failure frame, which names the value and makes every reader fail.
+ * @param onComplete - Called once the consumer has taken the last frame of a backup that did not end in such a failure.
  */
 export async function* writeBackup(
   cluster: SavedFrom,
   groups: readonly SavedState[],
   omitsDamaged: boolean = false,
+  onComplete?: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   const writer = new FrameWriter();
   const text = (value: object): Uint8Array => Buffer.from(JSON.stringify(value));
@@ -103,6 +105,7 @@ export async function* writeBackup(
       }
     }
     yield writer.write(FRAME.end, text({ groups: groups.length }));
+    onComplete?.();
   } finally {
     for (const { pieces } of groups) await pieces.return?.();
   }

@@ -37,7 +37,7 @@ export function backupOperation(
   let completed = 0;
   new SampledMetrics(node.metrics.registry).counter(
     "quorate_backups_total",
-    "Backups that this node has sent to their end.",
+    "Complete backups that this node has sent.",
     () => completed,
   );
   async function* inBackground(
@@ -51,7 +51,6 @@ export function backupOperation(
         await yieldToRequests(node.groups, sliceMs);
         startMs = performance.now();
       }
-      completed++;
     } finally {
       isRunning = false;
     }
@@ -93,7 +92,8 @@ export function backupOperation(
       const id = randomBytes(6).toString("hex");
       const origin = { id, created, release: version(), node: name, clusterId, clusterToken };
       const cluster = { ...origin, services, accessFlags: kept.accessFlags, members: members() };
-      return { type: "stream", body: inBackground(writeBackup(cluster, states, omitDamaged)) };
+      const frames = writeBackup(cluster, states, omitDamaged, () => completed++);
+      return { type: "stream", body: inBackground(frames) };
     },
   );
 }
