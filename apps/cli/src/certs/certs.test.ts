@@ -107,7 +107,7 @@ test("a refused command says why, and changes no file", async (t) => {
   await refuses("add n1=a", /quorate certs create/);
   assert.ok(!fs.existsSync(dir));
 
-  await certs("create n1=10.0.0.1");
+  await certs("create n1=10.0.0.1,web");
   const foreign = workspace(t);
   await foreign.certs("create n9=10.0.0.9");
   fs.cpSync(path.join(foreign.dir, "n9"), path.join(dir, "n9"), { recursive: true });
@@ -115,6 +115,7 @@ test("a refused command says why, and changes no file", async (t) => {
   await refuses("create n2=10.0.0.2", /is not empty/);
   await refuses("add n2=10.0.0.2 n1=10.0.0.3", /n1 exists/);
   await refuses("add n2=n1", /cannot be for "n1"/);
+  await refuses("add Web=10.0.0.2", /n1 could act as the new node/);
   await refuses("client n1", /n1 exists/);
   await refuses("renew n1 n2", /no certificate for n2, only for n1, n9, operator/);
   await refuses("renew", /is not a certificate from the authority/);

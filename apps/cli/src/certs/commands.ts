@@ -46,6 +46,13 @@ export function create(args: readonly string[], flags: CertsFlags, terminal: Ter
 export function add(args: readonly string[], flags: CertsFlags, terminal: Terminal): ExitStatus {
   const directory = new CertificateDirectory(flags.dir);
   const nodes = nodesOf(args, directory.names());
+  for (const { name } of nodes) {
+    const holder = directory.holderOf(name);
+    if (holder === undefined || holder === name) continue;
+    throw usage(
+      `the certificate of ${holder} is also for "${name}", so ${holder} could act as the new node: choose another name`,
+    );
+  }
   const issued = directory.add(nodes, daysOf(flags));
   const done = `Created certificates that are valid ${until(issued)}.`;
   return print(terminal, [done, whatToCopy(nodes, flags), NODE_SETTINGS]);

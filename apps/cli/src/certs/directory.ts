@@ -64,6 +64,14 @@ export class CertificateDirectory {
     return fs.readdirSync(this.root).filter((name) => fs.existsSync(this.pathOf(name, "cert.pem")));
   }
 
+  /** Returns the name of a node or client whose certificate is valid for this DNS name, if there is one. */
+  holderOf(host: string): string | undefined {
+    return this.names().find((name) => {
+      const certificate = parsed(fs.readFileSync(this.pathOf(name, "cert.pem")));
+      return certificate?.checkHost(host, { subject: "never" }) !== undefined;
+    });
+  }
+
   /**
    * Issues a key and a certificate to each holder, in a new directory with its name.
    * @throws CliError, before it writes anything, if one of the directories exists.
