@@ -3,7 +3,9 @@
  * not have to remember which.
  */
 
-import { formatAddress, parseAddress } from "@quorate/net";
+import os from "node:os";
+
+import { formatAddress, isLoopback, parseAddress, resolver } from "@quorate/net";
 import { catalogue, HTTP, PEER } from "@quorate/server/settings";
 
 import { type ClusterFlags, tlsOf } from "./endpoints.ts";
@@ -30,36 +32,60 @@ export async function withPort(
   list: string,
   flags: ClusterFlags,
 ): Promise<string> {
-  if (list.includes("zookeeper://")) return list;
+  // The commands that use the client library can speak ZooKeeper's protocol themselves.
+  if (wanted === "etcd" && list.includes("zookeeper://")) return list;
   const name = list.includes("chubby://") ? HTTP.name : wanted;
-  const corrected = list.split(",").map(async (endpoint) => {
-    const [, scheme = "", rest = ""] = /^(\w+:\/\/)?(.*?)\/?$/.exec(endpoint.trim()) ?? [];
-    const { host, port } = parseAddress(rest) ?? { host: "", port: FIRST_EPHEMERAL };
-    const given = PORTS.find(({ offset }) => offset === port % 10);
-    if (port === 0 || port >= FIRST_EPHEMERAL || !given || given.name === name) return endpoint;
-    const http = formatAddress({ host, port: port - given.offset });
-    const ports = await portsOfNode(http, flags, list.includes("https://"));
-    const right = ports.get(given.name) === port ? ports.get(name) : undefined;
-    return right === undefined ? endpoint : scheme + formatAddress({ host, port: right });
-  });
+  const corrected = list
+    .replaceAll("zookeeper://", "")
+    .split(",")
+    .map(async (endpoint) => {
+      const [, scheme = "", rest = ""] = /^(\w+:\/\/)?(.*?)\/?$/.exec(endpoint.trim()) ?? [];
+      const { host, port } = parseAddress(rest) ?? { host: "", port: FIRST_EPHEMERAL };
+      const given = PORTS.find(({ offset }) => offset === port % 10);
+      if (port === 0 || port >= FIRST_EPHEMERAL || !given || given.name === name) return endpoint;
+      const ports = await portsOfNode(host, port - given.offset, flags, list.includes("https://"));
+      const right = ports.get(given.name) === port ? ports.get(name) : undefined;
+      return right === undefined ? endpoint : scheme + formatAddress({ host, port: right });
+    });
   return (await Promise.all(corrected)).join(",");
 }
 
-/** Asks a node for its port numbers by name. The map is empty if no node answers at this HTTP address. */
+/**
+ * Asks the node with this HTTP address for its port numbers by name.
+ *
+ * The map is empty if no node answers, or if the node runs elsewhere. With an SSH tunnel, `kubectl port-forward` or a
+ * load balancer, the neighbouring port may lead to another cluster, and a command must never act on that one.
+ */
 async function portsOfNode(
-  endpoint: string,
+  host: string,
+  port: number,
   flags: ClusterFlags,
   isSecure: boolean,
 ): Promise<ReadonlyMap<string, number | undefined>> {
   const { fetchStatus } = await import("@quorate/server/client");
-  const result = await fetchStatus(endpoint, {
+  const result = await fetchStatus(formatAddress({ host, port }), {
     timeoutMs: TIMEOUT_MS,
     tls: tlsOf(flags, isSecure),
   });
   if (result.type !== "report") return new Map();
   const own = result.report.members.find(({ name }) => name === result.report.name);
-  const addresses = own ? { ...own.services, http: own.http, peer: own.peer } : {};
+  const advertised = own && parseAddress(own.http);
+  if (!own || advertised?.port !== port || !(await isSameMachine(host, advertised.host))) {
+    return new Map();
+  }
+  const addresses = { ...own.services, http: own.http, peer: own.peer };
   return new Map(
     Object.entries<string>(addresses).map(([name, text]) => [name, parseAddress(text)?.port]),
   );
+}
+
+/** Whether the host that the user gave is the one that a node reports as its own. */
+async function isSameMachine(given: string, advertised: string): Promise<boolean> {
+  if (given === advertised) return true;
+  const lookUp = (host: string) => resolver.addressesOf(host).catch((): readonly string[] => []);
+  const [ofGiven, ofNode] = await Promise.all([lookUp(given), lookUp(advertised)]);
+  // A node that listens on all interfaces is also reached at localhost, as in `kubectl exec`.
+  const interfaces = isLoopback(given) ? Object.values(os.networkInterfaces()) : [];
+  const own = interfaces.flatMap((each) => each ?? []).map(({ address }) => address);
+  return ofNode.some((address) => ofGiven.includes(address) || own.includes(address));
 }

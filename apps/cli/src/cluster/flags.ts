@@ -58,12 +58,8 @@ function takingEitherPort(command: Command, wanted: "http" | "etcd"): Command {
   });
 }
 
-/**
- * Returns QUORATE_ENDPOINTS, unless the flags name a cluster in another way. A ZooKeeper address is left to the commands
- * that can use one, which read the variable themselves.
- */
+/** Returns QUORATE_ENDPOINTS, unless the flags name a cluster in another way. */
 function defaultEndpoints({ dataDir, portBase }: ClusterFlags): string | undefined {
-  const list = process.env["QUORATE_ENDPOINTS"];
   const isOverridden = dataDir !== undefined || portBase !== undefined;
-  return isOverridden || list?.includes("zookeeper://") === true ? undefined : list;
+  return isOverridden ? undefined : process.env["QUORATE_ENDPOINTS"];
 }
