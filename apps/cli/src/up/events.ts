@@ -15,7 +15,7 @@ interface ServingNode {
 }
 
 export type UpEvent =
-  /** All nodes serve and a leader is elected. */
+  /** All nodes serve and each service has elected a leader. */
   | {
       readonly event: "ready";
       readonly nodes: readonly ServingNode[];

@@ -13,6 +13,7 @@ import { EXIT } from "../errors.ts";
 import type { NodeMessage } from "../ipc.ts";
 import { Child } from "./child.ts";
 import type { UpEvent } from "./events.ts";
+import { Leaders } from "./leaders.ts";
 
 export interface NodePlan {
   readonly name: string;
@@ -78,9 +79,11 @@ const LAST_TRANSFER_MS = 100;
 export class Supervisor {
   private readonly options: SupervisorOptions;
   private readonly nodes: readonly Supervised[];
-  private readonly leaders = new Map<string, { readonly leader: string; readonly term: number }>();
+  private readonly leaders = new Leaders();
   private isReplicated = false;
   private ready = false;
+  /** Whether the start has taken `LATE_MS`. A service that has no leader by then no longer holds up the others. */
+  private isLate = false;
   private stopping = false;
   /** Nodes that have not been started yet. */
   private readonly queue: Supervised[];
@@ -110,6 +113,9 @@ export class Supervisor {
     this.launchNext(os.availableParallelism());
     setTimeout(() => this.launchNext(this.queue.length), HEAD_START_MS).unref();
     this.late = setTimeout(() => {
+      this.isLate = true;
+      this.checkReady();
+      if (this.ready) return;
       const late = this.nodes.filter(({ addresses }) => addresses === undefined);
       const plans = (late.length === 0 ? this.nodes : late).map(({ plan }) => plan);
       const names = plans.map(({ name }) => name);
@@ -122,7 +128,7 @@ export class Supervisor {
     this.stopping = true;
     clearTimeout(this.late);
     for (const { timer } of this.nodes) clearTimeout(timer);
-    const leaders = new Set([...this.leaders.values()].map(({ leader }) => leader));
+    const leaders = new Set(this.leaders.byGroup().values());
     // Stop the leaders while the other nodes are still running, so that they can transfer leadership.
     await this.end(
       this.nodes.filter(({ plan }) => leaders.has(plan.name)),
@@ -200,17 +206,16 @@ export class Supervisor {
   }
 
   private onLeader(group: string, leader: string | null, term: number): void {
-    const known = this.leaders.get(group);
-    if (leader === null || (known !== undefined && known.term > term)) return;
-    // In Paxos, several nodes can claim to lead the same round. The one with the highest name wins.
-    if (known?.term === term && leader <= known.leader) return;
-    this.leaders.set(group, { leader, term });
-    if (this.ready) this.options.onEvent({ event: "leader", group, leader, term });
+    const isNew = this.leaders.note(group, leader, term);
+    if (isNew && leader !== null && this.ready)
+      this.options.onEvent({ event: "leader", group, leader, term });
   }
 
   private checkReady(): void {
     if (this.ready || this.stopping) return;
-    if (this.isReplicated && this.leaders.size === 0) return;
+    const leaders = this.leaders.byGroup();
+    if (this.isReplicated && leaders.size === 0) return;
+    if (!this.leaders.areElected && !this.isLate) return;
     const members = this.nodes.filter(({ plan: { isOptional }, failure }) => {
       return failure?.type !== "removed" && !(isOptional && failure !== undefined);
     });
@@ -220,7 +225,6 @@ export class Supervisor {
     if (nodes.length < members.length) return;
     this.ready = true;
     clearTimeout(this.late);
-    const leaders = new Map([...this.leaders].map(([group, { leader }]) => [group, leader]));
     this.options.onEvent({ event: "ready", nodes, leaders });
   }
 
