@@ -55,30 +55,60 @@ export function isTracing(): boolean {
 /**
  * Runs `work` in a new span, which is the parent of all spans that `work` creates. The span ends when `work` settles,
  * and records its error. If the application does not trace, `work` is called directly and without a span.
+ *
+ * The application's span processors run inside the tracer's methods, and may throw. Such errors are ignored, because
+ * they would otherwise make a committed write look as if it had failed.
  */
 export function traced<T>(
   name: string,
   options: SpanOptions,
   work: (span?: Span) => Promise<T>,
 ): Promise<T> {
-  const tracer = globals[REGISTRY]?.trace?.getTracer("quorate");
-  if (tracer === undefined) return work();
+  const provider = globals[REGISTRY]?.trace;
+  if (provider === undefined) return work();
   const { isRequest = false, isRoot: root = false, attributes = {} } = options;
   const kind = isRequest ? KIND.client : KIND.internal;
-  return tracer.startActiveSpan(name, { kind, root, attributes }, async (span) => {
-    try {
-      return await work(span);
-    } catch (error) {
-      span.recordException(error instanceof Error ? error : "a value that is no Error was thrown");
-      if (error instanceof QuorateError) {
-        span.setAttributes({ "quorate.outcome": error.outcome });
-        markFailed(span, error.code);
-      } else markFailed(span, error instanceof Error ? error.name : "_OTHER");
-      throw error;
-    } finally {
-      span.end();
-    }
+  let result: Promise<T> | undefined;
+  quietly(() => {
+    provider.getTracer("quorate").startActiveSpan(name, { kind, root, attributes }, (span) => {
+      result = inSpan(guarded(span), work);
+    });
   });
+  return result ?? work();
+}
+
+async function inSpan<T>(span: Span, work: (span: Span) => Promise<T>): Promise<T> {
+  try {
+    return await work(span);
+  } catch (error) {
+    span.recordException(error instanceof Error ? error : "a value that is no Error was thrown");
+    if (error instanceof QuorateError) {
+      span.setAttributes({ "quorate.outcome": error.outcome });
+      markFailed(span, error.code);
+    } else markFailed(span, error instanceof Error ? error.name : "_OTHER");
+    throw error;
+  } finally {
+    span.end();
+  }
+}
+
+/** Returns a span whose methods never throw. */
+function guarded(span: Span): Span {
+  return {
+    setAttributes: (attributes) => quietly(() => span.setAttributes(attributes)),
+    addEvent: (name) => quietly(() => span.addEvent(name)),
+    setStatus: (status) => quietly(() => span.setStatus(status)),
+    recordException: (error) => quietly(() => span.recordException(error)),
+    end: () => quietly(() => span.end()),
+  };
+}
+
+function quietly(call: () => unknown): void {
+  try {
+    call();
+  } catch {
+    // Losing a span is better than failing the call that it describes.
+  }
 }
 
 /**
