@@ -56,23 +56,23 @@ spec:
             - { name: PEER_ADDRESS, value: "$(QUORATE_NAME).{{ include "quorate.domain" . }}:7501" }
           ports:
             - { name: peer, containerPort: 7501 }
-            - { name: probes, containerPort: 2381 }
+            - { name: metrics, containerPort: 2381 }
             {{- range $port, $number := include "quorate.clientPorts" . | fromYaml }}
             - { name: {{ $port }}, containerPort: {{ $number }} }
             {{- end }}
           # A pod without data starts to listen only after the other members have accepted it.
           # A restart would not help a pod that waits for a majority, so these two probes only check that it responds.
           startupProbe:
-            httpGet: { path: "/livez?exclude=serializable_read", port: probes }
+            httpGet: { path: "/livez?exclude=serializable_read", port: metrics }
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: "/livez?exclude=serializable_read", port: probes }
+            httpGet: { path: "/livez?exclude=serializable_read", port: metrics }
             periodSeconds: 10
             timeoutSeconds: 5
           # A learner is not ready, so a rolling update moves on only when the restarted member votes.
           readinessProbe:
-            httpGet: { path: "/readyz", port: probes }
+            httpGet: { path: "/readyz", port: metrics }
             periodSeconds: 2
             timeoutSeconds: 5
           resources: {{ toJson .Values.resources }}

@@ -12,20 +12,12 @@ spec:
     matchLabels:
       {{- include "quorate.memberLabels" . | nindent 6 }}
   podMetricsEndpoints:
-    - port: http
+    # This port needs no client certificate, which would also give Prometheus access to the data.
+    - port: metrics
       interval: 15s
       # Name each member by its pod, because its IP address changes at every restart.
       relabelings:
         - { action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance }
-      {{- if .Values.tls.enabled }}
-      {{- $secret := include "quorate.clientSecret" . | quote }}
-      scheme: https
-      tlsConfig:
-        serverName: {{ include "quorate.clientHost" . }}
-        ca: { secret: { name: {{ $secret }}, key: ca.crt } }
-        cert: { secret: { name: {{ $secret }}, key: tls.crt } }
-        keySecret: { name: {{ $secret }}, key: tls.key }
-      {{- end }}
 {{- end }}
 {{- with .Values.monitoring.rules }}
 ---

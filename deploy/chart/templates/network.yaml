@@ -41,11 +41,18 @@ spec:
       {{- include "quorate.memberLabels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # The members and the backup job may use every port.
+    # Only the members may use every port.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "quorate.memberLabels" . | nindent 14 }}
+    # The backup job needs only the HTTP port, and its upload container is someone else's program.
     - from:
         - podSelector:
             matchLabels:
               {{- include "quorate.labels" . | nindent 14 }}
+      ports:
+        - { port: {{ $ports.http }} }
     {{- /* An empty `from` would admit everybody, so an empty list gets no rule at all. */}}
     {{- with .Values.networkPolicy.clients }}
     - from: {{ toJson . }}
@@ -55,8 +62,9 @@ spec:
         {{- end }}
     {{- end }}
     {{- with .Values.networkPolicy.scrapers }}
+    # This port has only metrics and health checks. The HTTP port would also let a scraper read and write data.
     - from: {{ toJson . }}
       ports:
-        - { port: {{ $ports.http }} }
+        - { port: 2381 }
     {{- end }}
 {{- end }}

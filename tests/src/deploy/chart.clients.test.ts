@@ -41,6 +41,7 @@ test("the chart passes helm lint, and carries the version of the package", async
 
 test("values that would do harm or have no effect are refused", async () => {
   await assert.rejects(render("members=4"), /members/);
+  await assert.rejects(render("restore=true,founded=true"), /set founded=false/);
   await assert.rejects(render("replicas=5"), /replicas/);
   await assert.rejects(render("settings.cluster=a"), /settings.cluster is set by the chart/);
   await assert.rejects(render("tls.enabled=true,tls.memberSecret=a"), /give both/);
@@ -53,19 +54,21 @@ test("growing restarts no running member, but a changed setting does", async () 
   assert.notDeepEqual(templateIn(await render("settings.electionMs=900")), usual);
 });
 
-test("the NetworkPolicy admits Prometheus to the HTTP port, and nobody else to the peer port", async () => {
+test("the NetworkPolicy admits Prometheus only to the metrics, and only members to the peer port", async () => {
   const rulesFor = async (values: string, ...flags: readonly string[]) => {
     const { spec } = find(await render(values, ...flags), "NetworkPolicy", "quorate");
     return (spec as { readonly ingress: readonly object[] }).ingress;
   };
   const own = { "app.kubernetes.io/name": "quorate", "app.kubernetes.io/instance": "quorate" };
-  const ofRelease = { from: [{ podSelector: { matchLabels: own } }] };
+  const member = { ...own, "app.kubernetes.io/component": "member" };
+  const members = { from: [{ podSelector: { matchLabels: member } }] };
+  const backup = { from: [{ podSelector: { matchLabels: own } }], ports: [{ port: 7500 }] };
   const monitoring = { matchLabels: { "kubernetes.io/metadata.name": "monitoring" } };
-  const scrapers = { from: [{ namespaceSelector: monitoring }], ports: [{ port: 7500 }] };
+  const scrapers = { from: [{ namespaceSelector: monitoring }], ports: [{ port: 2381 }] };
   const clients = { from: [{ podSelector: {} }], ports: [{ port: 7502 }, { port: 7500 }] };
-  assert.deepEqual(await rulesFor("members=3"), [ofRelease, clients, scrapers]);
+  assert.deepEqual(await rulesFor("members=3"), [members, backup, clients, scrapers]);
   const nobody = "--set-json=networkPolicy.clients=[]";
-  assert.deepEqual(await rulesFor("members=3", nobody), [ofRelease, scrapers]);
+  assert.deepEqual(await rulesFor("members=3", nobody), [members, backup, scrapers]);
 });
 
 test("the PrometheusRule contains the alerts unchanged", async () => {
@@ -75,6 +78,14 @@ test("the PrometheusRule contains the alerts unchanged", async () => {
   assert.deepEqual(spec, parse(readDeployment("alerts.yaml")));
   assert.deepEqual(metadata, find(objects, "PodMonitor", "quorate").metadata);
   assert.match(JSON.stringify(metadata), /"labels":\{[^}]*"release":"a"/);
+});
+
+test("Prometheus scrapes the metrics port, and is given no certificate", async () => {
+  const objects = await render("monitoring.podMonitor=true,tls.enabled=true");
+  const monitor = JSON.stringify(find(objects, "PodMonitor", "quorate").spec);
+  assert.match(monitor, /"port":"metrics"/);
+  assert.doesNotMatch(monitor, /secret/i);
+  assert.match(JSON.stringify(templateIn(objects)), /"name":"metrics","containerPort":2381/);
 });
 
 test("a fourth pod founds nothing, joins the first three, and answers under its DNS names", async (t) => {
@@ -93,5 +104,8 @@ test("a fourth pod founds nothing, joins the first three, and answers under its 
       assert.equal(await statusOf(kubelet.host(pod), name, "/metrics"), 200, name);
     }
     assert.equal(await statusOf(kubelet.host(pod), "attacker.example", "/metrics"), 403);
+    const scraped = (page: string) => fetch(`http://${kubelet.host(pod)}:2381${page}`);
+    assert.match(await (await scraped("/metrics")).text(), /^quorate_backups_total /m);
+    for (const page of ["/", "/status"]) assert.equal((await scraped(page)).status, 404, page);
   }
 });
