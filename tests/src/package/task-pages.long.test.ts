@@ -3,7 +3,8 @@
  *
  * A block that does not create its own client, cluster or mesh continues its page's first example, so it is given the
  * `q` or `mesh` of that example. If a `text` block follows, the program must print that text, and it is then killed,
- * because many examples run forever. Any other program must end with status 0.
+ * because many examples run forever. A closing "…" in that text stands for output that varies. Any other program must
+ * end with status 0.
  */
 
 import assert from "node:assert/strict";
@@ -50,9 +51,9 @@ const MESH = {
 };
 
 function programOf(page: string, code: string, hasOutput: boolean): string {
-  // Without its seed, an example cannot join a mesh that happens to run on this machine.
+  // Without its seeds, an example cannot join a mesh that happens to run on this machine.
   if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code))
-    return code.replace('seeds: ["127.0.0.1"]', "seeds: []");
+    return code.replace(/\["127\.0\.0\.1[^\]]*\]/, "[]");
   const { open, close } = MESH_PAGES.includes(page) ? MESH : CLIENT;
   // An example with output may print it in the background, so it keeps running until it is killed.
   return `${open}\n${code}${hasOutput ? "setInterval(() => {}, 1000);" : close}`;
@@ -76,7 +77,8 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
         assert.equal(await program.ended(COMMAND_MS), 0, program.stdout + program.stderr);
         return;
       }
-      const hasAnswered = (): boolean => program.stdout.includes(output) || program.stderr !== "";
+      const expected = output.replace(/…$/, "");
+      const hasAnswered = (): boolean => program.stdout.includes(expected) || program.stderr !== "";
       await until(`it prints "${output}"`, hasAnswered, COMMAND_MS);
       assert.equal(program.stderr, "");
     });
