@@ -86,6 +86,6 @@ async function isSameMachine(given: string, advertised: string): Promise<boolean
   const [ofGiven, ofNode] = await Promise.all([lookUp(given), lookUp(advertised)]);
   // A node that listens on all interfaces is also reached at localhost, as in `kubectl exec`.
   const interfaces = isLoopback(given) ? Object.values(os.networkInterfaces()) : [];
-  const own = interfaces.flatMap((each) => each ?? []).map(({ address }) => address);
-  return ofNode.some((address) => ofGiven.includes(address) || own.includes(address));
+  const own = new Set(interfaces.flatMap((each) => each ?? []).map(({ address }) => address));
+  return ofNode.some((address) => ofGiven.includes(address) || own.has(address));
 }
