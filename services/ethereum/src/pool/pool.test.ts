@@ -30,6 +30,16 @@ test("a full pool drops its cheapest transaction for a better one, and refuses o
   assert.equal(pool.dropped(hashOf(cheap!))?.reason, "evicted");
 });
 
+test("a pool full of large free transactions takes a small one, and puts it first", async () => {
+  const pool = await poolOf(3);
+  const [payment, ...loops] = [21_000, 16e6, 16e6, 16e6].map((gasLimit, i) => {
+    return createTx({ to: addresses[9]!, gasLimit, gasPrice: 0 }, { common: rules }).sign(keys[i]!);
+  });
+  for (const tx of [...loops, payment!]) await pool.add(tx);
+  assert.deepEqual(pool.executable(0n), [payment, loops[0], loops[1]]);
+  await assert.rejects(pool.add(loops[2]!), /txpool is full/);
+});
+
 test("a dropped transaction names its replacement, until it returns or a block has it", async () => {
   const client = await open();
   const { chain, pool } = client;

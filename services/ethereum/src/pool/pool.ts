@@ -4,6 +4,9 @@
  * A sender's transactions are executed in nonce order, so each waits for those with lower nonces. A transaction
  * replaces one with the same nonce if its fees are at least 10 % higher. When the pool is full, the least profitable
  * transactions are evicted.
+ *
+ * Transactions that pay nothing cannot be ranked by price. Among them, those that ask for the least gas come first.
+ * Otherwise one client could keep everybody else out of a chain with free gas, by filling the pool with endless loops.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -45,6 +48,16 @@ interface Queue {
   readonly byNonce: Map<bigint, TypedTransaction>;
 }
 
+interface Ranked {
+  readonly tx: TypedTransaction;
+  /** The lowest tip among the transaction and its sender's earlier ones. It is negative if it cannot run yet. */
+  readonly tip: bigint;
+  /** A higher rank means an earlier place in a block, and a later eviction. */
+  readonly rank: bigint;
+}
+
+/** A tip counts this many times in a rank, so that no amount of gas outweighs one wei. */
+const TIP_WEIGHT = 2n ** 80n;
 /** The unit of the pool's capacity. A simple transfer takes one slot, and the largest transaction takes 32. */
 const SLOT_BYTES = 4096;
 const LIMIT = 20_000;
@@ -75,10 +88,10 @@ export class TransactionPool {
   private slots = 0;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
   /**
-   * The lowest tip in the pool when the pool was last full. While it is full, a new transaction with a lower tip can be
+   * The lowest rank in the pool when the pool was last full. While it is full, a new transaction with a lower rank can be
    * refused at once, without sorting the whole pool again.
    */
-  private lowestTip = -1n;
+  private lowestRank = -TIP_WEIGHT;
 
   constructor(options: PoolOptions) {
     this.options = options;
@@ -133,8 +146,8 @@ export class TransactionPool {
       throw new Rejection("replacement transaction underpriced");
     }
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
-    const tip = isNext ? tipCapOf(tx) : -1n;
-    this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), tip);
+    const rank = isNext ? tipCapOf(tx) * TIP_WEIGHT - unpaidGasOf(tx) : -TIP_WEIGHT;
+    this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), rank);
     if (old !== undefined) this.remove(old, replaced(hash));
     this.insert(tx, account.nonce);
     for (const listener of this.listeners) listener(tx);
@@ -196,7 +209,7 @@ export class TransactionPool {
   }
 
   private follow({ removed, added }: HeadChange): void {
-    this.lowestTip = -1n;
+    this.lowestRank = -TIP_WEIGHT;
     for (const { block } of removed) {
       for (const tx of block.transactions.toReversed()) {
         for (const { authority, nonce } of this.authorizations(tx).toReversed()) {
@@ -350,21 +363,21 @@ export class TransactionPool {
   /**
    * Evicts the least profitable transactions if a new one does not fit. It evicts many at a time, because finding them
    * means ranking the whole pool.
-   * @throws Rejection if the new transaction's `tip` is not high enough to make room.
+   * @throws Rejection if the new transaction's `rank` is not high enough to make room.
    */
-  private makeRoom(slots: number, tip: bigint): void {
+  private makeRoom(slots: number, rank: bigint): void {
     const isFull = (): boolean => this.slots + slots > this.limit;
     if (slots <= 0 || !isFull()) return;
-    if (tip > this.lowestTip) {
+    if (rank > this.lowestRank) {
       const ranked = this.ranked(0n, ({ byNonce }) => {
         return [...byNonce.values()].toSorted((a, b) => (a.nonce < b.nonce ? -1 : 1));
       });
-      this.lowestTip = ranked.at(-1)!.tip;
+      this.lowestRank = ranked.at(-1)!.rank;
       const left = this.limit - Math.max(slots, Math.ceil(this.limit / DROPPED_AT_ONCE));
       // Evict from the end of the ranking. Each sender's transactions are ranked in nonce order, so this leaves no
       // nonce gaps.
       for (const each of ranked.toReversed()) {
-        if (this.slots <= left || each.tip >= tip) break;
+        if (this.slots <= left || each.rank >= rank) break;
         this.remove(each.tx, EVICTED);
       }
     }
@@ -374,23 +387,30 @@ export class TransactionPool {
   private ranked(
     baseFee: bigint,
     transactionsOf: (queue: Queue) => Iterable<TypedTransaction>,
-  ): readonly { readonly tx: TypedTransaction; readonly tip: bigint }[] {
-    const all: { readonly tx: TypedTransaction; readonly tip: bigint }[] = [];
+  ): readonly Ranked[] {
+    const all: Ranked[] = [];
     for (const queue of this.queues.values()) {
       // Rank each transaction by the lowest tip among itself and its sender's earlier transactions, because it cannot
-      // enter a block without them.
+      // enter a block without them. For the same reason, their unpaid gas counts too.
+      let unpaid = 0n;
       let lowest: bigint | undefined;
       let next = queue.next;
       for (const tx of transactionsOf(queue)) {
         // A transaction behind a nonce gap may never be included, so it ranks lowest.
         const tip = tx.nonce === next++ ? tipOf(tx, baseFee) : -1n;
         if (lowest === undefined || tip < lowest) lowest = tip;
-        all.push({ tx, tip: lowest });
+        unpaid += unpaidGasOf(tx);
+        all.push({ tx, tip: lowest, rank: lowest * TIP_WEIGHT - unpaid });
       }
     }
-    // The sort is stable, which keeps each sender's transactions in nonce order when their tips are equal.
-    return all.toSorted((a, b) => (a.tip === b.tip ? 0 : a.tip < b.tip ? 1 : -1));
+    // The sort is stable, which keeps each sender's transactions in nonce order when their ranks are equal.
+    return all.toSorted((a, b) => (a.rank === b.rank ? 0 : a.rank < b.rank ? 1 : -1));
   }
+}
+
+/** Returns the gas limit of a transaction that offers no fee at all, and 0 for any other. */
+function unpaidGasOf(tx: TypedTransaction): bigint {
+  return feeCapOf(tx) === 0n ? tx.gasLimit : 0n;
 }
 
 function slotsOf(tx: TypedTransaction): number {
