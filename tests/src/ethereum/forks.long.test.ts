@@ -35,7 +35,9 @@ function clientOf(cluster: Cluster, name: string, timeout = DEADLINE_MS) {
 
 /** Resolves to the cluster, and to clients of its first and its last node. */
 async function start(t: TestContext, chain: string, nodes: number) {
-  const cluster = await Cluster.start({ nodes, services: ["ethereum"], flags: { chain } });
+  // The test of proof of authority counts empty blocks, so that chain must not slow down.
+  const flags = { chain, ...(chain === "proof-of-authority" && { emptyBlockPeriod: 1 }) };
+  const cluster = await Cluster.start({ nodes, services: ["ethereum"], flags });
   t.after(() => cluster.stop());
   return [cluster, clientOf(cluster, "n1"), clientOf(cluster, `n${nodes}`)] as const;
 }

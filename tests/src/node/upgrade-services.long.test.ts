@@ -12,6 +12,7 @@ import zookeeper from "node-zookeeper-client";
 import { createPublicClient, http } from "viem";
 
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { keyOf, send } from "../ethereum/client-sessions.ts";
 import { unpack } from "./earlier-data.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
@@ -76,9 +77,12 @@ async function checkDocument(cluster: Cluster, name: NodeName): Promise<void> {
 }
 
 async function checkChain(cluster: Cluster, name: NodeName): Promise<void> {
-  const transport = http(`http://${cluster.host}:${cluster.base(name) + 7}`);
+  const url = `http://${cluster.host}:${cluster.base(name) + 7}`;
+  const transport = http(url);
   const client = createPublicClient({ transport, cacheTime: 0 });
   const height = await client.getBlockNumber();
+  // An idle chain would take minutes to grow.
+  await send({ urls: [url], key: keyOf(NAMES.findIndex((each) => each === name) + 1) });
   await until("the chain grows", async () => (await client.getBlockNumber()) > height);
   assert.equal(await client.getBalance({ address: `0x${"11".repeat(20)}` }), 2n);
 }

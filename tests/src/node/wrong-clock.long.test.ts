@@ -65,7 +65,7 @@ test("a member that starts with a wrong clock is named, and changes neither the 
 
 test("a chain that needs a validator goes on while its clock is ahead, also after a restart with it", () => {
   const prepare = (cluster: Cluster): void => cluster.setClock("n3", 0);
-  const flags = ["--chain", "proof-of-authority"];
+  const flags = ["--chain", "proof-of-authority", "--empty-block-period", "1"];
   return withCluster({ services: "etcd,ethereum", flags, prepare }, async (cluster) => {
     const chain = new ObservedChain(cluster);
     await cluster.kill("n1");

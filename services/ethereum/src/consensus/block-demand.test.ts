@@ -56,12 +56,23 @@ test("blocks are wanted until the base fee is low enough for a waiting transacti
   assert.equal(client.pool.size, 0);
 });
 
-test("by default, only the chains with immediate finality slow down when idle", () => {
+test("one block is wanted when a member is lost, to learn whether a quorum is left", async (t) => {
+  const { demand, mineAll } = await start(t, 0);
+  const blocks = [];
+  for (const isConnected of [false, true, true, false, false]) {
+    demand.onPeers(new Map([["n2", isConnected]]));
+    blocks.push(await mineAll());
+  }
+  assert.deepEqual(blocks, [0, 0, 0, 1, 0]);
+});
+
+test("by default, every chain without miners slows down once its transactions are final", () => {
   const kinds = ["bft", "proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
   assert.deepEqual(
     kinds.map((kind) => paceOf(kind).emptyPeriodS),
-    [300, 300, 1, 3],
+    [300, 300, 300, 3],
   );
+  assert.equal(paceOf("proof-of-authority").confirmations, 64);
   const timing = { blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 30 };
   assert.deepEqual(paceOf("bft", timing), { periodS: 2, emptyPeriodS: 30, confirmations: 0 });
 });

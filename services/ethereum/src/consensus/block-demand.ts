@@ -25,6 +25,8 @@ export class BlockDemand {
   private readonly options: DemandOptions;
   /** The last block that was wanted, and the Unix time in milliseconds at which it first was. */
   private wanted = { height: 0, sinceMs: 0 };
+  /** The members that this node was connected to when it last looked. */
+  private connected: readonly string[] = [];
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
 
@@ -51,6 +53,16 @@ export class BlockDemand {
     const height = this.next;
     if (this.wanted.height !== height) this.wanted = { height, sinceMs: this.options.wallMs() };
     this.options.want(height);
+  }
+
+  /**
+   * Asks for a block if the connection to a member was lost. Only an attempt shows whether the others are still a quorum,
+   * and an idle chain would not make one for minutes.
+   * @param peers - For each other member, whether this node is connected to it.
+   */
+  onPeers(peers: ReadonlyMap<string, boolean>): void {
+    if (this.connected.some((peer) => peers.get(peer) !== true)) this.want();
+    this.connected = [...peers.keys()].filter((peer) => peers.get(peer));
   }
 
   /** Asks for the next block if there is a reason for one. */

@@ -1,5 +1,7 @@
 /** How often a chain makes blocks: the operator's settings, completed by each engine's defaults. */
 
+import { CHAIN_DEFAULTS } from "@quorate/blockchain";
+
 import type { ChainPlan } from "../genesis/chain-plan.ts";
 import type { BlockTiming } from "../genesis/parameters.ts";
 
@@ -25,19 +27,20 @@ const EMPTY_PERIOD_S = 300;
 const CONFIRMATIONS = 12;
 
 /**
- * Completes the settings. By default, only the engines with immediate finality slow down when idle, because the others
- * need further blocks to make a transaction final. A period for empty blocks that the operator has set applies to every
+ * Completes the settings. By default, a chain slows down once its last transaction is final and has its confirmations.
+ * Proof of work never does, because miners must keep up with an attacker. A period for empty blocks that the operator has set applies to every
  * empty block, as in Besu.
  */
 export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
   const periodS =
     timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
-  const isAutomatic = isByzantine(kind) && timing.emptyBlockPeriodSeconds === undefined;
+  const isAutomatic = kind !== "proof-of-work" && timing.emptyBlockPeriodSeconds === undefined;
   const emptyPeriodS = isAutomatic ? EMPTY_PERIOD_S : (timing.emptyBlockPeriodSeconds ?? periodS);
+  const confirmations = isByzantine(kind) ? CONFIRMATIONS : CHAIN_DEFAULTS.finalityDepth;
   return {
     periodS,
     emptyPeriodS: Math.max(periodS, emptyPeriodS),
-    confirmations: isAutomatic ? CONFIRMATIONS : 0,
+    confirmations: isAutomatic ? confirmations : 0,
   };
 }
 

@@ -105,6 +105,10 @@ test("a consortium expels a running validator and admits another one, on a chain
   // Without n2, every block needs the newcomer. Among four blocks in a row, one is the dead validator's turn.
   for (const name of ["n2", "n4"]) await network.running.get(name)!.stop();
   for (let nonce = 1; nonce <= 4; nonce++) await pay(fifth, nonce);
+  // The two validators that are left notice that they lack a quorum, although no transaction waits.
+  await network.running.get("n3")!.stop();
+  const isOverdue = () => Promise.resolve(founder.chain.stats()["secondsOverdue"]! > 1);
+  await until("a block is overdue", isOverdue, CHAIN_MS);
   assert.deepEqual(network.problems, []);
 });
 
