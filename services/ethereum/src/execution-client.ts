@@ -6,7 +6,7 @@
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
-import { type Account, type Address, bytesToHex, KECCAK256_RLP } from "@ethereumjs/util";
+import { type Account, type Address, bigIntMin, bytesToHex, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import { Chain } from "./chain/chain.ts";
@@ -171,9 +171,10 @@ export class ExecutionClient {
     return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head, this.rules);
   }
 
-  /** The next block's gas limit. */
+  /** The most gas that the next block can use. */
   get gasLimit(): bigint {
-    return this.proposal().gasLimit ?? this.chain.head.block.header.gasLimit;
+    const limit = this.proposal().gasLimit ?? this.chain.head.block.header.gasLimit;
+    return bigIntMin(limit, this.rules.usableGas);
   }
 
   stateAfter(block: ExecutedBlock): StateView {

@@ -11,12 +11,13 @@ import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
-import { readKeystore } from "./consensus/keystore.ts";
+import { readKeyFile } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
 import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
 import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
+import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
@@ -106,6 +107,8 @@ async function prepareNetwork(
     throw new ServerError({ code: "settings", reason });
   }
   const names = founders.map(({ name }) => name);
+  for (const warning of warningsOf(settings, plan, names.includes(node.name)))
+    host.logger.warn(warning);
   const own = founders.find(({ name }) => name === node.name) ?? listenAt("ethereum");
   const hasNeighbours = settings.acceptFollowers || contacts.length > 0;
   const chain = new NetworkNode({
@@ -132,6 +135,22 @@ async function prepareNetwork(
     onFatal: host.fail,
   });
   return networkService(chain, host, settings);
+}
+
+/** Returns warnings about settings that are valid, but may not do what the operator expects. */
+function warningsOf(
+  { validators, validatorKeyFile, follow }: EthereumSettings,
+  { genesis: { gasLimit = 0n } }: ChainPlan,
+  isFounder: boolean,
+): readonly string[] {
+  const lacksKey =
+    isFounder && validators.length > 0 && validatorKeyFile === "" && follow.length === 0;
+  return [
+    lacksKey &&
+      `this node signs no Ethereum blocks, because it has no --validator-key-file; the chain needs the keys of ${validators.join(", ")}`,
+    gasLimit > NETWORK_GAS &&
+      `an Ethereum block uses at most ${NETWORK_GAS} of its ${gasLimit} gas, so that no transaction can halt the validators`,
+  ].filter((warning) => warning !== false);
 }
 
 function networkService(
@@ -184,7 +203,7 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
 }
 
 /**
- * Reads the validator's private key from its keystore file, if there is one.
+ * Reads the validator's private key from its file, if there is one.
  * @throws ServerError if the file or the password is wrong.
  */
 async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined> {
@@ -193,7 +212,7 @@ async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined
   try {
     const password =
       validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
-    return await readKeystore(readFileSync(file, "utf8"), password);
+    return await readKeyFile(readFileSync(file, "utf8"), password);
   } catch (error) {
     const reason = `--validator-key-file: ${file} cannot be read: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);

@@ -141,7 +141,9 @@ export const settings: SettingTable<EthereumSettings> = {
     fallback: 0,
   },
   validatorKeyFile: {
-    ...file("encrypted keystore with the key that signs this node's Ethereum blocks"),
+    ...file(
+      "the key that signs this node's Ethereum blocks: an encrypted keystore, or 64 hex digits",
+    ),
     isPerNode: true,
   },
   validatorPasswordFile: {

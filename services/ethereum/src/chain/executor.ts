@@ -56,7 +56,7 @@ export interface BuildOptions {
   readonly beginMs?: number;
   /**
    * The time limit for a transaction with more gas than Ethereum allows. A chain can allow so much that an endless loop
-   * would run for years. A transaction that exceeds the limit is dropped.
+   * would run for minutes. A transaction that exceeds the limit is dropped.
    */
   readonly largeMs?: number;
 }
@@ -147,7 +147,7 @@ export class Executor {
           const run = isLimited ? () => machine.within(largeMs, execute) : execute;
           return impersonation ? asAnySender(vm, tx.getSenderAddress(), run) : run();
         };
-        await fill(vm, execution, accepted, include, performance.now() + beginMs);
+        await fill(vm, rules, execution, accepted, include, performance.now() + beginMs);
         return execution.seal();
       };
       try {
@@ -208,7 +208,7 @@ export class Executor {
       const block = await machine.run(parent, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         for (const tx of transactions) {
-          if (!execution.hasRoomFor(tx)) throw new Error("the transactions exceed the gas limit");
+          if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
           await execution.include(tx);
         }
         return execution.seal();
@@ -284,9 +284,15 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
   };
 }
 
+/** Whether a block has enough gas left for a transaction, under both its header's limit and the chain's own bound. */
+function fits(execution: BlockExecution, tx: TypedTransaction, { usableGas }: Rules): boolean {
+  return execution.hasRoomFor(tx) && execution.gasUsed + tx.gasLimit <= usableGas;
+}
+
 /** Adds each candidate transaction that is valid in the current state and still fits into the block. */
 async function fill(
   vm: VM,
+  rules: Rules,
   execution: BlockExecution,
   candidates: readonly TypedTransaction[],
   include: (tx: TypedTransaction) => Promise<unknown>,
@@ -312,7 +318,7 @@ async function fill(
       (blobGasOf(tx) === 0n || blobFeeCapOf(tx) >= execution.block.header.getBlobGasPrice());
     // Allow four bytes for the transaction's length prefix.
     const size = tx.serialize().length + 4;
-    if (tx.nonce > nonce || !isPayable || !execution.hasRoomFor(tx) || size > bytesLeft) {
+    if (tx.nonce > nonce || !isPayable || !fits(execution, tx, rules) || size > bytesLeft) {
       skipped.add(key);
       continue;
     }

@@ -45,7 +45,7 @@ export interface LinkOptions {
 const REFRESH_MS = 500;
 /**
  * A proposer stops adding transactions to its block after this time, and drops a large one that needs as long on its
- * own. Gas alone does not bound the time, because a genesis file may set a nearly unlimited gas limit.
+ * own. Gas alone is too loose a bound, because the slowest instructions would take minutes to use up a large block.
  */
 const BUILD_MS = 10_000;
 

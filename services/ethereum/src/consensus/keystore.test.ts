@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { encryptKeystoreJson, Wallet } from "ethers";
 
 import { DEVELOPMENT_KEYS } from "../development/accounts.ts";
-import { readKeystore, writeKeystore } from "./keystore.ts";
+import { readKeyFile, readKeystore, writeKeystore } from "./keystore.ts";
 
 const key = Buffer.from(DEVELOPMENT_KEYS[0]!.slice(2), "hex");
 
@@ -22,4 +22,9 @@ test("ethers reads a keystore of this package, and this package one of ethers", 
 test("other files are refused with a reason", async () => {
   await assert.rejects(readKeystore("{", ""), /not JSON/);
   await assert.rejects(readKeystore("{}", ""), /not a keystore/);
+});
+
+test("a validator's key may also be in Besu's plain format", async () => {
+  assert.deepEqual(await readKeyFile(`${DEVELOPMENT_KEYS[0]}\n`, ""), key);
+  await assert.rejects(readKeyFile("0x1234", ""), /not JSON/);
 });

@@ -4,6 +4,16 @@
  */
 
 /**
+ * Reads a validator's key file. It is a keystore, or the plain hex digits in which Besu writes the keys of the validators
+ * that its genesis files list.
+ * @throws Error if the file has another format or the password is wrong.
+ */
+export async function readKeyFile(text: string, password: string): Promise<Uint8Array> {
+  const digits = /^(?:0x)?([\da-f]{64})$/i.exec(text.trim())?.[1];
+  return digits === undefined ? readKeystore(text, password) : Buffer.from(digits, "hex");
+}
+
+/**
  * Decrypts a keystore file, and returns the private key.
  * @throws Error if the file has another format or the password is wrong.
  */

@@ -25,7 +25,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
-import type { BlockTiming } from "../genesis/parameters.ts";
+import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
@@ -93,7 +93,7 @@ export interface NetworkOptions {
 export function networkChain(plan: Pick<ChainPlan, "rules" | "genesis">): ChainSettings {
   const funded = fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys());
   const usual = { accounts: new Map([...funded, CREATEX_DEPLOYER]), timestamp: BEGIN };
-  return { ...plan.rules, genesis: genesisOf(plan, usual) };
+  return { ...plan.rules, usableGas: NETWORK_GAS, genesis: genesisOf(plan, usual) };
 }
 
 /**
@@ -462,6 +462,7 @@ export class NetworkNode {
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
+    this.demand?.onPeers(this.options.node.peers);
     this.demand?.checkSoon();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)

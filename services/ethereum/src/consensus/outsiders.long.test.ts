@@ -22,9 +22,11 @@ import {
 } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { hashOf } from "../execution/transactions.ts";
+import { NETWORK_GAS } from "../genesis/parameters.ts";
 import { readTransaction } from "../pool/admission.ts";
 import { Rejection } from "../pool/rejection.ts";
 import { MemoryStore } from "../storage/store.ts";
+import { networkChain } from "./network-node.ts";
 
 const FREE = { ...settings, freeGas: true, genesis: { ...genesis, baseFeePerGas: 0n } };
 
@@ -176,4 +178,28 @@ test("with unlimited free gas, a proposer drops endless transactions and include
     assert.deepEqual(block.transactions.map(hashOf), [hashOf(payment!)]);
     assert.match(pool.dropped(hashOf(slow))!.message, /takes more than 50 ms/);
   }
+});
+
+test("under Besu's usual gas limit, validators take neither a transaction nor a block with too much gas", async () => {
+  const chain = networkChain({
+    rules: { chainId: 7, hardfork: "prague", freeGas: true },
+    genesis: { gasLimit: 2n ** 53n - 1n },
+  });
+  const honest = await ExecutionClient.open(new MemoryStore(), chain);
+  const faulty = await ExecutionClient.open(new MemoryStore(), { ...chain, usableGas: undefined });
+  const { head } = honest.chain;
+  // An invalid instruction uses up all of a transaction's gas at once.
+  const burning = (gasLimit: bigint, sender: number) => {
+    const fields = { gasLimit, data: Uint8Array.of(0xfe) };
+    return createLegacyTx(fields, { common: honest.rules }).sign(keys[sender]!);
+  };
+  await assert.rejects(honest.pool.add(burning(NETWORK_GAS + 1n, 0)), /exceeds block gas limit/);
+  const both = [burning(NETWORK_GAS, 0), burning(NETWORK_GAS, 1)];
+  const own = await honest.executor.build(head, proposal(head), both);
+  assert.equal(own.receipts.length, 1);
+  const payload = encodePayload(await faulty.executor.build(head, proposal(head), both));
+  assert.deepEqual(await honest.executor.execute(payload, head, proposal(head)), {
+    type: "invalid",
+    reason: "the transactions exceed the gas limit",
+  });
 });

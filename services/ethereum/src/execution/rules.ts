@@ -18,6 +18,7 @@ import {
 } from "@ethereumjs/common";
 import { paramsEVM } from "@ethereumjs/evm";
 import { paramsTx } from "@ethereumjs/tx";
+import { MAX_UINT64 } from "@ethereumjs/util";
 import { paramsVM } from "@ethereumjs/vm";
 
 import type { ExecutionParameters, HardforkName } from "../genesis/parameters.ts";
@@ -34,6 +35,8 @@ const customCrypto: CustomCrypto = {
 export class Rules extends Common {
   /** Whether the base fee stays at 0. */
   readonly freeGas: boolean;
+  /** The most gas that a block's transactions may use, whatever its header says. */
+  readonly usableGas: bigint;
   private readonly isComplete: boolean = false;
   // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
   // `super`.
@@ -48,6 +51,7 @@ export class Rules extends Common {
     super({ chain: chainOf(chainId, hardfork), hardfork, customCrypto });
     for (const params of [paramsBlock, paramsTx, paramsEVM, paramsVM]) this.updateParams(params);
     this.freeGas = parameters.freeGas ?? false;
+    this.usableGas = parameters.usableGas ?? MAX_UINT64;
     if (transactionGasLimit !== undefined) {
       this.updateParams({ 7825: { maxTransactionGasLimit: transactionGasLimit } });
     }

@@ -89,6 +89,9 @@ test("a Clique file of go-ethereum founds a chain by proof of authority", () => 
   const { kind, validators, timing, rules } = planOf(file, { hardfork: "osaka" });
   assert.deepEqual([kind, validators, rules.hardfork], ["proof-of-authority", VALIDATORS, "osaka"]);
   assert.deepEqual([timing.blockPeriodSeconds, timing.epochBlocks], [5, 100]);
+  assert.equal(timing.emptyBlockPeriodSeconds, 5, "an idle chain keeps the file's period");
+  const slower = planOf(file, { hardfork: "prague", emptyBlockPeriod: 60 });
+  assert.equal(slower.timing.emptyBlockPeriodSeconds, 60);
   assert.equal(planOf(file, { hardfork: "osaka", chain: "dev" }).kind, "dev");
 });
 
@@ -103,7 +106,7 @@ test("the validators of extraData are found for every length of their list", () 
 test("a key that cannot be honoured is refused by its name", () => {
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ config: { chainID: 1, chainId: 2 } }, /config\.chainId appears twice/],
-    [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*osakaTime/],
+    [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*--hardfork prague/],
     [{ config: { londonBlock: 5, osakaTime: 0 } }, /config\.londonBlock must be 0/],
     [{ config: { osakaTime: 9 }, timestamp: 8 }, /config\.osakaTime must be 0/],
     [
@@ -157,6 +160,12 @@ test("flags that would have no effect are refused", () => {
     () => planOf({}, { hardfork: "prague", transactionGasLimit: 50_000 }),
     /needs the hardfork osaka/,
   );
+});
+
+test("only a development chain allows a transaction any amount of gas", () => {
+  const transactionGasLimit = 2 ** 50;
+  planOf({}, { chain: "dev", transactionGasLimit });
+  assert.throws(() => planOf({}, { chain: "bft", transactionGasLimit }), /at most 300000000/);
 });
 
 test("members compare every parameter of the chain", () => {

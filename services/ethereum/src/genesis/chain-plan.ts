@@ -15,6 +15,7 @@ import {
   DEFAULT_CHAIN_ID,
   type ExecutionParameters,
   LOWEST_BASE_FEE,
+  NETWORK_GAS,
 } from "./parameters.ts";
 
 export interface ChainPlan {
@@ -39,7 +40,7 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
     kind: chainKindOf({ chain: chain ?? "", validators }, founderCount),
     validators,
     rules: rulesOf(given, file),
-    timing: timingOf(given, file),
+    timing: timingOf(given, file, isDevelopment),
     genesis: {
       ...file.genesis,
       gasLimit: agreed("--block-gas-limit", gasLimit, "gasLimit", file.genesis.gasLimit),
@@ -47,6 +48,7 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
   };
   checkBaseFee(plan);
   checkTiming(plan);
+  checkGas(plan);
   return plan;
 }
 
@@ -114,7 +116,7 @@ function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameter
   if (hardfork === undefined && file.lastFork !== undefined) {
     refuse(
       `the genesis file's last hardfork is config.${file.lastFork}, but this node runs only Prague and Osaka: ` +
-        'add "osakaTime": 0 to config, or pass --hardfork',
+        'add "pragueTime": 0 to config, or pass --hardfork prague; osaka works too, and limits a transaction to 16.7 million gas',
     );
   }
   if (hardfork === "prague" && given.transactionGasLimit !== "") {
@@ -137,16 +139,18 @@ function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameter
   };
 }
 
-function timingOf(given: EthereumSettings, { timing }: GenesisFile): BlockTiming {
+function timingOf(
+  given: EthereumSettings,
+  { timing }: GenesisFile,
+  isDevelopment: boolean,
+): BlockTiming {
   const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
+  // In Besu and go-ethereum, a file's block period also applies to empty blocks, unless they have a period of their own.
+  const usualEmpty = isDevelopment ? undefined : period;
   return {
     blockPeriodSeconds: agreed("--block-period", given.blockPeriod, "config", period),
-    emptyBlockPeriodSeconds: agreed(
-      "--empty-block-period",
-      given.emptyBlockPeriod,
-      "config",
-      empty,
-    ),
+    emptyBlockPeriodSeconds:
+      agreed("--empty-block-period", given.emptyBlockPeriod, "config", empty) ?? usualEmpty,
     requestTimeoutSeconds: timing.requestTimeoutSeconds,
     epochBlocks: timing.epochBlocks,
   };
@@ -161,6 +165,13 @@ function checkBaseFee({ rules: { freeGas }, genesis: { baseFeePerGas: fee } }: C
       `${given}, but must be at least ${LOWEST_BASE_FEE}; for free gas, set config.zeroBaseFee or pass --free-gas`,
     );
   }
+}
+
+function checkGas({ kind, rules: { transactionGasLimit: gas = 0 } }: ChainPlan): void {
+  if (kind === "dev" || gas <= NETWORK_GAS) return;
+  refuse(
+    `--transaction-gas-limit is ${gas}, but must be at most ${NETWORK_GAS} on a chain with validators, because one transaction could otherwise halt them`,
+  );
 }
 
 function checkTiming({ kind, timing }: ChainPlan): void {

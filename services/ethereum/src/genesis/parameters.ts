@@ -29,7 +29,16 @@ export interface ExecutionParameters {
   readonly codeSizeLimit?: number | undefined;
   /** The most gas that one transaction may have under Osaka (EIP-7825). Default: 2^24. */
   readonly transactionGasLimit?: number | undefined;
+  /** The most gas that a block's transactions may use, even if its header has a higher limit. Default: no such bound. */
+  readonly usableGas?: bigint | undefined;
 }
+
+/**
+ * The `usableGas` of every chain with validators. Besu's genesis files often have a gas limit near 2^53. That much gas
+ * buys gigabytes of memory, and instructions that run for hours and cannot be interrupted, so one transaction could halt
+ * every validator. Ten times Ethereum's usual limit is more than this EVM can execute of ordinary transactions in a second.
+ */
+export const NETWORK_GAS = 300_000_000n;
 
 /** The lowest and the highest value of each numeric parameter, for flags and genesis files alike. */
 export const RANGES: Readonly<

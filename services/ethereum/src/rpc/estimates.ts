@@ -109,7 +109,7 @@ async function search(
   const { balance = 0n } = (await vm.stateManager.getAccount(message.from)) ?? {};
   // From the Osaka hardfork on, a transaction's gas is capped (EIP-7825).
   const most = rules.isActivatedEIP(7825) ? rules.param("maxTransactionGasLimit") : CALL_GAS;
-  const cap = lowest(block.header.gasLimit, most);
+  const cap = lowest(lowest(block.header.gasLimit, rules.usableGas), most);
   const wanted = lowest(message.gas ?? cap, cap);
   const price = message.gasPrice ?? message.maxFeePerGas ?? 0n;
   const left = balance - (message.value ?? 0n);
