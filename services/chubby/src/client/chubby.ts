@@ -259,6 +259,7 @@ export class Chubby {
    * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
    *   may have been written, or may still be while the lock is held.
    * @example
+   * await cell.open("/services/primary", { create: "may" }); // the file must exist
    * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
    */
   async writeAsHolder(
