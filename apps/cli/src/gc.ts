@@ -46,7 +46,10 @@ export function collectLater(): void {
   observer.observe({ entryTypes: ["gc"] });
 }
 
-/** The size at which {@link limitYoungGeneration} stops the growth. It counts both semi-spaces. */
+/**
+ * The size at which {@link limitYoungGeneration} stops V8's young generation from growing, for both semi-spaces
+ * together.
+ */
 const YOUNG_BYTES = 8 << 20;
 
 /**

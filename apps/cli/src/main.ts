@@ -40,7 +40,7 @@ export async function main(
   } catch (error) {
     if (error instanceof CommanderError && root) return concludeParsing(error, root, terminal);
     const status = conclude(error, terminal);
-    // Scripts and logs get only the error, because they take its line to be the last one.
+    // Print the link only in a terminal, because scripts expect the error to be the last line of the output.
     const help = terminal.interactive ? helpFor(error, status) : undefined;
     if (help !== undefined) terminal.warn(`See ${help}`);
     return status;
@@ -72,7 +72,8 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
     terminal.warn(`quorate: ${reasonOf(error)}`);
     return isWrongSetting(error) ? EXIT.usage : EXIT.failed;
   }
-  // The lab throws these for a mistake in a user's protocol. They may come from a worker thread, so only the name is left.
+  // The lab throws these errors for a mistake in a user's protocol. Compare their names, because an error from a worker
+  // thread loses its class.
   if (error instanceof Error && ["RunError", "AsyncCallbackError"].includes(error.name)) {
     terminal.warn(`quorate: ${reasonOf(error)}`);
     return EXIT.usage;

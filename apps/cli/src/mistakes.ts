@@ -6,7 +6,10 @@
 import { reasonOf } from "@quorate/server/settings";
 import type { Command, CommanderError } from "commander";
 
-/** Words that mean the same in other tools. We suggest the one that exists where the user typed another. */
+/**
+ * Groups of command names that mean the same in different tools. If the user types one that we lack, we suggest the one
+ * from its group that we have.
+ */
 const SYNONYMS: readonly (readonly string[])[] = [
   ["put", "set", "write"],
   ["get", "read", "cat"],
@@ -23,7 +26,7 @@ const SYNONYMS: readonly (readonly string[])[] = [
 const STOP = "to stop a cluster, press Ctrl-C where quorate up runs, or send it SIGTERM";
 const ALL_KEYS = `to list keys, run quorate kv get "" --prefix --keys-only`;
 
-/** Advice for words that have no counterpart at their place, by the words after `quorate`. */
+/** Advice for common mistakes that no synonym corrects. The key is what the user typed after `quorate`. */
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ["get", "did you mean kv get?"],
   ["put", "did you mean kv put?"],

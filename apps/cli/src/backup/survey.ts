@@ -7,7 +7,7 @@ import { counted } from "../terminal/units.ts";
 export const NEW_CHAIN =
   "Not taken over: the Ethereum chain. A new one begins at block 0: pass --chain, and a new --chain-id so that old transactions cannot be replayed.";
 
-/** Whether a backup comes from a cluster with an Ethereum chain that it does not contain, such as a development chain. */
+/** Whether the backed-up cluster ran an Ethereum chain that the backup leaves out, such as a development chain. */
 export function lacksChain({ cluster, groups }: Pick<Restored, "cluster" | "groups">): boolean {
   return cluster.services.includes("ethereum") && !groups.some(({ name }) => name === "ethereum");
 }

@@ -127,7 +127,7 @@ function nodeOf(argument: string): Holder {
 
 function isAddress(text: string): boolean {
   if (isIP(text) !== 0) return !text.includes("%");
-  // A text of only digits and dots is a mistyped IP address.
+  // A string of only digits and dots is a mistyped IP address, so do not accept it as a host name.
   return HOST_NAME.test(text) && !/^[\d.]+$/.test(text);
 }
 
@@ -168,7 +168,7 @@ function clientFlags(name: string, { dir }: CertsFlags): string {
   return `--cacert ${file("ca.pem")} --cert ${file("cert.pem")} --key ${file("key.pem")}`;
 }
 
-/** Describes the end of certificates that were issued together. */
+/** Returns the expiry date of certificates that were issued together, as in "until 2030-01-31". */
 function until(issued: readonly X509Certificate[]): string {
   return `until ${new Date(issued[0]!.validTo).toISOString().slice(0, 10)}`;
 }

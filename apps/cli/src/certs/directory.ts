@@ -114,7 +114,8 @@ export class CertificateDirectory {
   private certificateOf(name: string): X509Certificate {
     const file = this.pathOf(name, "cert.pem");
     const certificate = parsed(fs.readFileSync(file));
-    // Without this check, anyone who can put a file here could have the authority sign names of their choice.
+    // Verify that our authority signed this certificate, because a renewal copies its names. Otherwise anyone who can
+    // put a file here could have the authority sign names of their choice.
     if (certificate?.verify(this.authority.certificate.publicKey) === true) return certificate;
     const reason = `${file} is not a certificate from the authority in ${this.root}, and nothing was changed`;
     throw new CliError({ code: "usage", reason });

@@ -50,7 +50,7 @@ export function newKey(): KeyObject {
 /** Creates an authority that is valid for ten years. */
 export function newAuthority(): Authority {
   const key = newKey();
-  // The random part tells two authorities apart while nodes trust both, during a change from one to the other.
+  // The name has a random suffix, so that an old and a new authority differ while nodes trust both during a rotation.
   const subject = nameOf(`Quorate authority ${randomBytes(4).toString("hex")}`);
   const subjectPublicKeyInfo = publicPartOf(key);
   const usage = x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign;

@@ -15,16 +15,19 @@ const PRINTED = new Set([HTTP.name, PEER.name, "etcd", "zookeeper", "ethereum"])
 const PORTS = [HTTP, PEER, ...catalogue.flatMap(({ ports }) => ports)].filter(({ name }) =>
   PRINTED.has(name),
 );
-/** Ports from this one on were probably chosen by the system, and belong to no block. */
+/**
+ * A port with this number or a higher one was probably chosen by the operating system. Its last digit then says nothing
+ * about which of a node's ports it is.
+ */
 const FIRST_EPHEMERAL = 32_768;
 const TIMEOUT_MS = 1500;
 
 /**
- * Replaces each address in a list that belongs to another port of a Quorate node with that node's port `wanted`. All
- * other addresses stay as they are.
+ * Corrects a comma-separated list of endpoints. If an address names the wrong port of a Quorate node, it gets that
+ * node's `wanted` port instead. All other addresses stay as they are.
  *
- * A node's ports are consecutive and usually begin at a multiple of ten, so the last digit suggests which port was given.
- * If that is not the wanted one, we ask the node for its addresses. A right address therefore costs no request.
+ * A node's ports are consecutive and usually begin at a multiple of ten, so the last digit suggests which port was
+ * given. We ask the node for its addresses only if that is not the wanted port, so a correct address costs no request.
  * @throws ServerError for unusable certificate files.
  */
 export async function withPort(

@@ -49,7 +49,7 @@ export function overClient(
   );
 }
 
-/** Makes a command correct `--endpoints` before it runs, if they name other ports of the nodes than the one it needs. */
+/** Adds a hook that corrects `--endpoints` before the command runs, in case the user gave the wrong port of a node. */
 function takingEitherPort(command: Command, wanted: "http" | "etcd"): Command {
   return command.hook("preAction", async () => {
     const flags = command.opts<ClusterFlags>();

@@ -35,7 +35,8 @@ export async function convertRestored(
   const restored = restoredMember(member, logDir);
   if (restored !== undefined) {
     for (const directory of [converted, original]) remove(directory);
-    // The import recognises a restored database by the log beside it, but `etcdutl --wal-dir` has put that elsewhere.
+    // The import recognises a restored database by the write-ahead log in `member/wal`. If `etcdutl --wal-dir` has put
+    // the log elsewhere, link to it from there.
     const wal = path.join(member, "wal");
     if (logDir !== undefined && !fs.existsSync(wal)) {
       remove(wal);
@@ -55,8 +56,9 @@ export async function convertRestored(
   }
   if (!fs.existsSync(original)) return;
   if (fs.existsSync(converted)) move(converted, member);
-  // etcdutl refuses to restore again while its log is in --wal-dir. We delete the file through the link, because without
-  // a link, a file of that name in --wal-dir belongs to the old etcd, which needs it for a rollback.
+  // Delete the write-ahead log that etcdutl wrote, because etcdutl refuses to restore again while it is in --wal-dir.
+  // The path goes through the link that was created above. If there is no link, a file of that name in --wal-dir
+  // belongs to the old etcd, and must stay for a rollback.
   remove(path.join(original, "wal", RESTORED_LOG));
   remove(original);
 }

@@ -96,7 +96,8 @@ async function runMember(
       recordFlag(dataDir, isForced);
     },
     onReady: () => {
-      // Wait until now, because V8 rejects the cached code of Node's own modules once a flag has changed.
+      // This call changes a V8 flag, after which V8 rejects the cached code of Node's own modules. So it waits until
+      // the member has started.
       limitYoungGeneration();
       // Tools that launch etcd wait for these exact log lines.
       logger.info(`enabled capabilities for version ${CLUSTER_VERSION.replace(/\.0$/, "")}`);

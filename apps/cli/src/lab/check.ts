@@ -36,7 +36,10 @@ export interface CheckFlags {
   readonly json?: boolean;
 }
 
-/** The default limit on the states of a user's protocol. Its model may be infinite, and must not exhaust the memory. */
+/**
+ * How many states of a user's protocol are explored by default. Without a limit, an infinite model would exhaust the
+ * memory.
+ */
 const OWN_STATES = 2_000_000;
 
 /**
@@ -87,7 +90,7 @@ async function modelOfModule(
   checkBug(await protocolOf(file), bug);
   const { definition } = await loadModule(file);
   const settings = ownLimits(definition);
-  // Name the requests, because the verdict says nothing about any others.
+  // List the model's client requests in the summary, because the check proves nothing about other requests.
   const { asks = [] } = ownModel(
     definition,
     withSettings({ protocol: file, model: "model", settings }, set),

@@ -13,8 +13,9 @@ export function isModule(name: string): boolean {
 }
 
 /**
- * Imports a module, and returns its protocol with the name that runs use for it. That name is the path, with escapes for
- * the characters that a shell or a run's line would misread. This function accepts it too.
+ * Imports a user's module, and returns its protocol and the name under which simulations of it are recorded. The name
+ * is the module's path, with percent escapes for characters that a shell or `quorate replay` would misread. `given` may
+ * be the plain path or the escaped one.
  * @throws RunError if the module cannot be loaded or describes no protocol.
  */
 export async function loadModule(

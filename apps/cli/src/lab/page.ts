@@ -29,7 +29,10 @@ export interface LabFlags {
   readonly open: boolean;
 }
 
-/** How many seeds of a user's protocol are searched for a failure to show. `quorate simulate` runs as many. */
+/**
+ * How many seeds of a user's protocol are tried in search of a failure to show. It equals the default of `quorate
+ * simulate`.
+ */
 const SEEDS = 100;
 
 /** For each platform, the program that opens a URL in the user's browser. */
@@ -100,7 +103,10 @@ export async function viewOf(
   return { address: `${run.scenario === "manual" ? "" : "run/"}${encodeRun(run, subject)}` };
 }
 
-/** Returns the first failing run of a user's protocol, shrunk. If there is none, or the protocol is built in, returns seed 1. */
+/**
+ * Chooses the simulation to show. For a user's protocol, that is the first failing one, shrunk. If none fails, or if
+ * the protocol is built in, it is the one with seed 1.
+ */
 function runToShow(subject: Subject): Run {
   for (let seed = 1; seed <= SEEDS && isModule(subject.name); seed++) {
     const run = runOfSeed(subject, seed, { given: {} });

@@ -120,6 +120,6 @@ export function replayCommand(subject: Subject, run: Run): string {
   return `quorate replay ${encodeRun(run, subject)}`;
 }
 
-/** Follows a list of `quorate replay` commands. */
+/** The hint that is printed below a list of `quorate replay` commands. */
 export const LAB_HINT =
   "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";

@@ -1,4 +1,7 @@
-/** Makes and reads trace files, through which the lab's page shows runs whose code it does not have. */
+/**
+ * Creates and reads trace files. A trace lists a simulation's events, so the lab's web page can show the simulation
+ * without having the protocol's code.
+ */
 
 import { readFileSync } from "node:fs";
 

@@ -79,7 +79,8 @@ export class Descendants {
 
   signal(name: NodeJS.Signals): void {
     if (process.platform === "win32") {
-      // Windows can only kill. On Ctrl-C we leave the processes alone, because the console has told all of them.
+      // Windows has no signals to forward, so we can only kill. Ctrl-C needs nothing from us, because the console has
+      // already sent it to all of the processes.
       if (name !== "SIGINT" && this.child !== undefined) killTree(this.child);
       return;
     }

@@ -82,7 +82,10 @@ export class Supervisor {
   private readonly leaders = new Leaders();
   private isReplicated = false;
   private ready = false;
-  /** Whether the start has taken `LATE_MS`. A service that has no leader by then no longer holds up the others. */
+  /**
+   * Whether `LATE_MS` has passed since the start. From then on, the cluster can be reported as ready even if one of its
+   * services still has no leader.
+   */
   private isLate = false;
   private stopping = false;
   /** Nodes that have not been started yet. */

@@ -44,7 +44,9 @@ const BIND_MS = 1000;
  * current name.
  */
 const WATCH_MS = 5000;
-/** The same interval during a conversion from ZooKeeper. It is shorter, because the clients' sessions are running out. */
+/**
+ * Replaces `WATCH_MS` during a conversion from ZooKeeper. It is shorter, because the clients' sessions are running out.
+ */
 const CONVERSION_WATCH_MS = 500;
 const REMEDY = "delete it and start again while the other servers run";
 
@@ -242,7 +244,8 @@ export class ZooKeeperProcess {
     else if (error instanceof ServerError && error.data.code === "passing") {
       outcome = "the server starts again";
     } else if (error instanceof Ahead) {
-      // No majority has this server's cluster token, so the directory holds nothing but a copy of ZooKeeper's files.
+      // Deleting the directory loses nothing. No majority shares this server's cluster token, so nothing was committed
+      // here, and the directory holds only what was converted from ZooKeeper's files.
       rmSync(setAside(dataDir), { recursive: true });
       this.lastZxid = error.lastZxid;
       outcome = "the server converts its files again, up to there";
