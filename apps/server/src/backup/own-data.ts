@@ -17,7 +17,8 @@ export function keepsOwnData({ needsMemberList }: Service): boolean {
 }
 
 /**
- * Opens a service's data for a backup. Returns undefined if it has none that should last.
+ * Opens the data that a service keeps outside of the replicated logs, for a backup. Returns undefined if the service
+ * has no such data to back up.
  * @param running - The service on this node, or undefined while it has failed.
  * @throws NotSaved
  */
@@ -29,7 +30,8 @@ export async function openOwnData(
   if (running === undefined) throw new NotSaved(`${name} is not running on this node: use another`);
   const opened = await running.openBackup?.(mayBeStale);
   if (typeof opened === "string") throw new NotSaved(opened);
-  // The format asks for a log's protocol and term. This data has no log, so a restore ignores both.
+  // The backup format requires a consensus engine and a term. This data has neither, so these are placeholders that a
+  // restore ignores.
   return opened && { ...opened, id, name, engine: "raft", term: 0 };
 }
 

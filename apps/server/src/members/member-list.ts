@@ -10,10 +10,16 @@ import type { GroupOptions } from "@quorate/host";
 import { needMajority, servicesNamed } from "../catalogue.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 
-/** The last of the ids that are reserved for services. It marks the group's records, so it must never change. */
+/**
+ * The id of the member list's consensus group, which is the last id reserved for services. It is stored with the
+ * group's records, so it must never change.
+ */
 const ID = 99;
 
-/** Whether a node with these settings needs the group, because no service's log can record the members. */
+/**
+ * Whether a node with these settings must run the member list's group, because none of its services has a replicated
+ * log that could record the members.
+ */
 export function needsMemberList({ services, ofService, founders }: CompleteSettings): boolean {
   if (needMajority(services)) return false;
   return servicesNamed(services).some((service) => {

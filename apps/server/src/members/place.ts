@@ -53,10 +53,11 @@ export async function findPlace(
 }
 
 /**
- * Creates the data directory of a founder that has heard from its cluster, and marks it as the replacement for a lost one.
+ * Creates a new data directory for a founder (an initial member) that has lost its disk and has found its cluster still
+ * running. The directory is marked as a replacement.
  *
- * Founders with empty disks accept each other as a new cluster if no other member objects in time. A replacement never
- * does that, so the data is safe even if the member that has just answered stops now.
+ * Without that mark, founders with empty disks would form a new cluster if no other member objected in time. A
+ * replacement never does that, so the data is safe even if the member that has just answered stops now.
  */
 async function prepareReplacement(
   { name, dataDir, founders, clusterToken, kept }: CompleteSettings,
@@ -115,7 +116,8 @@ async function readyToRejoin(
   // other members' HTTP ports, and its start command has already found the cluster.
   if (settings.listeners !== undefined) return settings;
   if (await hasData(settings)) {
-    // A founder that has its data must not wait for the others to answer, because after a power cut all would wait.
+    // A founder that still has its data ignores `--join`. Joining waits for another member to answer, so after a power
+    // cut all members would wait for each other.
     return isFounderWithJoin(settings) ? { ...settings, membership: "founder" } : settings;
   }
   if (membership === "joining") return settings;

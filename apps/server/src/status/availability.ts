@@ -1,4 +1,6 @@
-/** The metrics on which the alerts for outages rest: whether each group has a quorum, serves, and keeps its leader. */
+/**
+ * The metrics that outage alerts use: whether each consensus group has a quorum, serves requests, and keeps its leader.
+ */
 
 import type { Node, NodeGroup } from "@quorate/host";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
@@ -6,7 +8,7 @@ import { type Report, SampledMetrics } from "@quorate/net/metrics";
 interface Leadership {
   readonly leader: string;
   readonly term: number;
-  /** How many leaderships this node saw before this one, since its start. */
+  /** How many leader changes this node has seen in the group since the node started. */
   readonly changes: number;
 }
 

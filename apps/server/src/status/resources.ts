@@ -68,7 +68,8 @@ export class Resources {
   async check(): Promise<void> {
     if (this.isMeasuring) return;
     this.isMeasuring = true;
-    // The write-ahead log may be a link to another disk. The node stops when either disk is full, so the fuller counts.
+    // The write-ahead log may be a link to another disk. The node stops when either disk is full, so report the one
+    // with less free space.
     const places = [this.dataDir, path.join(this.dataDir, "wal")];
     const free = (await Promise.all(places.map(freeBytesAt))).filter(
       (bytes) => bytes !== undefined,
