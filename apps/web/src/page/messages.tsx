@@ -37,7 +37,8 @@ export function LatestMessages({
             <button
               type="button"
               class={flight.arrivesMs === undefined ? "lost" : undefined}
-              // The list moves on while the run plays, so a press must open the message that is there at that moment.
+              // Open the message as soon as the pointer goes down. The list keeps changing during playback, so another
+              // message may be under the pointer by the time of the click.
               onPointerDown={() => onOpen(flight)}
               onClick={() => onOpen(flight)}
             >

@@ -22,7 +22,7 @@ export class Storyteller {
   private readonly root: HTMLElement;
   private readonly animation: Animation = new Animation((ms) => this.advance(ms));
   private telling: Telling | undefined;
-  /** Index of the step on screen. It equals the number of steps on the summary. */
+  /** Index of the step on screen. While the story's summary is shown, it is one past the last step. */
   private index = 0;
   /** The pace of the current step while it is playing. Without one, the picture shows the end of the step. */
   private pace: Pace | undefined;

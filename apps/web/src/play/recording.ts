@@ -31,8 +31,9 @@ export interface Flight {
   readonly arrivesMs: number | undefined;
   readonly message: unknown;
   /**
-   * How many messages have entered this link before. A run names a message by this number in order to drop it. A
-   * message that a cut link has blocked has none, because the simulator does not count it.
+   * The message's number among those from this sender to this receiver, counted from 0. A decision to drop the message
+   * refers to it by this number. It is undefined if a cut link blocked the message, because the simulator does not
+   * count those.
    */
   readonly nth: number | undefined;
 }

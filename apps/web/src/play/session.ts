@@ -129,8 +129,9 @@ export class Session {
   }
 
   /**
-   * Returns the run's decisions without those that take effect at `atMs` or later. A drop has no time of its own. If a
-   * later one stayed, it would hit whichever message gets its number in the new future.
+   * Returns the run's decisions that take effect before `atMs`. A decision to drop a message has only the message's
+   * number and no time, so we look up when that message was sent. If a later drop were kept, it would hit whichever
+   * message gets that number when the run continues differently.
    */
   private decisionsBefore(atMs: number): readonly Intervention[] {
     const { interventions, scenario } = this.run;
@@ -140,7 +141,8 @@ export class Session {
     const dropped = new Set(lost.flatMap((flight) => dropOf(flight) ?? []).map(token));
     return interventions.filter((each) => {
       if (each.type === "action") return each.at < atMs;
-      // The choices of a listed run are the run itself, and were not made by the reader.
+      // In the `list` scenario, dropped messages belong to the replayed run and are not the reader's doing, so they all
+      // stay.
       const isDrop = scenario !== LISTED && each.kind === "message" && each.value < 0;
       return !isDrop || dropped.has(token(each));
     });

@@ -129,7 +129,10 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly variants?: readonly { readonly title: string; readonly settings: Settings }[];
   /** Classifies the protocol's messages. Only pictures that use the shared message shapes need this. */
   readonly messages?: Messages;
-  /** Explains a recorded message. If the display has `keep`, this receives what `keep` returned. */
+  /**
+   * Explains a recorded message. If the display defines `keep` to record less than the whole message, the argument is
+   * what `keep` returned.
+   */
   explain(this: void, message: unknown): Explained;
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];

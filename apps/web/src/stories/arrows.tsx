@@ -15,11 +15,12 @@ interface ArrowsProps {
   readonly boxes: ReadonlyMap<string, Box>;
 }
 
-/** How long an arrow between two dots stays after its message has arrived, in virtual time. */
+/** In a scene that shows its nodes as dots, an arrow stays this long after its message has arrived, in virtual time. */
 const CROWD_MS = 30;
 
 export function Arrows({ beat, frame, clockMs, boxes }: ArrowsProps): ComponentChildren {
-  // A crowd sends so many messages that only the latest ones can stay on screen, and without labels.
+  // A scene without a cast shows many nodes as dots. They send so many messages that only the latest are drawn, without
+  // labels.
   const isCrowd = beat.scene.cast === undefined;
   const trips = beat.trips.filter(
     ({ arrivesMs }) => !isCrowd || Math.abs(arrivesMs - frame.atMs) < CROWD_MS,

@@ -27,7 +27,7 @@ const LOST_REACH = 0.8;
 /** The approximate width of a label's character, and a label's height. */
 const CHARACTER = 8.4;
 const LABEL_HEIGHT = 24;
-/** The places that a label tries, the best first: a fraction of the arrow's length, and a vertical distance from it. */
+/** The candidate positions for a label, best first. Each is a fraction of the arrow's length and a vertical offset. */
 const PLACES = [0, -15, 15, -30, 30, -45, 45, -60, 60, -75, 75].flatMap((dy) => {
   return [0.5, 0.35, 0.65, 0.2, 0.8, 0.1, 0.9].map((part) => ({ part, dy }));
 });
@@ -48,7 +48,7 @@ export function arrowsOf(
     const isShared = trips.some((other) => other.from === trip.to && other.to === trip.from);
     const [start, goal] = endsOf(from, to, isShared ? SHIFT : 0);
     const end = trip.isLost ? between(start, goal, LOST_REACH) : goal;
-    // Two labels between the same cards have to show which arrow each belongs to.
+    // If messages go both ways between two cards, add the direction to each label, to show which arrow it belongs to.
     const text = isShared ? `${trip.label} ${wayOf(start, end)}` : trip.label;
     const width = text.length * CHARACTER + 16;
     const places = PLACES.map(({ part, dy }) => {

@@ -9,7 +9,10 @@ import { TRAVEL_MS } from "./trips.ts";
 /** The real time that one message takes on screen, and the most that all messages of a step take together. */
 const MESSAGE_MS = 900;
 const ALL_MESSAGES_MS = 3_600;
-/** The waits of a step take at most this much real time together, and each virtual millisecond at most `WAIT_RATE`. */
+/**
+ * Limits for the parts of a step in which no message travels. Together they take at most `ALL_WAITS_MS` of real time,
+ * and one virtual millisecond of them takes at most `WAIT_RATE` real milliseconds.
+ */
 const ALL_WAITS_MS = 1_500;
 const WAIT_RATE = 12;
 

@@ -1,4 +1,7 @@
-/** Runs a story's scenes in the simulator, and finds the stretch of the run in which each step's claim comes true. */
+/**
+ * Runs a story's scenes in the simulator. Each step claims that certain messages arrive or that the nodes reach a
+ * certain state, and this file finds the part of the simulation in which that happens.
+ */
 
 import { readToken } from "@quorate/lab";
 
@@ -17,7 +20,9 @@ export interface Beat {
   readonly fromMs: number;
   readonly toMs: number;
   readonly trips: readonly Trip[];
-  /** What later steps will reveal. */
+  /**
+   * The actors and rows that stay hidden during this step, because a later step introduces them (see `Step.reveals`).
+   */
   readonly hidden: ReadonlySet<string>;
 }
 
@@ -31,7 +36,8 @@ export async function perform({ scenes }: Pick<Story, "scenes">): Promise<readon
     const session = new Session(routes[at]!.display, routes[at]!.run);
     session.seek(scene.startMs ?? 0);
     const trips = new Trips(session, scene);
-    // A later scene introduces its own actors, so those stay visible in this one.
+    // Hide what later scenes reveal, except for their own actors. An actor of the same name may already appear in this
+    // scene.
     const revealedLater = scenes.slice(at + 1).flatMap(({ steps, cast = {} }) => {
       return revealedBy(steps).filter((name) => !(name in cast));
     });

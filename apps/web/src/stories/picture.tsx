@@ -83,7 +83,7 @@ function useBoxes(floor: { readonly current: HTMLElement | null }): ReadonlyMap<
 interface FaceProps {
   readonly name: string;
   readonly card: Card;
-  /** The card when the step began. Values that it does not have are highlighted. */
+  /** The card as it was when the step began. Values that are new since then are highlighted. */
   readonly before: Card | undefined;
 }
 

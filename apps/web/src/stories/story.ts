@@ -84,7 +84,10 @@ export interface Step {
    * a message whose label begins with "prepare". `*` stands for any node, and a final `✕` for a message that is lost.
    */
   readonly messages?: readonly string[];
-  /** What the actors' cards say when the step ends, as `cardText` words them. The key `*` means all nodes. */
+  /**
+   * Patterns that the actors' cards must match when the step ends, in the text form of `cardText`. The key `*` means
+   * all nodes.
+   */
   readonly state?: Readonly<Record<string, RegExp>>;
   /** How long `state` must then stay true. Use it for a claim that something does not happen. */
   readonly lastsMs?: number;
@@ -113,7 +116,7 @@ export function timerRow(label: string, { atMs }: Frame, fromMs: number, endMs: 
   return { label, left: (endMs - atMs) / (endMs - fromMs) };
 }
 
-/** Words a card for claims and screen readers, as in `leader; term: 1; log: pizza ✓, sushi`. */
+/** Returns a card as text, for `Step.state` and for screen readers, as in `leader; term: 1; log: pizza ✓, sushi`. */
 export function cardText({ role, rows = [] }: Card): string {
   const lines = rows.flatMap(({ label, items }) => {
     return items === undefined

@@ -11,7 +11,7 @@ export interface Trip {
   /** When the arrow begins to grow, and when it is complete. */
   readonly sentMs: number;
   readonly arrivesMs: number;
-  /** The time at which the message counts for a step's claim. */
+  /** The virtual time from which the message counts as arrived when it is matched against `Step.messages`. */
   readonly dueMs: number;
   readonly isLost: boolean;
 }

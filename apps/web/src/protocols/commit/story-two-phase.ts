@@ -94,7 +94,8 @@ const committing: Scene<CommitView> = {
 
 const refusing: Scene<CommitView> = {
   title: "One bank says no",
-  // A participant picks its vote from a list, in which place 17 is "no".
+  // A participant votes by a random choice of the simulator. `choice.n3.0.17` sets n3's first choice to 17, which means
+  // "no".
   run: `${RUN},do=choice.n3.0.17`,
   startMs: 20,
   cast: BANKS,

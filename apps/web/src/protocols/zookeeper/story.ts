@@ -73,7 +73,10 @@ function outside(frame: Frame<ServerView>): readonly Delivery[] {
   });
 }
 
-/** The simulator delivers a command to a client through any server that is up. */
+/**
+ * Builds a request that makes a client run a command. The simulator addresses requests to servers, so `node` can be any
+ * server that is up.
+ */
 function tell(client: string, command: string, node = "n1"): Request {
   return { node, what: [client, command] };
 }
