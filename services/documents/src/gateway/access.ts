@@ -58,7 +58,10 @@ export type Access = (
 
 const userSchema = v.pipe(v.string(), v.minLength(1), v.maxLength(500));
 const grantSchema = v.object({ user: userSchema, access: v.picklist(["read", "write"]) });
-/** An `untilMs` below this value, which is in 1973, must be a duration or a time in seconds. */
+/**
+ * The lowest valid `untilMs`, a date in 1973. A smaller value is rejected, because it is probably a duration or a time
+ * in seconds.
+ */
 const LEAST_UNTIL_MS = 1e11;
 const untilSchema = v.optional(v.pipe(v.number(), v.minValue(LEAST_UNTIL_MS)));
 

@@ -121,7 +121,9 @@ export class Administration {
     return this.execute({ type: "revoke", user });
   }
 
-  /** Has all sessions of a document authenticated again, on all nodes. No edit is stored from them until then. */
+  /**
+   * Makes every session of a document authenticate again, on all nodes. A session's edits are not stored until it has.
+   */
   revokeDocument(document: string): Promise<Answer<undefined>> {
     return this.execute({ type: "revokeDocument", document });
   }

@@ -57,7 +57,8 @@ export class Admission {
       const onLoaded: OnLoaded = (hindrance) => (hindrance ? reply(hindrance) : grant(permission));
       this.load(document, onLoaded, permission.context);
     };
-    // The hook has not returned a context yet, but its error may quote the credentials from which it makes one.
+    // The values in `context` are masked in the hook's errors. Pass the credentials as the context here, because an
+    // error of `authenticate` may quote them.
     const { token, headers } = credentials;
     const context = JSON.stringify([token, headers.cookie, headers.authorization]);
     const handlers = { context, reply: onPermission, onFailure: () => reply(NOT_AUTHENTICATED) };
@@ -97,7 +98,7 @@ export class Admission {
   }
 
   /**
-   * Goes on to load the document once it can be read. If it is damaged on this node's disk, that waits for the repair.
+   * Loads the document once this node can read it. If it is damaged on this node's disk, loading waits for the repair.
    */
   private whenIntact(name: string, reply: OnLoaded, context: string | undefined): void {
     try {

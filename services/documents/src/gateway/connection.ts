@@ -88,8 +88,9 @@ export class Connection {
   /** The token with which each session was last admitted. It is needed to ask the `authenticate` hook again. */
   private readonly tokens = new WeakMap<Session, string>();
   /**
-   * The address whose buffered messages are being handled right after its admission. Its access does not expire during
-   * that, so that a client makes progress even if `untilMs` passes before the admission has finished.
+   * The address of a document to which the client has just been admitted, while the messages that waited for that are
+   * handled. The access does not expire during this time, so the client makes progress even if its `untilMs` passed
+   * while it was being admitted.
    */
   private justAdmitted: string | undefined;
   private readonly early = new EarlyMessages();
@@ -176,7 +177,8 @@ export class Connection {
       const address = only === undefined ? text.read(reader) : "";
       if (address.length > ADDRESS_UNITS) throw new MalformedInput(nameFault(address));
       const session = this.sessions.get(address);
-      // Check the access first. If it is due, that pauses the address, and this message waits for the result.
+      // If it is time to authenticate the client again, `checkToken` starts that and pauses this address. The message
+      // is then deferred below until the result is known.
       if (session?.permission.recheckMs !== undefined) session.checkToken();
       if (this.inbox.defer(address, data)) return;
       if (only !== undefined) return session?.receive(reader);
@@ -240,8 +242,8 @@ export class Connection {
     session.suspend();
     // If the client is being authenticated already, that decision resumes the session.
     if (this.inbox.isPaused(address)) return;
-    // A refusal may only mean that the cookie or token is outdated, and a new connection would bring the current one.
-    // After a revocation, though, the connection's other documents must not be interrupted for that.
+    // A refusal may only mean that the cookie or token is outdated, so let the client reconnect with its current one.
+    // The exception is a revocation on a connection with other documents, which a reconnect would interrupt.
     const mayReconnect = cause === "expired" || this.sessions.size === 1;
     this.open(room.name, address, this.tokens.get(session)!, mayReconnect);
   }

@@ -72,8 +72,8 @@ export class ChangeFeed {
   /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
   private readonly due = new Set<Delivery>();
   /**
-   * The same for documents whose last call has failed. They may take only half of the call slots, because a call that
-   * hangs holds its slot until the timeout. The other half stays free for healthy documents.
+   * Like `due`, but for documents whose last call has failed. These retries may use only half of the concurrent calls,
+   * because a call that hangs holds its slot until the timeout. The other half stays free for healthy documents.
    */
   private readonly dueAgain = new Set<Delivery>();
   private readonly receipts: Receipt[] = [];

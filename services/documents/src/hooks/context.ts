@@ -6,9 +6,12 @@
 
 /** Maximum length of a context as JSON. It is small because every edit carries its author's context through the log. */
 const CONTEXT_UNITS = 8192;
-/** A part of an error that has this many characters in common with a value of the context is masked. */
+/** An error's text is masked wherever this many consecutive characters also occur in one of the context's values. */
 const MATCH_UNITS = 8;
-/** Shorter values are not masked. They cannot be secrets, and masking them would garble ordinary words. */
+/**
+ * A context's values with fewer characters than this are not masked. They cannot be secrets, and masking them would
+ * garble ordinary words.
+ */
 const LEAST_UNITS = 4;
 /** Only this much of an error's text is kept. */
 const ERROR_UNITS = 4000;

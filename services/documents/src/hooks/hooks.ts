@@ -51,7 +51,10 @@ export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
-  /** The context of the last of `users` who has one. It is absent if none has, as after a restore by an operator. */
+  /**
+   * The context that `authenticate` returned for the last user in `users` who has a context. It is absent if nobody has
+   * one, as after a restore by an operator.
+   */
   readonly context?: unknown;
   /**
    * A safe integer that grows with each change. If a call has a lower version than an earlier call for the same

@@ -93,7 +93,8 @@ export function postgresHooks(
       const before = recent.get(document)?.data;
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
-        // Fail once instead of writing the old content back. If the application calls `unload`, there is no retry.
+        // The application has replaced the row, and merging would write the old content back. Fail this call once, to
+        // give the application time to call `unload`, which discards the change.
         if (before && wasReplaced(before, row?.data, update))
           throw new Error(
             `the row of ${document} was replaced, so its change waits for a call of unload`,
@@ -118,8 +119,9 @@ export function postgresHooks(
 }
 
 /**
- * Whether the application has replaced or removed a row, and `update` is from before that. Merging only ever adds to a
- * row, so a row that lacks something which it had `before` was not written by these hooks.
+ * Whether the application has replaced or removed a row, while `update` still has the content from before the
+ * replacement. These hooks only ever add to a row. So if the row `now` lacks something that it had `before`, somebody
+ * else wrote it.
  */
 function wasReplaced(
   before: Uint8Array,
@@ -132,7 +134,7 @@ function wasReplaced(
   return hasAllOf(before, now) || !hasAllOf(update, now);
 }
 
-/** A row's content, and its `xmin`. That changes with each write, so it serves as the row's version. */
+/** A row's content, and its `xmin`. PostgreSQL changes `xmin` with each write, so it serves as the row's version. */
 interface Row {
   readonly data: Uint8Array | null;
   readonly xmin: string;

@@ -136,8 +136,8 @@ export class ContentRequests {
   }
 
   /**
-   * Stores the difference between a document and JSON. Writes to one document take turns, because two differences that
-   * were computed from the same state would both be applied, and insert their common text twice.
+   * Changes a document to match the given JSON, by storing the difference. Writes to one document run one at a time.
+   * Otherwise two of them could compute their differences from the same state, and insert the same text twice.
    */
   private async write(request: ContentRequest, text: string): Promise<Answer> {
     const { name } = request;

@@ -214,7 +214,7 @@ function bytesOf(edits: readonly Submitted[]): number {
   return edits.reduce((sum, { edit }) => sum + edit.update.length, 0);
 }
 
-/** The bytes of the contexts that edits carry. They can be far more than those of the typed letters. */
+/** Returns the total size of the authors' contexts in these edits. A context can be far larger than the edit itself. */
 function contextBytesOf(edits: readonly Submitted[]): number {
   return edits.reduce((sum, { edit }) => sum + (edit.author?.context?.length ?? 0), 0);
 }

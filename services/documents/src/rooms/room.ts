@@ -135,8 +135,9 @@ export class Room {
   /**
    * Merges an awareness update from another node.
    *
-   * A client that returns there under its old id may have a lower clock than we remember, so that we ignore its state.
-   * The result is then an update to send back, which makes that node ask the client for a state with a higher clock.
+   * A client that reconnects to that node under its old id may have a lower awareness clock than we remember, and we
+   * then ignore its state. In that case this returns an update to send back, which makes that node ask the client for a
+   * state with a higher clock.
    *
    * @throws MalformedInput
    */

@@ -43,7 +43,10 @@ export interface Edit extends AnonymousEdit {
 const LOADS = [
   /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
   "row",
-  /** Like `row`, but the update also deletes what the document had before it was unloaded. The application gets it as a change. */
+  /**
+   * Like `row`, but the application has replaced the content, so the update also deletes what the document had before
+   * it was unloaded. The result goes to the `change` hook, because the application lacks those deletions.
+   */
   "replacement",
   /** The application has no content for an unloaded document. */
   "nothing",
@@ -53,7 +56,10 @@ const LOADS = [
 
 export interface Load {
   readonly kind: (typeof LOADS)[number];
-  /** How often the document had been unloaded when the hook was called. After a further unload, its result is outdated. */
+  /**
+   * How often the document had been unloaded when the `load` hook was called. If it has been unloaded again since, the
+   * hook's result is outdated and is ignored.
+   */
   readonly unloads: number;
 }
 

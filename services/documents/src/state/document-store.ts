@@ -128,7 +128,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    */
   read(name: string): Doc {
     const document = this.documents.get(name);
-    // The remains of an unloaded document must never reach a client, because they would delete all of its content.
+    // An unloaded document is stored with all of its content marked as deleted. A client must never receive that,
+    // because it would delete the content in the client's copy too.
     if (document === undefined || document.isUnloaded)
       return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
@@ -366,8 +367,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Unloads a document. Even an unknown one gets an entry, because its `load` hook may be running, and must not store
-   * the row that the application has just replaced.
+   * Unloads a document. The unload is recorded even for a document that the cluster does not have yet. Its `load` hook
+   * may be running, and may return content that the application has just replaced, so that result must be ignored.
    */
   private unload(name: string, timeMs: number): EditResult {
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
@@ -401,7 +402,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     }
     this.documents.set(name, document);
     this.opened.open(document);
-    // The application already has its own content. It lacks only the deletions that a replacement adds.
+    // Loaded content needs no call of the `change` hook, because it came from the application. A replacement is the
+    // exception, because it adds deletions that the application lacks.
     if (kind === "replacement") this.changes.add(name, "", timeMs);
     this.onUpdate(name, update);
     return DONE;

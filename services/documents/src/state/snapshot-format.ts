@@ -52,7 +52,10 @@ const PENDING_CHANGE = 25;
 /** A row with the version number of the last change to any document. */
 const LAST_CHANGE = 22;
 const REVOCATION = 24;
-/** A row that tells how often the preceding document was unloaded, and whether it still is. It is omitted if it never was. */
+/**
+ * Marks a row that says how often the preceding document was unloaded, and whether it is unloaded now. A document that
+ * was never unloaded has no such row.
+ */
 const UNLOADS = 30;
 /** Rows that are only read. Earlier builds wrote them, before changes had contexts and documents could be revoked. */
 const [EARLIER_CHANGE, EARLIER_REVOCATION] = [21, 23];
@@ -125,7 +128,7 @@ export class DocumentRows implements RowSource {
   private versions: readonly Version[] = [];
   /** How often the document being written was restored. It is reset to 0 once that number is in the snapshot. */
   private restores = 0;
-  /** The unloads of the document being written, until they are in the snapshot. */
+  /** The unload count and state of the document being written. The field is cleared once they are in the snapshot. */
   private unloads: Unloads | undefined;
   /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];

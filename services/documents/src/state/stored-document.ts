@@ -67,8 +67,9 @@ export class StoredDocument {
   /** How often the document has been unloaded. */
   unloads = 0;
   /**
-   * Defined while the document is unloaded: how many of its units had been deleted before. The next load uses it to tell
-   * whether the application has put an earlier state back.
+   * How many units of content (characters, for example) had been deleted from the document before it was unloaded. It
+   * is undefined while the document is loaded. If the next load brings fewer deletions, the application has put an
+   * earlier state back.
    */
   deletedUnits: number | undefined;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
@@ -176,7 +177,7 @@ export class StoredDocument {
     this.noteEdit(update, timeMs);
   }
 
-  /** Discards the content and all versions, and keeps only their ids. */
+  /** Discards the document's content and all its versions. Only the content's Yjs ids are kept. */
   unload(timeMs: number): void {
     this.unloads++;
     if (this.isUnloaded) return;

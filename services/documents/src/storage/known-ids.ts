@@ -1,7 +1,7 @@
 /**
- * Remembers the ids in the whole-document updates that pass between the node and the application's database. Finding
- * out whether one state includes another then costs no decoding, which for a large document would take longer than
- * storing it.
+ * Caches which Yjs ids an update contains, for the whole-document updates that pass between the node and the
+ * application's database. With the ids, we can tell whether one update includes another without decoding them. For a
+ * large document, decoding would take longer than storing it.
  */
 
 import { covers, type Doc, type Ids, idsOf, idsOfUpdate } from "@quorate/crdt/document";

@@ -66,7 +66,9 @@ export const UNAVAILABLE: Hindrance = {
 const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
 /** Maximum number of periodic refreshes that run at once, so that they leave room in the application's connection pool. */
 const REFRESHES = 4;
-/** Decoding a row of this size takes milliseconds. */
+/**
+ * From this size on, a row's Yjs ids are cached when it is loaded, because decoding it again would take milliseconds.
+ */
 const LARGE_BYTES = 64 << 10;
 /** After the application has replaced a row, it has this long to call `unload` before a change is stored there again. */
 const UNLOAD_WITHIN_MS = 2000;
@@ -114,8 +116,9 @@ export class Loading {
   }
 
   /**
-   * Loads a document right after it was unloaded, if documents are refreshed. Other instances learn that the former
-   * content is gone only from the change that follows this load.
+   * Loads a document right after it was unloaded, if `--documents-refresh-ms` is set. Other instances of the
+   * application may still hold the former content. They learn that it is gone only from the change that this load
+   * writes to the database.
    */
   reload(name: string, reply: () => void): void {
     if (this.refreshMs === 0) return reply();
@@ -141,7 +144,8 @@ export class Loading {
   }
 
   /**
-   * Loads a document for an operator's command, if it is missing only because it was unloaded or the instance is new.
+   * Loads a missing document for an operator's command, but only if it may have been unloaded: either this cluster has
+   * unloaded it before, or idle documents are unloaded automatically.
    */
   recall(name: string, reply: OnLoaded): void {
     const { documents, unloadMs = 0 } = this.options;
@@ -183,8 +187,8 @@ export class Loading {
           return fail(error);
         }
         const onStored = (answer: unknown): void => {
-          // Only a write that has succeeded tells what the row holds. After a failed first write, the row of another
-          // instance would otherwise look like a replacement, and be overwritten.
+          // Remember the row only after the write has succeeded. If we remembered a first write that failed, a row from
+          // another instance would look like a replacement of ours, and would be overwritten.
           if (documents.unloadsOf(name) === unloads) watch.seen = { row: change.update, unloads };
           reply(answer);
         };
@@ -220,7 +224,8 @@ export class Loading {
     if (watch !== undefined) watch.askedMs = clock.now();
     const end: OnLoaded = (hindrance) => {
       this.running.delete(name);
-      // After an unload, the hook's result may be the replaced row. The store has ignored it, so ask again.
+      // If the document was unloaded while the hook ran, the hook may have returned outdated content. The store has
+      // ignored that result, so call the hook again.
       const isOutdated =
         hindrance === undefined && documents.documents.get(name)?.isUnloaded === true;
       for (const each of all.splice(0)) {
@@ -266,7 +271,10 @@ export class Loading {
     });
   }
 
-  /** Takes a large row's ids from the freshly loaded document, which saves decoding the row again at the first change. */
+  /**
+   * Caches a large row's Yjs ids by taking them from the document that was just loaded from it. The first change then
+   * need not decode the row again.
+   */
   private noteIds(name: string, row: Uint8Array): void {
     const document = this.options.documents.documents.get(name);
     if (row.length < LARGE_BYTES || document?.isOpen !== true) return;

@@ -21,7 +21,7 @@ import { encodeWhole, hasAllOf, idsIn } from "./known-ids.ts";
 export interface Remains {
   /** The document with all of its content deleted, so that only the ids are left. */
   readonly doc: Doc;
-  /** How many of its units had been deleted before it was unloaded. */
+  /** How many units of content (characters, for example) had been deleted from the document before it was unloaded. */
   readonly deletedUnits: number;
 }
 
@@ -63,7 +63,8 @@ export function merged(update: Uint8Array, row: Uint8Array): Uint8Array {
 export function continues(row: Uint8Array, remains: Remains): boolean {
   const [old, ids] = [idsOf(remains.doc), idsIn(row)];
   const hasInsertions = covers(ids, { structs: old.structs, deletes: new Map() });
-  // The remains no longer tell which units were deleted, but a row from before a deletion has fewer deleted units.
+  // Unloading marked all content as deleted, so we cannot compare the deletions one by one. Compare their number
+  // instead: a row that was saved before some deletion has fewer deleted units.
   return hasInsertions && deletedUnits(ids, old) >= remains.deletedUnits;
 }
 
@@ -82,7 +83,7 @@ export function replacement(row: Uint8Array, remains: Remains, client: number): 
   return doc.encode();
 }
 
-/** Whether a row has another origin than an earlier one: both have content, but no client has written into both. */
+/** Whether a row shares no history with an earlier one: both have content, but no Yjs client has written into both. */
 export function isUnrelated(row: Uint8Array, earlier: Uint8Array): boolean {
   const [now, before] = [idsIn(row).structs, idsIn(earlier).structs];
   return now.size > 0 && before.size > 0 && ![...before.keys()].some((client) => now.has(client));

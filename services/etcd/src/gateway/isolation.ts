@@ -28,7 +28,9 @@ export class Isolation {
   private readonly onCutOff: (() => void) | undefined;
   /** Number of consecutive checks that have found no leader. */
   private leaderless = 0;
-  /** For each connection, the checksum of the last write that was handed back to the client. */
+  /**
+   * For each connection, the checksum of the last write that we refused so that the client would try another member.
+   */
   private readonly handedBack = new WeakMap<Socket, number>();
 
   /** @param onCutOff - Called once in each outage, when the member begins to count as cut off. */

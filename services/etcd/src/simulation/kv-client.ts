@@ -187,9 +187,9 @@ function answerText({ succeeded, found }: Answer): string {
 }
 
 /**
- * Whether a refusal is the documented answer for a damaged value whose good copies are out of reach, as during a
- * partition. Only a run that damages values may see it. In such a run, the `shared-copies` checker makes sure that no
- * member which was asked has withheld its copy.
+ * Whether a member refused a request because a value is damaged and no reachable member has a good copy, as during a
+ * partition. That is correct only in a simulation that damages values. There, the `shared-copies` checker verifies that
+ * no member withheld a good copy when it was asked.
  */
 function isExcusedByDamage(refusal: string, settings: EtcdRun["settings"]): boolean {
   return (

@@ -47,7 +47,10 @@ export const memberFormat: Format<NodeVocabulary, ServiceNode> = nodeFormat("raf
   return frame.type === "ping" ? "ping" : `call ${frame.call} ${frame.type}`;
 });
 
-/** The members of one run. It keeps what outlives their processes, apart from the logs that the simulator stores. */
+/**
+ * The etcd members of one simulation. This class holds the state that survives a member's restart, except for the
+ * replicated logs, which the simulator stores.
+ */
 export class EtcdMembers {
   private readonly nodes: readonly NodeId[];
   private readonly disks: ReadonlyMap<NodeId, SimulatedValueDisk>;

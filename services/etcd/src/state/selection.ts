@@ -104,7 +104,8 @@ export class Selection {
           this.encode(tag, page);
         } catch (error) {
           if (!(error instanceof ValueLost)) throw error;
-          // Damage is so rare that the values are not checked ahead. `readAhead` checks them, and waits for the repair.
+          // A value turned out to be damaged, which is too rare to check for in advance. `readAhead` waits for its
+          // repair.
           yield keyspace.readAhead(page);
           this.encode(tag, page);
         }

@@ -99,7 +99,10 @@ const PUT_COST = 800;
 export class EtcdStore implements StateMachine<EtcdResult> {
   readonly results: Codec<EtcdResult> = resultCodec;
   readonly operations: OperationCounts = new OperationCounts();
-  /** Told when the first step of each command begins and ends. The gateway's metrics set it, since the store has no clock. */
+  /**
+   * Measures how long the first step of applying each command takes. The gateway's metrics provide this timer, because
+   * the store has no clock.
+   */
   applyTimer: { begin(): void; end(): void } | undefined;
   private keyspace: Keyspace = new Keyspace();
   private sweeper: Sweeper = new Sweeper();

@@ -30,7 +30,10 @@ export interface Final {
   readonly finalized: Hex;
 }
 
-/** Thrown for a block that a node has skipped. An empty answer would let an indexer miss that block's logs. */
+/**
+ * Thrown when a block is requested that this node has not executed, because it started from a downloaded state. An
+ * empty answer instead of an error would let an indexer miss that block's logs.
+ */
 export class SkippedBlock extends Error {
   override readonly name = "SkippedBlock";
 }
@@ -121,7 +124,10 @@ export class Chain {
     this.oldestState = before;
   }
 
-  /** Returns the change that records the hash of a block that this node will skip, because contracts can ask for it. */
+  /**
+   * Returns the store change that records the hash of a block which this node will not execute. The hash is needed all
+   * the same, because contracts can read the hashes of earlier blocks.
+   */
   skipping(number: number, hash: Hex): Change {
     return this.blocks.skipping(number, hash);
   }

@@ -165,7 +165,8 @@ export class Executor {
           this.options.onUnacceptable(transaction, `execution takes more than ${largeMs} ms`);
           continue;
         }
-        // Any other timeout is that of a preview of the next block, which then ends just before the slow transaction.
+        // Without `largeMs`, a timeout means that this is only a preview of the next block. End the preview just before
+        // the slow transaction. After any other failure, remove only the failed transaction.
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;

@@ -56,8 +56,8 @@ export class BlockDemand {
   }
 
   /**
-   * Asks for a block if the connection to a member was lost. Only an attempt shows whether the others are still a quorum,
-   * and an idle chain would not make one for minutes.
+   * Asks for a block if the connection to a member was lost. Only an attempt to make a block shows whether the
+   * remaining validators are still a quorum, and an idle chain would not try for minutes.
    * @param peers - For each other member, whether this node is connected to it.
    */
   onPeers(peers: ReadonlyMap<string, boolean>): void {
@@ -89,8 +89,9 @@ export class BlockDemand {
   }
 
   /**
-   * A transaction that cannot pay today's base fee counts too, because only further blocks lower that fee. One that
-   * offers nothing for its blobs does not count, because their price is at least 1 wei.
+   * Whether the pool has transactions that need a block. One that cannot pay the current base fee counts too, because
+   * only further blocks lower that fee. One that offers nothing for its blobs does not count, because blobs always cost
+   * at least 1 wei.
    */
   private hasTransactions(): boolean {
     const { pool, baseFee } = this.client;

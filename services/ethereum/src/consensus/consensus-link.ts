@@ -62,8 +62,9 @@ export class ConsensusLink {
    */
   isFollowing = false;
   /**
-   * The height to which the engine has been told to skip. The engine reports the genesis block as its head before it
-   * skips, and following that would undo the whole chain.
+   * The height of the checkpoint to which the consensus engine has been told to skip. Heads below it are ignored,
+   * because the engine reports the genesis block as its head before it skips, and following that would undo the whole
+   * chain.
    */
   firstHeight = 0;
   /** The engine's hash of the block that is the executed chain's head. */

@@ -64,7 +64,7 @@ export async function storedBlocks(
  * from other nodes and a restored backup both leave one, because they fill the store but not the engine's log.
  */
 export function checkpointing({ block, state, updates }: ChainCheckpoint): Change {
-  // The payload is left out because it can be large, and the engine never reads that of the block where it begins.
+  // Leave out the payload, because it can be large and the engine never reads the payload of its starting block.
   const header = { ...block, payload: new Uint8Array(0) };
   return [CHECKPOINT, encode(recordCodec, { type: "root", block: header, state, updates })];
 }

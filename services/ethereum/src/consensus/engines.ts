@@ -20,7 +20,10 @@ import { crypto } from "./identity.ts";
 import { paceOf } from "./pace.ts";
 import { DIFFICULTY, workOf } from "./work-function.ts";
 
-/** `bft` is the engine of proof of stake without stakes: only the validators' votes decide who validates. */
+/**
+ * The consensus engines. `bft` uses the same engine as `proof-of-stake`, but without stakes: the validators admit and
+ * remove each other by voting.
+ */
 export type EngineKind = "bft" | "proof-of-authority" | "proof-of-stake" | "proof-of-work";
 
 export interface EngineOptions {

@@ -224,7 +224,8 @@ export class NetworkNode {
       ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
       link: this.link,
       address: this.address,
-      // Under proof of work, signatures mean nothing, and no header is proven final: anybody can mine another chain.
+      // Under proof of work, a new node never starts from a downloaded state. No signatures prove a header final there,
+      // because anybody can mine another chain.
       isNewcomer: kind === "proof-of-work" ? () => false : isNewcomer,
       depth: CHAIN_DEFAULTS.finalityDepth,
       prunes: stateHistory > 0,
@@ -481,7 +482,8 @@ export class NetworkNode {
   private sendTime(): void {
     const { clock } = this.options.node;
     clearTimeout(this.awaitingClock);
-    // An engine that does not know the time neither accepts nor signs blocks, which holds it back until the node is ready.
+    // Withhold the time until the node is ready. That holds the consensus engine back, because it neither accepts nor
+    // signs blocks without knowing the time.
     if (!this.sync.isReady || this.isClosed) return;
     if (clock.isUnchecked && this.engine.validators.length > 1 && !this.isFollower) {
       this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);

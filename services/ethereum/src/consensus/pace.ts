@@ -50,13 +50,14 @@ export function isByzantine(kind: ChainKind): boolean {
 }
 
 /**
- * Returns for how many seconds the next block is late. The count begins one second before the block is due, so that it
- * equals the head's age on a chain with a block in every second.
+ * Returns by how many seconds the next block is late. The count begins one second before the block is due. On a chain
+ * with one block per second, the result is thus the age of the head block.
  * @param ageS - The age of the head.
  * @param waitedS - For how long transactions have been waiting for the next block.
  */
 export function overdueS(kind: ChainKind, pace: Pace, ageS: number, waitedS: number): number {
-  // The time to mine a block varies in proportion to its mean, so a longer period needs as much more patience.
+  // Mining times vary more when the mean period is longer, so scale the head's age down for periods above
+  // `WORK_PERIOD_S`.
   if (kind === "proof-of-work") return Math.floor(ageS * Math.min(1, WORK_PERIOD_S / pace.periodS));
   return Math.max(0, 1 + Math.max(ageS - pace.emptyPeriodS, waitedS - pace.periodS));
 }

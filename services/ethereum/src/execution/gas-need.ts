@@ -31,12 +31,15 @@ const DEPENDS_ON_LIMIT = new Set([
 /** The least gas with which SSTORE runs. */
 const LEAST_FOR_STORE = 2301n;
 
-/** The call frames that have executed one of those instructions. */
+/** The call frames that have executed an instruction from `DEPENDS_ON_LIMIT`. */
 const dependent = new WeakSet<Frame["interpreter"]>();
 /** The gas that each call frame had left before its last SSTORE. */
 const leftAtStore = new WeakMap<Frame["interpreter"], bigint>();
 
-/** Returns the library's instructions by opcode. Those that matter to {@link exactGas} also take notes for it. */
+/**
+ * Returns EthereumJS's instructions by opcode. SSTORE and those in `DEPENDS_ON_LIMIT` are wrapped, so that they record
+ * what {@link exactGas} needs to know.
+ */
 export function watchedInstructions(rules: Common): Instructions {
   return getOpcodesForHF(rules).opcodeMap.map((entry) => {
     const { opcodeInfo, opHandler, gasHandler } = entry;

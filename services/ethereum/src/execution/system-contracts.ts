@@ -107,7 +107,8 @@ async function callAsSystem(
   const { execResult } = await evm.runCall({ ...call, caller: SYSTEM, gasLimit: SYSTEM_CALL_GAS });
   if (account === undefined) await stateManager.deleteAccount(SYSTEM);
   else await stateManager.putAccount(SYSTEM, account);
-  // The library does this after each transaction. The next one would otherwise pay for SSTORE as if it had made these writes.
+  // Forget the slots' original values, as EthereumJS does after each transaction. Otherwise the next transaction's
+  // SSTOREs would be priced as if that transaction had made this system call's writes.
   stateManager.originalStorageCache.clear();
   return execResult.returnValue;
 }

@@ -69,7 +69,10 @@ const NOTHING = new Uint8Array(0);
 const CODE_PREFIX = "63";
 /** The cache is emptied between two pieces of work once it holds this many accounts and slots. */
 const CACHED_VALUES = 100_000;
-/** A cached account or slot takes about this much memory. Written code is counted in the same unit. */
+/**
+ * Approximate memory of one cached account or slot. Newly written code counts towards `CACHED_VALUES` as one value for
+ * each this many bytes.
+ */
 const VALUE_BYTES = 300;
 const CACHED_CODE_BYTES = 2 << 20;
 
@@ -88,7 +91,10 @@ export class WorldState implements StateManagerInterface {
   private root: Uint8Array = KECCAK256_RLP;
   private readonly entries = new Map<string, Entry>();
   private cachedValues = 0;
-  /** Code by its hash. Every call of a contract gets the same array, by which its analysis is cached. */
+  /**
+   * Contract code by its hash. Every call of a contract gets the same array, which matters because the code's analysis
+   * is cached by that array's identity.
+   */
   private readonly codes = new LRUCache<string, Uint8Array>({
     maxSize: CACHED_CODE_BYTES,
     sizeCalculation: (code) => code.length + VALUE_BYTES,
@@ -124,7 +130,8 @@ export class WorldState implements StateManagerInterface {
     const { nonce, balance, codeHash } = account;
     const old = entry.current ?? emptyFields();
     const isSameCode = equalsBytes(codeHash, old.codeHash);
-    // The EVM writes both accounts of every call, even if no ether moves.
+    // Skip a write that changes nothing. The EVM writes the sender and the recipient of every call, even if no ether
+    // moves.
     if (old === entry.current && isSameCode && nonce === old.nonce && balance === old.balance)
       return;
     this.write(entry, {

@@ -55,6 +55,7 @@ export const DEFAULT_CHAIN_ID = 31_337;
 
 /**
  * The floor for the base fee, unless gas is free. EIP-1559 cannot lower a fee of 7 wei any further, because the
- * decrease rounds to zero. At a fee of 0, ethers sends legacy transactions, which cannot carry their authorizations.
+ * decrease rounds to zero. A fee of 0 would make ethers send legacy transactions, which cannot carry EIP-7702
+ * authorizations.
  */
 export const LOWEST_BASE_FEE = 7n;

@@ -56,7 +56,10 @@ interface Ranked {
   readonly rank: bigint;
 }
 
-/** A tip counts this many times in a rank, so that no amount of gas outweighs one wei. */
+/**
+ * The factor by which a tip is multiplied in a transaction's rank. It is so large that one wei of tip outweighs any
+ * amount of unpaid gas, which is subtracted from the rank.
+ */
 const TIP_WEIGHT = 2n ** 80n;
 /** The unit of the pool's capacity. A simple transfer takes one slot, and the largest transaction takes 32. */
 const SLOT_BYTES = 4096;

@@ -43,7 +43,8 @@ export async function findBlock(
 
 async function byHash({ chain }: ExecutionClient, id: Hex): Promise<ExecutedBlock | undefined> {
   const block = await chain.get(id);
-  // The block at which a node has started is stored without its transactions, so it must not be served.
+  // A node that started from a downloaded state stores that state's block without its transactions, so it must not
+  // serve that block.
   if (block !== undefined) chain.checkExecuted(numberOf(block));
   return block;
 }

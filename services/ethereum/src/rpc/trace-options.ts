@@ -56,7 +56,8 @@ function readTracer(given: Fields): TraceOptions["start"] {
       return (vm) => traceCalls(vm, chosen);
     }
     case "prestateTracer": {
-      // Subsquid sends `onlyTopCall: false` to this tracer, too. That asks for the whole transaction, as it is traced anyway.
+      // Accept `onlyTopCall: false`, which the Subsquid indexer also sends to this tracer. It changes nothing, because
+      // this tracer always covers the whole transaction.
       const { onlyTopCall, ...chosen } = config([
         "diffMode",
         "disableCode",

@@ -12,9 +12,11 @@ export interface ValidatorSummary extends Validator {
   /** The validator's stake in wei. Only proof of stake has stakes. */
   readonly stake?: string;
   /**
-   * A `candidate` has a stake, but the validators have not admitted it or have voted it out. An `admitted` account has
-   * no stake yet. A `jailed` validator has no power until its node runs, usually after a long absence. An `exited` one left by its own decision. An
-   * `expelled` one voted twice, and lost its stake.
+   * - `candidate`: it has a stake, but the validators have not admitted it or have voted it out.
+   * - `admitted`: the validators have admitted it, but it has no stake yet.
+   * - `jailed`: it has no voting power, usually after a long absence. It regains the power when its node runs.
+   * - `exited`: it left by its own decision.
+   * - `expelled`: it voted twice, and lost its stake.
    */
   readonly status?: Status;
   /**

@@ -30,7 +30,10 @@ interface Entry {
 
 const FOUNDING = struct<Founding>({ flags: text, genesisFile: text });
 const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
-/** The first byte of a piece. Both values are even, as the format of backups demands. */
+/**
+ * The first byte of a piece, which says whether more pieces of the section follow. Both values are even, because the
+ * backup format reserves odd first bytes for stored values.
+ */
 const [LAST, MORE] = [0, 2];
 const PIECE_BYTES = 512 << 10;
 
@@ -61,7 +64,7 @@ export function backupPieces(
   const pieces: AsyncIterableIterator<Uint8Array> = {
     [Symbol.asyncIterator]: () => pieces,
     next: () => generated.next(),
-    // A `finally` in the generator would not do, because it does not run if no piece was ever read.
+    // Clean up here and not in a `finally` of the generator, which would not run if no piece was ever read.
     return: async () => {
       await generated.return();
       await entries.close();

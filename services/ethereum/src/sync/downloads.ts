@@ -46,8 +46,8 @@ export const downloadCodec: Codec<DownloadMessage> = union<DownloadMessage>({
 export const ANSWER_ITEMS = 256;
 const ANSWER_BYTES = 1 << 20;
 /**
- * How long a request waits after each time that it is sent, because messages can be lost. A node that has not answered
- * after the last wait is given up. The waits grow, so that a slow link is not filled with repeated answers.
+ * The timeout for each attempt of a request, which is repeated because messages can be lost. After the last timeout, we
+ * give up on the node. The timeouts grow, so that a slow link is not filled with repeated answers.
  */
 const WAITS_MS = [500, 2000, 8000];
 
@@ -74,7 +74,10 @@ export class Downloads {
   private readonly options: DownloadOptions;
   /** The nodes whose request is being read from disk. Each gets one answer at a time, which bounds the memory. */
   private readonly serving = new Set<NodeId>();
-  /** The id of this node's latest request. It starts at the time, so that no answer to an earlier run can match. */
+  /**
+   * The id of this node's latest request. It starts at the current time, so that a late answer to a request from before
+   * a restart cannot match.
+   */
   private id = Date.now();
   private awaited: { readonly source: NodeId; readonly end: (answer?: Answer) => void } | undefined;
   private isClosed = false;
@@ -154,7 +157,10 @@ export type RelayVocabulary = VocabularyOf<{
   Output: Addressed;
 }>;
 
-/** Passes these messages to and from the other members, because only a hosted process can use the cluster's links. */
+/**
+ * Carries download messages to and from the other members. It is a separate process, because only processes that the
+ * node hosts can use the links between members.
+ */
 export class Relay implements Process<RelayVocabulary> {
   onStart(): void {}
 

@@ -57,7 +57,10 @@ export interface NodeSyncOptions {
   /** The nodes from which this node can download now. */
   readonly sources: () => readonly NodeId[];
   readonly send: (to: NodeId, message: DownloadMessage) => void;
-  /** Called when the engine may be given the time, after which it accepts blocks. */
+  /**
+   * Called when the consensus engine may take part in the chain. The handler tells the engine the time, without which
+   * it accepts no blocks.
+   */
   readonly onReady: () => void;
   readonly onFatal: (error: unknown) => void;
 }
@@ -148,7 +151,8 @@ export class NodeSync {
     }
     this.isReady = true;
     onReady();
-    // The history cannot be executed if an earlier run has pruned the state at which it would continue.
+    // The skipped blocks cannot be executed if this node prunes old states or did so before a restart, because
+    // execution needs the state before the first skipped block.
     if (prunes || execution.client.chain.oldestState > 0) return;
     await executeHistory(execution, (header) => engine.offendersOf(header), signal);
   }

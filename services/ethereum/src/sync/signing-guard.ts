@@ -22,7 +22,7 @@ export class SigningGuard {
   private readonly key: string;
   /** When this disk first ran with this key, in Unix milliseconds. It is undefined once the key may sign. */
   private sinceMs: number | undefined;
-  /** The height of the latest head after which the key was not a validator. */
+  /** The height of the latest head at which this key was not among the next block's validators. */
   private outsiderAfter: number | undefined;
 
   private constructor(store: Store, key: string, sinceMs: number | undefined) {

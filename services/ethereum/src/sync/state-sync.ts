@@ -45,7 +45,7 @@ export interface StateSyncOptions extends OpenExecution {
   /** The engine's genesis block, which is the only block that this node trusts. */
   readonly genesis: ChainCheckpoint;
   /**
-   * The node starts at a block that this many blocks follow. That must be enough to make a block final. It also leaves
+   * How many blocks behind the source's head the node starts. That must be enough to make a block final. It also leaves
    * some recent blocks for the node to execute, whose receipts clients need to estimate fees.
    */
   readonly depth: number;
@@ -99,7 +99,8 @@ async function downloadBlocks(options: StateSyncOptions): Promise<ChainCheckpoin
       const executed = bytesToHex(keccak256(RLP.encode(headerFieldsOf(block))));
       changes.push(storing(hash, block, executed), placing(block.height, hash));
       changes.push(client.chain.skipping(block.height, executed));
-      // The engine needs a block's changes of validators only to vote on the next block, and that one is decided.
+      // `updates` (the block's changes to the validator set) can stay empty. The engine needs them only to vote on the
+      // next block, which is already decided.
       final = { block, state, updates: [] };
     }
     if (changes.length > 0) await store.write([...changes, checkpointing(final)]);

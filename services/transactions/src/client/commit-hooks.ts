@@ -70,7 +70,8 @@ function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
     if (tx === undefined) return begin(...args);
     const adopt = (transaction: SequelizeTransaction): SequelizeTransaction => {
       const register = transaction.afterCommit.bind(transaction);
-      // Sequelize still gets a hook, because only Sequelize knows whether its own transaction commits.
+      // Register a wrapper with Sequelize, which passes the hook on to `tx` when it runs. Only Sequelize knows whether
+      // its own transaction commits.
       transaction.afterCommit = (hook) =>
         register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
       return transaction;
@@ -87,7 +88,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
   dataSource.createQueryRunner = (...options) => {
     const runner = create(...options);
     const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster);
-    /** The run in which the outermost transaction of this runner began. */
+    /** The Quorate transaction in which this query runner's outermost TypeORM transaction began. */
     let tx: Transaction | undefined;
     let isOpen = false;
     runner.broadcaster.broadcast = async (event, ...args) => {
@@ -123,7 +124,10 @@ async function withRunner(
 function inMikroOrm(transactions: Transactions, { em }: MikroOrm): void {
   const connection = em.getConnection("write");
   const [begin, commit] = [connection.begin.bind(connection), connection.commit.bind(connection)];
-  /** For each transaction of MikroORM, the run in which it or its outermost transaction began. */
+  /**
+   * For each MikroORM transaction, the Quorate transaction in which it began. A nested one has that of its outermost
+   * transaction.
+   */
   const runs = new WeakMap<object, Transaction | undefined>();
   connection.begin = async (options) => {
     const tx = options?.ctx === undefined ? transactions.current : runs.get(options.ctx);

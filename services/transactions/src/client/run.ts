@@ -86,7 +86,10 @@ const LONGEST_PAUSE_MS = 500;
 export class Run<T> {
   private readonly work: (tx: Transaction) => Promise<T>;
   private readonly configured: Coordination;
-  /** Coordinates the current attempt. It differs from `configured` while an attempt does without a silent cluster. */
+  /**
+   * Coordinates the current attempt. It differs from `configured` if the cluster did not answer, and the attempt
+   * therefore runs without it.
+   */
   private coordination: Coordination;
   /** Whether an attempt has shown that the work cannot do without the cluster. */
   private needsCluster = false;
@@ -224,8 +227,9 @@ export class Run<T> {
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
-      // An attempt that gives way in a deadlock waits only for a lock, which its own rollback elsewhere helps to free.
-      // Deadlocks come in series, and cancelling would cost two new connections for each.
+      // Cancel the running statements, unless the attempt is giving way in a deadlock. Its statement is then only
+      // waiting for a lock, and rolling back its other branches helps to free that lock. Deadlocks come in series, and
+      // cancelling would cost two new connections for each.
       if (!(error instanceof Yielded)) tx.cancelQueries();
       endReadOnly(readOnly, "aborted");
       await perform((progress.commit ?? this.newCommit(tx)).abort());
@@ -252,8 +256,9 @@ export class Run<T> {
   }
 
   /**
-   * Keeps an attempt that does without the cluster from committing in several places. That would be atomic, but the
-   * cluster could not recover it, and its recovery is the reason to have one.
+   * Aborts an attempt that runs without the cluster, unless it commits in at most one database. A commit in several
+   * places would still be atomic, but the cluster could not recover it after a crash, and that recovery is why the
+   * application uses a cluster.
    */
   private async checkSingleDatabase(tx: Transaction): Promise<void> {
     const branches = await Promise.all(tx.branches.values());
@@ -284,7 +289,8 @@ export class Run<T> {
     const { coordination, plan } = this;
     const { tx } = progress;
     const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
-    // The attempt did without the cluster, and lacked a database, participant or key space that the cluster may know.
+    // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
+    // cluster knows. Retry with the cluster.
     if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
       this.needsCluster = true;
       return true;

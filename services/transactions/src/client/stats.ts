@@ -18,15 +18,18 @@ export interface TransactionStats extends Readonly<RunCounts> {
   /** Branches that recovery in this process has committed or rolled back. */
   readonly recovered: number;
   /**
-   * How long the oldest branch in doubt has held its locks at least, or 0 if there is none. It covers the branches of all
-   * instances, except those that a cluster decides.
+   * A lower bound on how long the oldest in-doubt branch has held its locks, or 0 if there is no such branch. It covers
+   * the branches of all application instances, except those whose outcome a cluster decides.
    */
   readonly oldestInDoubtMs: number;
   /** The state of each participant, by name. */
   readonly participants: Readonly<Record<string, ParticipantHealth>>;
 }
 
-/** Formats the numbers for a `/metrics` route. The prefix differs from a node's, which may share the process. */
+/**
+ * Formats the numbers for a `/metrics` route. The names have a different prefix than a Quorate node's metrics, because
+ * a node may run in the same process.
+ */
 export function prometheusText(stats: TransactionStats): string {
   const byParticipant = (value: (health: ParticipantHealth) => number) =>
     Object.entries(stats.participants)

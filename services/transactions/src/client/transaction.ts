@@ -61,7 +61,10 @@ export interface TransactionOptions {
   readonly waits: Waits;
 }
 
-/** The pauses after which a statement that is still running is cancelled again. A request that overtakes it has no effect. */
+/**
+ * The pauses between repeated requests to cancel a statement. A single request is not enough, because it has no effect
+ * if it reaches the server before the statement does.
+ */
 const CANCEL_PAUSES_MS = [100, 400, 1500];
 
 export class Transaction {
@@ -355,7 +358,8 @@ export class Transaction {
       execute: (sql) => this.execute(name, type, sql),
       renew: async (level) => {
         const vote = await this.query(name, type, (branch) => branch.vote());
-        // This is a query of its own, so that it is not sent if the attempt has been rolled back in the meantime.
+        // Renew the branch in a separate `query` call, so that nothing is sent if the attempt was rolled back during
+        // the vote.
         if (vote !== "written") await this.query(name, type, (branch) => branch.renew(level));
         return vote !== "written";
       },
@@ -364,14 +368,15 @@ export class Transaction {
     return savepoints;
   }
 
-  /** Runs a statement of the savepoints, and resolves to its rows. */
+  /** Runs a statement that the savepoint emulation (savepoints.ts) needs, and resolves to its rows. */
   private async execute(
     name: string,
     type: DatabaseType,
     sql: string,
   ): Promise<readonly Record<string, unknown>[]> {
-    // A first savepoint is sent together with the branch's beginning. That does not work in a serializable run, because
-    // its ticket must be taken first: a rollback to the savepoint would release it.
+    // If the branch has not begun, send the savepoint together with its beginning. A serializable transaction cannot do
+    // that. It must first take its ticket, the lock that orders such transactions (see postgres-locks.ts), because a
+    // rollback to the savepoint would release a lock that was taken after it.
     if (
       !this.branches.has(name) &&
       !this.isClosed &&

@@ -26,7 +26,7 @@ import { newTxId, type Transaction } from "./transaction.ts";
 
 /** The list of registered participants is requested again after this time. */
 const VIEW_MS = 30_000;
-/** How long a run waits for that list before it tries to do without the cluster. */
+/** How long a transaction waits for the cluster's list of participants before it tries to run without the cluster. */
 const PATIENCE_MS = 1000;
 
 interface Known {
@@ -48,7 +48,7 @@ export class WithCluster implements Coordination {
   private known: Known | undefined;
   /** The running request of {@link standIn}, which concurrent runs share. */
   private probe: Promise<unknown> | undefined;
-  /** Whether the last such request has failed. Runs then no longer wait for the next one. */
+  /** Whether the last `probe` has failed. While this is true, transactions do not wait for the next probe's answer. */
   private isSilent = false;
   /** The names of the cluster's own key spaces, as the cluster last reported them. */
   private keyspaces: readonly string[] = [];

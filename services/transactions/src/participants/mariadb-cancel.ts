@@ -9,7 +9,8 @@ import { CANCEL_MS, type ParticipantOptions, withPassword } from "./participant.
  * connection, because all of the pool's connections may be waiting for that session's locks.
  *
  * After a failover, or behind a load balancer, that connection may reach another server, where the session's ID belongs
- * to somebody else. So we ask that server for the ID, and it knows one only if it has the session.
+ * to somebody else. So we look the ID up by asking who holds `sessionLock`. On another server nobody does, and nothing
+ * is killed.
  * @param sessionLock - The name of a user lock that only this session holds.
  */
 export async function cancelInMariaDb(

@@ -41,7 +41,10 @@ export function seconds(ms: number): number {
   return Math.max(1, Math.ceil(ms / 1000));
 }
 
-/** A proxy may greet as MySQL in front of MariaDB, so only a yes is certain. */
+/**
+ * Whether the server's greeting names MariaDB. False does not prove that it is MySQL, because a proxy in front of
+ * MariaDB may greet as MySQL.
+ */
 function isMariaDb({ connection }: PoolConnection): boolean {
   // The driver's types omit the server's greeting.
   const core = connection as

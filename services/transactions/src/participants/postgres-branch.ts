@@ -45,7 +45,10 @@ const TRANSIENT = new Set([
   "RELEASE",
   "ROLLBACK",
 ]);
-/** Matches the signs that such a command changes the session all the same. The last one is a query that only calls a function. */
+/**
+ * Matches statements that may change the session although their command is in `TRANSIENT`. The last alternative matches
+ * a `SELECT` that only calls a function.
+ */
 const LASTING =
   /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
@@ -234,7 +237,8 @@ export class PostgresBranch implements DatabaseBranch {
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
     const restore = state === "follows" || this.needsReset ? `${RESTORE}; ` : "";
-    // If no other branch follows this commit, it is as durable as the application has configured its own commits to be.
+    // Force a durable commit only if it is the decision for other branches too. The commit of a single branch keeps the
+    // durability that the application has configured.
     const durable = state === "decides" && markers.length > 1 ? `${DURABLE}; ` : "";
     const text = `${restore}${insert}; ${durable}${statement}`;
     const client = this.connection();

@@ -13,9 +13,12 @@ export interface Effects {
   readonly isControl: boolean;
   /** Whether its outcome does not depend on a snapshot, as with an `INSERT` of given values. */
   readonly ignoresSnapshot: boolean;
-  /** How often InnoDB reads from a snapshot for it. 2 stands for "perhaps several times". */
+  /** How many times InnoDB reads from a snapshot to execute the statement. 2 stands for "perhaps several times". */
   readonly snapshotReads: 0 | 1 | 2;
-  /** Whether InnoDB may lock the gaps between rows for it at `REPEATABLE READ`, which keeps others from inserting. */
+  /**
+   * Whether the statement may make InnoDB lock the gaps between rows at `REPEATABLE READ`, which blocks others'
+   * inserts.
+   */
   readonly locksGaps: boolean;
   /** The table that it writes, in lower case and without its schema, if it is one of the usual writing statements. */
   readonly written: string | undefined;

@@ -39,7 +39,10 @@ export class Isolation {
   private readonly type: DatabaseType;
   /** The level that an earlier attempt has found to be necessary. It holds for the whole branch. */
   private readonly required: Level | undefined;
-  /** The unit whose statement has taken the branch's snapshot, or would have at a level that keeps one. */
+  /**
+   * The unit whose statement has taken the branch's snapshot. At a level that keeps no snapshot, it is the unit that
+   * would have taken it.
+   */
   private snapshotOwner: Unit | undefined;
   /** Whether a unit must see commits that happened after the branch's first read. */
   private needsNewSnapshots = false;

@@ -4,7 +4,10 @@
  * application's own transaction ends.
  */
 
-/** The branch sets these for itself, so they must get their earlier value back and not the server's default. */
+/**
+ * The settings that Quorate itself changes when a branch begins. Undoing a `SET LOCAL` of one of them must restore that
+ * value, and not the server's default.
+ */
 const BRANCH_LIMITS = new Set(["lock_timeout", "idle_in_transaction_session_timeout"]);
 
 export class LocalSettings {

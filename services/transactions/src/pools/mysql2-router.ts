@@ -119,8 +119,8 @@ export class Router {
           branch
             .lend(sql, ({ connection }, labelled) => send(connection as unknown as Core, labelled))
             .catch(async (error: unknown) => {
-              // After the query's `timeout` the driver only stops waiting. The statement would keep the branch's one
-              // connection busy.
+              // When the query's `timeout` expires, the driver stops waiting but the statement keeps running. Cancel
+              // it, because it would block the branch's only connection.
               if (codeOf(error) === "PROTOCOL_SEQUENCE_TIMEOUT") await branch.cancel();
               throw error;
             }),

@@ -109,7 +109,8 @@ export class RoutedClient extends pg.Client {
     const send = () =>
       tx.query(this.participant, "postgres", (branch) =>
         branch.query({ ...this.timeout, ...options, text: inner }).catch(async (error: unknown) => {
-          // The driver only stops waiting. The statement would keep the branch's one connection busy.
+          // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
+          // it would block the branch's only connection.
           if (error instanceof Error && error.message === "Query read timeout")
             await branch.cancel();
           throw error;

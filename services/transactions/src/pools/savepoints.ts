@@ -35,7 +35,7 @@ export class Savepoint {
   /** Is set by the first statement. Until then, the database knows nothing of this savepoint. */
   unit: Unit | undefined;
   isShared = false;
-  /** Whether one of the other connections' statements was a write. */
+  /** Whether another connection has written while this savepoint was open. */
   hasForeignWrite = false;
   hasFailed = false;
   /** The tables that the transaction has written. */
@@ -112,7 +112,10 @@ export class Savepoints {
   private readonly isolation: Isolation;
   private readonly turns = new Turns();
   private open: Savepoint | undefined;
-  /** The unit of all statements that the application sends straight to the branch. */
+  /**
+   * The statements that the application sends straight to the branch, without a pool, count as one transaction for
+   * isolation. This is their unit (see isolation.ts).
+   */
   private directUnit: Unit | undefined;
   /** The database's default isolation level. It is known from the first statement on. */
   private defaultLevel: Level | undefined;
@@ -275,7 +278,10 @@ export class Savepoints {
     throw (this.reported = Object.assign(this.error, { cause }));
   }
 
-  /** Creates a savepoint in the database. That waits for its first statement, because only then are its modes known. */
+  /**
+   * Creates a savepoint in the database. This is put off until the transaction's first statement, because only then are
+   * its isolation level and access mode known.
+   */
   private async start(savepoint: Savepoint): Promise<Unit> {
     const { modes, settings } = savepoint;
     const { execute } = this.options;
@@ -287,7 +293,10 @@ export class Savepoints {
     return unit;
   }
 
-  /** Begins a unit, and if possible gives it a branch at its own level and with a new snapshot. */
+  /**
+   * Begins a unit, which is a transaction of the application or a single statement (see isolation.ts). If the branch
+   * has only read so far, it can begin again to give the unit its own isolation level and a new snapshot.
+   */
   private async newUnit(level: Level | undefined, isSingle: boolean): Promise<Unit> {
     const { isolation, options } = this;
     if (options.isSerializable) return { level: "SERIALIZABLE", isSingle, reads: 0 };
@@ -307,7 +316,10 @@ export class Savepoints {
     return unit;
   }
 
-  /** Finds the database's default level, and catches up on the statements that were sent without a pool. */
+  /**
+   * Finds the database's default isolation level. Then tells `isolation` about the statements that the application has
+   * already sent without a pool.
+   */
   private async learnDefaultLevel(): Promise<Level> {
     const { database, direct, execute } = this.options;
     const { isolation, type } = this;

@@ -161,7 +161,10 @@ export class Session {
     await open?.tx.savepointsOf(database).rollback(open.savepoint);
   }
 
-  /** The pool's address may lead to an unrelated database, so its writes must not end up in the participant. */
+  /**
+   * Refuses a write inside `run` through a pool that counts as a read replica's. The write would go to the participant,
+   * although the pool's address may in fact lead to an unrelated database.
+   */
   private refuseWriteToReplica(sql: string): void {
     const { name, replica } = this.database;
     if (replica === undefined || effectsOf(sql).written === undefined) return;

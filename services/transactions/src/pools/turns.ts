@@ -8,7 +8,10 @@
 
 /** How long an open transaction must be idle before another connection's statement goes ahead. */
 const IDLE_MS = 20;
-/** The same time for a statement that should not go ahead, because it would be refused or may have to be undone. */
+/**
+ * Replaces `IDLE_MS` for a statement that should go ahead only as a last resort, because it would be refused or may
+ * have to be undone.
+ */
 const PATIENT_MS = 1000;
 
 /** Whether a statement may run now, once the open transaction is idle, or only as a last resort. */

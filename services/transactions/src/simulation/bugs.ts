@@ -169,7 +169,10 @@ function followsVisibleCommit(database: Resource): Resource {
   return { ...database, decide: (tx) => start(decide(tx)) };
 }
 
-/** Takes the end of the deciding session for an abort, although that session may have sent its commit first. */
+/**
+ * A planted bug: concludes that a transaction has aborted once its deciding session has ended. That session may have
+ * sent a commit that is not visible yet.
+ */
 function trustsMissingClaim(database: Resource): Resource {
   const decide = function* (tx: TxId): Task<Outcome> {
     const isVisible = (yield* wait(database.committed([tx]))).has(tx);

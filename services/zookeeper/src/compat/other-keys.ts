@@ -16,7 +16,10 @@ type Rejection = readonly [keys: string, accepted: RegExp, reason: string];
 const NO_JAVA = "Java classes cannot be loaded";
 const NO_REVOCATION = "servers do not check whether a certificate is revoked";
 
-/** The keys for unsupported features. Those of TLS are harmless, and so are accepted, while that use of TLS is off. */
+/**
+ * The keys for unsupported features. The keys under `clientTls` and `quorumTls` are rejected only if that kind of TLS
+ * is on, because they are harmless otherwise.
+ */
 const REJECTED: Readonly<Record<"always" | "clientTls" | "quorumTls", readonly Rejection[]>> = {
   always: [
     // The conversion would take these nodes for the ephemeral nodes of ended sessions, and drop them.
@@ -83,7 +86,7 @@ const UNKNOWN = "ZooKeeper 3.9 has no such key or option";
 
 /**
  * Rejects settings that ask for a feature this server lacks.
- * @param when - Selects the keys to check: those that always matter, or those of a use of TLS that is on.
+ * @param when - The group of keys to check. Pass `clientTls` or `quorumTls` only if that kind of TLS is on.
  * @throws ZooConfigError
  */
 export function rejectUnsupported(settings: Settings, when: keyof typeof REJECTED): void {

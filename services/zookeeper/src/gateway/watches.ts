@@ -38,7 +38,10 @@ class WatchTotals {
   paths = 0;
   watches = 0;
 
-  /** Counts a watch that is about to be added (1) or has just been removed (-1), so that its own list lacks it. */
+  /**
+   * Updates the totals for one watch. Call it before adding the watch (1) or after removing it (-1), because it skips a
+   * watch that is in any of the lists.
+   */
   count(path: string, watcher: Watcher, change: 1 | -1): void {
     let isWatched = false;
     for (const { byPath } of this.lists) {

@@ -75,8 +75,8 @@ export async function convert<ServerPlacement extends Founder>(
       throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
-  // Clients may have seen the first zxid of an epoch without transactions. We must continue above it, because a server
-  // refuses clients that are ahead of it.
+  // Even if the current epoch has no transactions, clients may have seen its first zxid. We must continue above that
+  // zxid, because a server refuses clients that are ahead of it.
   const zxid = Math.min(Math.max(tree.zxid, currentEpoch(config) * EPOCH), lastZxid);
   // All servers with the same tree must get the same hash, so sort the nodes.
   const records = [...tree.records(true)]

@@ -181,7 +181,8 @@ function readLifetime(input: JuteReader): Lifetime | undefined {
   const [high, low] = [input.int(), input.int() >>> 0];
   if (high === 0 && low === 0) return undefined;
   if (high === CONTAINER && low === 0) return { type: "container" };
-  // The sessions of server 255 begin with the same byte as a TTL node's mark, but only the mark continues with zeros.
+  // This field holds either a TTL or the owner's session id. A TTL begins with the byte 0xff, but so do the session ids
+  // of server 255. Only a TTL continues with two zero bytes.
   if ((high & ~0xff) === TTL) return { type: "ttl", ttlMs: (high & 0xff) * TWO_32 + low };
   return { type: "ephemeral", session: sessionIdOf(high, low) };
 }

@@ -105,7 +105,7 @@ export class Application {
     return this.received.has(name);
   }
 
-  /** Checks a document as it was loaded against its letters at the time when it was dropped. */
+  /** Checks that a reloaded document still has every letter of `dropped`, which was its text when it was unloaded. */
   checkReloaded(name: string, doc: Doc, dropped: string): void {
     const text = textOf(doc);
     this.run.mark("reloaded");

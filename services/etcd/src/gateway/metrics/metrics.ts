@@ -114,8 +114,9 @@ export class GatewayMetrics {
       "Size of the store at which writes are rejected.",
       quotaBytes,
     );
-    // etcd's alerts compare this size with the quota, and with the size in use to ask for a defragmentation. Free space
-    // in our files neither counts against the quota nor needs one, so it is left out.
+    // This size leaves out the free space in our files, which does not count against the quota and needs no
+    // defragmentation. Including it would set off etcd's alerts, which compare this size with the quota and with the
+    // size in use.
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
       "Size of the store that counts against the quota. quorate_values_disk_bytes includes the free space on disk.",
