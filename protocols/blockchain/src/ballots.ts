@@ -1,7 +1,7 @@
 /**
- * The votes by which validators add and remove each other, as in Clique (EIP-225). A proposer puts at most one vote into
- * its block. The vote stays on record as a _ballot_ until a majority agrees or the epoch ends. Both proof of authority
- * and the Byzantine consensus use these functions.
+ * The votes by which validators add and remove each other, as in Clique (EIP-225). A proposer puts at most one vote
+ * into its block. The vote stays on record as a _ballot_ until a majority agrees or the epoch ends. Both proof of
+ * authority and the Byzantine consensus use these functions.
  */
 
 import type { Address } from "./crypto.ts";
@@ -50,8 +50,8 @@ export function withOwnVote(
 }
 
 /**
- * Picks the vote for a validator's next block: one that counts and is not on record yet, or one that withdraws a ballot
- * because the operator has since voted the other way.
+ * Picks the operator's vote that a validator puts into its next block. That is either a vote that counts and is not on
+ * record yet, or one that withdraws a ballot because the operator has since voted the other way.
  */
 export function nextVote(
   votes: readonly SignerVote[],

@@ -300,8 +300,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
    * an idle chain, that period is `emptyPeriodS`.
    *
-   * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new block's
-   * timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
+   * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new
+   * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
   protected untilNext(ctx: Ctx, periodS: number): number {
     const { emptyPeriodS = periodS } = this.config;
@@ -314,12 +314,15 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return this.wanted === this.head.height + 1 || this.hasNews();
   }
 
-  /** Whether the engine itself has something for the next block, such as a vote on a validator. */
+  /** Whether the consensus engine needs a block for its own purposes, such as to cast a vote on a validator. */
   protected hasNews(): boolean {
     return false;
   }
 
-  /** Ends the long wait of an idle chain, because somebody has something for the block of this height. */
+  /**
+   * Stops waiting for `emptyPeriodS` on an idle chain, because a transaction or a vote is waiting for the block of this
+   * height.
+   */
   protected wake(ctx: Ctx, height: number): void {
     if (this.config.emptyPeriodS === undefined) return;
     if (height !== this.head.height + 1 || height === this.wanted) return;
@@ -376,7 +379,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "status":
         return this.onStatus(ctx, from, message.head);
       case "wanted":
-        // Anybody can be a neighbour, so only peers may make an idle chain grow.
+        // Any node can connect to us as a neighbour, so only the configured peers may make an idle chain produce a
+        // block.
         if (this.peers.includes(from)) this.wake(ctx, message.height);
         return;
       case "fetch":

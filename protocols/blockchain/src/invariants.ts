@@ -27,7 +27,7 @@ export interface ObservedVotes {
   readonly validators: readonly Validator[];
 }
 
-/** What the invariant about the validator set sees. */
+/** The part of a node's state that the invariant about the validator set (stake-R5) reads. */
 interface ObservedAdmission {
   readonly tree: BlockTree<StakeState>;
 }
@@ -195,8 +195,8 @@ class LocksAreKept implements Invariant<ObservedVotes> {
 }
 
 /**
- * Follows the final blocks with a tally of its own, and compares each change of the admitted accounts with it. It also
- * checks that only admitted accounts have power.
+ * Counts the votes in the final blocks independently of the engine, and checks that a majority supported each admission
+ * or removal of an account. It also checks that only admitted accounts have voting power.
  */
 class MajoritiesAdmit implements Invariant<ObservedAdmission> {
   readonly name = "stake-R5";

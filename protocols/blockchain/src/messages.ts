@@ -16,7 +16,10 @@ export type Message =
   | { readonly type: "fetch"; readonly from: number }
   /** Consecutive blocks of the sender's chain, and the height of its head. */
   | { readonly type: "blocks"; readonly blocks: readonly Block[]; readonly height: number }
-  /** The sender has something for the block of this height, so the receiver should not wait out `emptyPeriodS`. */
+  /**
+   * The sender has a transaction or a vote for the block of this height, so the receiver should not wait out
+   * `emptyPeriodS`.
+   */
   | { readonly type: "wanted"; readonly height: number }
   /** Proof of stake: the sender's proposal for a round (Tendermint's PROPOSAL). */
   | { readonly type: "proposal"; readonly proposal: Proposal }

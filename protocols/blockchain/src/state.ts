@@ -26,8 +26,8 @@ export interface StakeState {
   /** The validators that decide on the next block, sorted by address. */
   readonly validators: readonly Seat[];
   /**
-   * The accounts that may validate: the founders and those that were voted in, less those that were removed. With
-   * stakes, some of them may have no power, because they are jailed or have deposited nothing.
+   * The accounts that may validate: the founders and the accounts that were voted in, unless they have been removed
+   * since. With stakes, some of them may have no power, because they are jailed or have deposited nothing.
    */
   readonly admitted: readonly Address[];
   /** This epoch's votes to admit or remove an account that have not yet reached a majority. */

@@ -1,9 +1,10 @@
 /**
  * Catching up by version: works out what a replica with a given version lacks.
  *
- * The result is an ordinary delta. Its context has every dot beyond that version, plus the older dots that have been
- * removed or amended since. Its store has those dots of the context that are still live. The join then removes the
- * others, and leaves alone all dots that the context does not name.
+ * The result is an ordinary delta. Its causal context has every dot (id of an edit) that is newer than that version,
+ * plus the older dots that have been removed or amended since. Its store holds only those of these dots that are still
+ * live. So when the receiver merges the delta, it removes the context's other dots, and leaves alone all dots outside
+ * the context.
  */
 
 import { type VersionVector } from "@quorate/clocks";
@@ -47,7 +48,9 @@ export function recordRemovals(state: State, { context, taken, unchanged }: Inco
   state.removals.record(causes, dots);
 }
 
-/** Returns the dots in `known` that are still live, with the items that they were first sent with. */
+/**
+ * Returns the dots in `known` that are still live, and whose items have not been amended since they were first sent.
+ */
 function unchangedDots(rootType: AnyType, root: Store, known: CausalContext): CausalContext {
   const dots: PackedDot[] = [];
   const visit = (type: AnyType, store: Store): void => {
@@ -70,7 +73,8 @@ function setOf(dots: readonly PackedDot[]): CausalContext {
 
 /**
  * Returns the paths to the live dots of `context`. If the context also has removed dots, their paths are no longer
- * known. The nodes are then marked as complete, which makes the receiver look for those dots everywhere.
+ * known. In that case the nodes on the returned paths are marked as `whole`, which makes the receiver search all of
+ * their children for the removed dots.
  */
 function pathsTo(context: CausalContext, root: Store): Touched {
   const found: Touched[] = [];

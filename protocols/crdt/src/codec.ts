@@ -88,8 +88,8 @@ export function write(type: AnyType, state: State, extract: Extract): Uint8Array
     const others = context.minus(taken);
     for (const index of indexes) writeRanges(writer, others, index, 0);
   }
-  // The schema precedes the store, but only writing the store shows which fields the schema has to describe. So the
-  // two are written in the opposite order, and swapped in the result. That saves allocating a second buffer for each delta.
+  // The schema precedes the store, but only writing the store shows which fields the schema has to describe. So the two
+  // are written in the opposite order, and swapped in the result. That saves allocating a second buffer for each delta.
   const used: UsedFields = new Map();
   const only = touched === undefined ? undefined : context;
   const storeAt = writer.length;
@@ -346,7 +346,10 @@ class StoreReader {
     return leaf;
   }
 
-  /** Gives a decoded item its time, which is `distance` milliseconds before the latest one. */
+  /**
+   * Sets a decoded item's timestamp, which was encoded as `distance` milliseconds before the latest write time in the
+   * header.
+   */
   private restoreDate(item: { ms: number; readonly count: number }, distance: number): void {
     const { latest } = this;
     if (distance > latest.ms) throw new MalformedInput("time out of range");
@@ -378,7 +381,7 @@ class StoreReader {
   }
 }
 
-/** Number 0 stands for the key that marks a map as existing, which is not a field of the schema. */
+/** Field number 0 stands for the key that records that a map exists. That key is not one of the schema's fields. */
 const NO_FIELD: Field = { name: 0, inner: [] };
 
 function readField(reader: Reader, fields: readonly Field[]): Field {

@@ -2,7 +2,10 @@
 export type CrdtErrorCode =
   /** Invalid bytes: truncated, corrupted or forged. */
   | "malformed"
-  /** The bytes give a field, or the whole value, another type than this replica's schema does. The message names the field. */
+  /**
+   * The bytes give a field, or the whole value, another type than this replica's schema does. The message names the
+   * field.
+   */
   | "wrongType"
   /**
    * Two replicas use the same actor. The bytes have unknown changes under this replica's own actor, or contradict known

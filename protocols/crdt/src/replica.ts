@@ -219,8 +219,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * themselves, so do not use both on one replica.
    *
    * @param send - Sends a message to the other side. It is first called before `sync` returns, so it must not deliver
-   *   the message synchronously. If it throws, so does the call that made the change, and the next message makes up
-   *   for the lost one.
+   *   the message synchronously. If it throws, so does the call that made the change, and the next message also carries
+   *   the changes of the lost one.
    * @example
    * const connection = replica.sync((message) => socket.send(message));
    * socket.onmessage = ({ data }) => connection.receive(data);

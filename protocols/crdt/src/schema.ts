@@ -22,10 +22,13 @@ import { growSet, removeWinsSet, set, twoPhaseSet } from "./types/set.ts";
 import { tree, TreeType } from "./types/tree.ts";
 import { type AnyType } from "./types/type.ts";
 
-/** The fields of a map that a writer has met, numbered from 1. `inner` has the fields of the next map below each. */
+/**
+ * The fields of a map that occur in the bytes being written, numbered from 1. If a field contains another map, `inner`
+ * has that map's fields.
+ */
 export type UsedFields = Map<string, { readonly number: number; readonly inner: UsedFields }>;
 
-/** What a reader knows about a field number: the field's name, and the fields of the next map below it. */
+/** A field in a received schema. If the field contains another map, `inner` has that map's fields. */
 export interface Field {
   readonly name: Key;
   readonly inner: readonly Field[];
@@ -136,7 +139,8 @@ function mismatch(
 
 function nameOf(kind: (typeof KINDS)[number]): string {
   if (kind === "map") return kind;
-  // Minifiers rename functions, so a container's name is taken from a type that it makes.
+  // Minifiers rename functions, so we cannot use the container function's own name. Instead we create a type with it,
+  // such as `list(flag)`, and read that type's name.
   if (typeof kind === "function") return kind(flag).name.split("(")[0]!;
   return kind === jsonDocument ? "jsonDocument" : kind.name.replace(/\((\w+)\)/, ".$1");
 }

@@ -5,9 +5,9 @@
  * different links of the same cycle and prune them all. The tree falls apart, the repairs add new cycles, and it never
  * settles. Two messages of one source do the same if they are in flight together and take different paths.
  *
- * So only one message at a time _shapes_ the tree here, which means that it adds and prunes links (mesh-R12). Each
- * source marks one of its messages every few intervals, and members obey only the marks of the _root_, which is the
- * source with the lowest name that has recently sent one.
+ * So here only one message at a time may _shape_ the tree, that is, add and prune links (mesh-R12). Every few
+ * intervals, each source marks one of its messages. A marked message shapes the tree only if it comes from the _root_:
+ * the source with the lowest name among those that have recently sent a marked message.
  */
 
 import { type BroadcastVocabulary, Plumtree, PLUMTREE_DEFAULTS } from "@quorate/gossip";
@@ -31,7 +31,10 @@ const BATCH_BYTES = 128 << 10;
 const MISSING = "missing:";
 /** The ids of the messages that may shape the tree end with this character. */
 const MARK = "*";
-/** A source marks at most one message in this many intervals, so that it has reached everyone before the next starts. */
+/**
+ * A source marks at most one message in this many intervals, so that each marked message reaches all members before the
+ * next one is sent.
+ */
 const MARK_INTERVALS = 2;
 /** A source stays the root for this many intervals after its last marked message. */
 const ROOT_INTERVALS = 3 * MARK_INTERVALS;
@@ -43,7 +46,7 @@ interface Held {
   readonly message: TreeMessage;
 }
 
-/** A context for Plumtree that collects the payloads which it sends, so that they can leave together in the next round. */
+/** A context for Plumtree that queues the changes which Plumtree forwards, so that `release` can send them together. */
 class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
   private readonly held: Held[];
 
@@ -53,7 +56,7 @@ class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
   }
 
   override sendEagerly(to: NodeId, message: TreeMessage): void {
-    // Published messages are not held, because people wait for them.
+    // Messages from `publish` are forwarded at once, because users notice their latency.
     if (message.type === "gossip" && !message.id.startsWith(PUBLISHED))
       this.held.push({ to, message });
     else super.sendEagerly(to, message);
@@ -86,8 +89,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.tree = new Plumtree({
       ...PLUMTREE_DEFAULTS,
       view: { ...PLUMTREE_DEFAULTS.view, keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
-      // Ids are announced late and in large batches, because they are only needed after a failure. A member then waits
-      // longer than pacing can delay a change on its way through the tree, so that a slow link is not taken for a broken one.
+      // Message ids are announced late and in large batches, because they are only needed after a failure. After an
+      // announcement, a member waits `graftMs` for the message itself. That is longer than pacing can delay a change on
+      // its way through the tree, so a slow link is not mistaken for a broken one.
       lazyMs: Math.ceil(intervalMs / 4),
       graftMs: Math.max(100, intervalMs >> 1),
       regraftMs: 100,
@@ -159,7 +163,10 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.tree.onTimer(new Embedded(ctx, this), timer);
   }
 
-  /** Returns the id for this member's next message, with a mark if one is due. */
+  /**
+   * Returns the id for this member's next message. Every few intervals, it appends `MARK`, so that the message may
+   * shape the tree.
+   */
   private newId(ctx: Ctx, source: string, number: number): string {
     const isMarked = ctx.now - this.markedAt >= MARK_INTERVALS * this.intervalMs;
     if (isMarked) this.markedAt = ctx.now;

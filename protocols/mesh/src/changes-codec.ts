@@ -5,7 +5,10 @@ import { type Codec, demand, list, option, struct, text, uint } from "@quorate/k
 
 import type { Change } from "./change.ts";
 
-/** Changes of one actor with consecutive counters. They share one dot, which would otherwise be half of their size. */
+/**
+ * Changes of one actor with consecutive counters. Only the first change's dot is encoded, because a dot for each change
+ * would make up half of the bytes.
+ */
 interface Run {
   readonly actor: string;
   /** The counter of the first change. */

@@ -70,7 +70,8 @@ export class Confirmations {
   /**
    * Sends the confirmations and answers that are due. Call it after all changes have been passed to `persist`, so that
    * the write-ahead rule (K4) holds these messages back until the changes are durable.
-   * @param isPaced - Whether the broadcast is holding changes back, so that members should not wait for it.
+   * @param isPaced - Whether pacing is delaying the broadcast. If so, members are told to fetch the changes instead of
+   *   waiting for them.
    */
   settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership, isPaced: boolean): void {
     for (const [from, { dot, answered }] of this.asked) {

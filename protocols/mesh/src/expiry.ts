@@ -44,7 +44,7 @@ export class Expiry {
     if (found.length > 0) ctx.setTimer("sweep", 1);
   }
 
-  /** Entries that expire up to this time are removed. */
+  /** Returns the latest expiry time that is due for removal, which is simply the time of day. */
   protected limitMs(wallMs: number): number {
     return wallMs;
   }

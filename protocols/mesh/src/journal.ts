@@ -50,8 +50,8 @@ export class Journal {
   }
 
   /**
-   * Replaces the records by a checkpoint if they are much longer than the state. That has to wait while a state is
-   * arriving, because the checkpoint would drop the records of its first pieces.
+   * Replaces the log with a checkpoint once the log is much larger than the state. This waits while another member's
+   * state is being received, because the checkpoint would drop the pieces that have been logged so far.
    */
   shorten(ctx: Ctx, replica: Replica): void {
     if (replica.store.isStaging) return;

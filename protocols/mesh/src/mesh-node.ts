@@ -47,7 +47,7 @@ import type {
 
 /** A join request is answered after at most this time, even if the other members' data has not arrived. */
 const JOIN_MS = 30_000;
-/** The number of members to which a leaving member offers what it has. */
+/** Number of members to which a leaving member offers its data and its recent messages. */
 const HEIRS = 4;
 /** The state of pruning is saved to disk this many times per `pruneAfterMs`. */
 const SAVES = 32;
@@ -282,8 +282,9 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   /**
-   * Ends this member's presence, and offers its data and messages to a few others while the news of its leave spreads.
-   * In a rolling update many members leave at once, so this one may hold the last copy of another one's writes.
+   * Removes this member's presence entries and leaves the mesh. Meanwhile it offers its data and messages to a few
+   * other members. In a rolling update many members leave at once, so this one may hold the last copy of another
+   * member's writes.
    */
   private onLeave(ctx: Ctx, id: RequestId): void {
     for (const entry of this.tracked())
@@ -451,7 +452,10 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.onGeneration(ctx, tracked, false);
   }
 
-  /** Stages a piece of another member's state, and takes that state in after its last piece. */
+  /**
+   * Buffers a piece of another member's state. After the last piece, it merges that state into ours, or replaces ours
+   * with it.
+   */
   private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
     const { replica, antiEntropy } = this;
     const { transfer } = antiEntropy;

@@ -55,7 +55,7 @@ export class MessageStore {
     const key = `${batch.publisher}.${batch.first}`;
     if (this.batches.has(key)) return;
     const bytes = batch.messages.reduce((sum, each) => sum + publicationBytes(each), 0);
-    // A full buffer frees a quarter of its space at once, so that the following batches need not search it again.
+    // When the buffer is full, free a quarter of it at once, so that the next batches fit without another eviction.
     if (this.bytes + bytes > this.limitBytes)
       this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
     this.batches.set(key, { batch, bytes, storedAt: now });

@@ -32,7 +32,7 @@ interface Stream {
   cursor: number;
   /** The highest sequence number that is known to exist. While it exceeds `cursor`, messages are missing. */
   known: number;
-  /** The member from which this one last heard of missing messages. It probably has them. */
+  /** The member that most recently showed that it has messages which we lack. We ask it to resend them. */
   source: NodeId;
   /** Since when this member has been waiting for the message after `cursor`. */
   waitingSince: number;
@@ -48,13 +48,19 @@ const KEEP_INTERVALS = 60;
 const KEEP_BUFFERS = 8;
 /** Target size of a batch, and of the answer to a `resend`. */
 const BATCH_BYTES = 128 << 10;
-/** The cursors of this many departed publishers are remembered, in order to recognize their late duplicates. */
+/**
+ * We remember the last delivered sequence number for this many departed publishers, to recognize late duplicates of
+ * their messages.
+ */
 const DEPARTED_MAX = 4096;
 
 export class Messaging {
   /** Whether this member is still joining. Until it has joined, it skips the messages that the seeds already have. */
   isJoining = false;
-  /** Whether another member has answered with its cursors. A join is not complete before that. */
+  /**
+   * Whether another member has told us its sequence number for each publisher. A join is not complete until then,
+   * because we would not know where to start delivering.
+   */
   hasAnswer = false;
   private readonly name: string;
   private readonly keepMs: number;
@@ -64,7 +70,7 @@ export class Messaging {
   private readonly streams: Map<Actor, Stream> = new Map();
   private unsent: Publication[] = [];
   private isRepairDue = false;
-  /** When this member last took over a seed's cursors. */
+  /** When this member, while joining, last skipped ahead to the sequence numbers that a seed reported. */
   private adoptedAt = -Infinity;
 
   constructor({ name, intervalMs, bufferBytes }: MeshConfig) {
@@ -99,7 +105,10 @@ export class Messaging {
     return batches;
   }
 
-  /** Asks the seeds how far they have got, so that this member does not receive the messages from before its start. */
+  /**
+   * Asks the seeds for their sequence number for each publisher. This member starts from there, so it does not deliver
+   * messages from before it joined.
+   */
   join(ctx: Ctx, seeds: readonly NodeId[]): void {
     this.isJoining = true;
     for (const seed of seeds)
@@ -137,7 +146,7 @@ export class Messaging {
 
   /** Drops old messages, and gossips the cursors to `partners`. Call it once per interval. */
   onTick(ctx: Ctx, partners: readonly NodeId[], members: Members): void {
-    // The question or its answer may have been lost.
+    // Ask for the sequence numbers again, because the first request or its answer may have been lost.
     if (this.isJoining && !this.hasAnswer) this.join(ctx, partners);
     this.store.expire(ctx.now - this.keepMs);
     for (const [publisher, stream] of this.streams) {
@@ -147,7 +156,10 @@ export class Messaging {
     this.gossip(ctx, partners, members);
   }
 
-  /** Tells `partners` how far this member has got, so that they can ask for what they lack. */
+  /**
+   * Sends `partners` this member's sequence number for each publisher, so that they can ask for the messages that they
+   * lack.
+   */
   gossip(ctx: Ctx, partners: readonly NodeId[], members: Members): void {
     const cursors = this.cursors(ctx, members);
     if (cursors.size === 0) return;
@@ -178,8 +190,9 @@ export class Messaging {
     members: Members,
   ): void {
     if (purpose === "question") {
-      // A member that has just joined cannot tell which departed publishers' messages the others still keep. So it
-      // passes on all its cursors, or else the next new member would fetch those old messages.
+      // Normally the answer leaves out departed publishers whose messages are no longer kept. A member that has just
+      // joined cannot tell which those are, so it includes all publishers. Otherwise the member that asks would fetch
+      // old messages that others still keep.
       const own = this.cursors(ctx, members, ctx.now - this.adoptedAt < this.keepMs);
       return ctx.sendEagerly(from, { type: "cursors", purpose: "answer", cursors: own });
     }

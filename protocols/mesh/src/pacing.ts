@@ -17,7 +17,7 @@ export class Pacing {
   /** Whether a round is waiting for the `pace` timer. */
   isHolding = false;
   private readonly gapMs: number;
-  /** The time at which the bucket is full again. Each round moves it by `gapMs`. */
+  /** The time at which the token bucket will be full again. Each round postpones it by `gapMs`. */
   private fullAt = -Infinity;
 
   constructor(intervalMs: number) {

@@ -8,7 +8,9 @@
 
 /** The wait is this multiple of the longest recent delay. */
 const MARGIN = 3;
-/** The wait shrinks by one millisecond in this many, so that repairs are fast again some time after an overload. */
+/**
+ * The wait shrinks by 1 ms every `DECAY` milliseconds, so that repairs become fast again some time after an overload.
+ */
 const DECAY = 50;
 /** The longest wait, in intervals. By then anti-entropy has usually fetched what was missing. */
 const INTERVALS_MAX = 8;
@@ -27,7 +29,8 @@ export class Patience {
 
   /** Returns how much longer to wait for an overdue message. If that is 0, the caller must request it now. */
   remainingMs(id: string, now: number): number {
-    // Messages that never arrive would stay here for ever. Forgetting the others too only prolongs their wait.
+    // Messages that never arrive would stay in the map forever, so clear it when it is full. That is harmless: the
+    // other overdue messages just wait longer.
     if (this.overdue.size >= OVERDUE_MAX) this.overdue.clear();
     const since = this.overdue.get(id) ?? now;
     const remainingMs = Math.max(0, Math.floor(since + (this.endsAt - now) / DECAY - now));

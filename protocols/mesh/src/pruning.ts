@@ -31,7 +31,10 @@ interface Members {
   keys(): Iterable<Actor>;
 }
 
-/** A side that has narrowly won a conflict gains a period of weight in this many steps. See {@link Pruning.decide}. */
+/**
+ * When two sides of a partition have pruned different actors, a narrow winner raises its weight by `pruneAfterMs /
+ * STEPS` at a time until the other side gives way. See {@link Pruning.decide}.
+ */
 const STEPS = 8;
 
 export class Pruning implements Progress {
@@ -113,9 +116,10 @@ export class Pruning implements Progress {
     // the other's, or else the one with the higher id.
     const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
     const lead = weight - this.weight + (favour * this.periodMs) / 2;
-    // Members see the weights a few ticks late. If both sides gave way at the same threshold, then near that threshold
-    // members of both would switch at once. So the side with the head start holds out for another period of weight,
-    // and the winning side covers that distance in small steps.
+    // Members see each other's weights a few ticks late. If both sides gave way at the same threshold, then near that
+    // threshold they would both switch at once. So the side with the head start gives way only when the other side
+    // leads by a further period. If we lead narrowly without the head start, we raise our weight in small steps until
+    // our lead is that large.
     if (favour < 0) return lead > this.periodMs ? "rebase" : "ignore";
     if (lead >= 0) return "rebase";
     if (lead >= -2 * this.periodMs) this.weight += Math.ceil(this.periodMs / STEPS);

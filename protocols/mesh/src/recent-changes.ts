@@ -14,7 +14,10 @@ import { pieceBytes } from "./table.ts";
 /** The oldest changes that another replica lacks, in causal order. */
 export interface Missing {
   readonly changes: readonly Change[];
-  /** Whether these are all. A long list is cut, so that applying it does not block the receiver's event loop. */
+  /**
+   * Whether `changes` has everything that the replica lacks. A long list is cut short, so that applying it does not
+   * block the receiver's event loop.
+   */
   readonly isComplete: boolean;
 }
 

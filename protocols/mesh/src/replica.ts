@@ -93,8 +93,9 @@ export class Replica {
   }
 
   /**
-   * Adds to a counter's entry, or creates one. An entry that expires is preferred, so that all members count into the
-   * same window of a rate limit, and all of its increments expire together (mesh-R9).
+   * Adds to a counter's entry, or creates one. If the counter has several entries, one with an expiry time is
+   * preferred. All members then count in the same window of a rate limit, and the window's increments expire together
+   * (mesh-R9).
    */
   increment(actor: Actor, { collection, amount, nowMs, expiresMs = NEVER }: Increment): Change {
     const entries = this.store.at(collection, "", nowMs);
@@ -164,9 +165,9 @@ export class Replica {
   }
 
   /**
-   * Merges the staged state. Its replica must have pruned all actors that this one has pruned. If it has pruned further
-   * actors, it must have kept all their changes that this replica has. Returns the buffered changes that could be
-   * applied afterwards.
+   * Merges the state that {@link stage} has collected from another replica. That replica must have pruned every actor
+   * that this one has pruned. If it has pruned further actors, its state must include all of their changes that this
+   * replica has. Returns the buffered changes that the merge made applicable.
    */
   join({ generation, version }: StateHeader): readonly Change[] {
     this.store.join({
@@ -254,7 +255,10 @@ export class Replica {
     return Object.freeze({ actor, counter });
   }
 
-  /** Advances an actor's counter past changes that this replica has received only as a part of a state. */
+  /**
+   * Advances an actor's counter after a state transfer. The skipped changes never arrived one by one, so this replica
+   * cannot resend them to others.
+   */
   private skipTo(actor: Actor, counter: number): void {
     if (counter <= this.counterOf(actor)) return;
     this.setCounter(actor, counter);

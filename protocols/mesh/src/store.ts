@@ -48,8 +48,8 @@ interface Staged {
   /** The keys whose entries differed from ours when they arrived. They are reported as changed after the join. */
   readonly differing: Places;
   /**
-   * The keys from which this replica may have removed entries that the staged state still has. Together with the keys
-   * that we have, they are the only ones that the join must look at.
+   * The keys from which this replica may have removed entries that the staged state still has. The join has to merge
+   * only these keys and the keys that this replica has; it takes all others as they are.
    */
   readonly removed: Map<Collection, Set<string>>;
 }
@@ -119,7 +119,7 @@ export class Store {
     return this.at(collection, "", nowMs).reduce((sum, entry) => sum + sumOf(entry), 0);
   }
 
-  /** All entries, or those of one type, each with its place. */
+  /** All entries, or those of one data type, each with its collection and key. */
   entries(type?: DataType): (Entry & { readonly collection: Collection; readonly key: string })[] {
     const found: ReturnType<Store["entries"]> = [];
     this.table.forEach((collection, key, packed) => {
@@ -198,7 +198,8 @@ export class Store {
         if (unpack(packed).some(({ dot }) => seenHere(dot))) add(removed, collection, key);
         differing.push(collection, key);
       }
-      // Of two equal strings keep ours, which saves memory and makes the comparison in the join trivial.
+      // If both replicas have the same entries, reuse our string. That saves memory, and the join can then compare the
+      // two by reference.
       table.set(collection, key, mine === packed ? mine : packed);
     }
   }
@@ -209,8 +210,8 @@ export class Store {
   }
 
   /**
-   * Joins the staged state. An entry survives if both replicas have it, or if one has it and the other has not seen its
-   * dot. The staged table becomes this store's table, after it has been corrected where this replica knows better.
+   * Merges the staged state. An entry survives if both replicas have it, or if one has it and the other has not seen
+   * its dot. This replica's entries are merged into the staged table, which then replaces this store's table.
    */
   join(versions: Versions): void {
     this.stage([], versions.seenHere);

@@ -127,7 +127,7 @@ export function pieceBytes(bufferBytes: number): number {
   return Math.min(128 << 10, bufferBytes >> 2);
 }
 
-/** Returns the rows from `offset` on that have about `bytes` together. It returns at least one row if any is left. */
+/** Returns about `bytes` worth of rows, starting at `offset`. It returns at least one row if any is left. */
 export function pieceOf(rows: Rows, offset: number, bytes: number): Rows {
   let end = offset;
   for (let size = 0; end < rows.length && size < bytes; end += ROW) {

@@ -124,7 +124,10 @@ export type MeshMessage =
       readonly generation: number;
       readonly version: VersionVector;
     }
-  /** Changes that the receiver lacks. Unless they are complete, it sends its version again to get the next ones. */
+  /**
+   * Changes that the receiver lacks. If `isComplete` is false, the receiver sends its version again to get the next
+   * ones.
+   */
   | { readonly type: "changes"; readonly changes: readonly Change[]; readonly isComplete: boolean }
   /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole state. */
   | { readonly type: "offer" }

@@ -15,7 +15,10 @@ import { totalPower } from "./validators.ts";
  * each block, so a faulty validator must not be able to pile them up.
  */
 export const BALLOTS_EACH = 16;
-/** The longest address that a vote may name, in characters. It limits the ballots' size for the same reason. */
+/**
+ * The longest address that a vote may name, in characters. Every node hashes the ballots for each block, so their size
+ * must be bounded.
+ */
 export const LONGEST_CANDIDATE = 128;
 
 /** Whether a vote asks for a change that is possible in this state. */
@@ -50,8 +53,8 @@ export function decided(state: StakeState, ballots: readonly Ballot[]): SignerVo
 
 /**
  * Turns the stakes that a payload has changed into voting power. Accounts that are not admitted get none. A validator's
- * power grows only as far as the others remain a quorum without it, so one deposit cannot make the chain depend on one
- * node (stake-R6).
+ * power stops growing at the point where the others would no longer form a quorum without it. So one deposit cannot
+ * make the chain depend on one node (stake-R6).
  */
 export function granted(
   validators: readonly Validator[],

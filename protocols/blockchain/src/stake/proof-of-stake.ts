@@ -12,8 +12,8 @@
  * retransmit their own votes and relay those of others. A node that misses a decision fetches the block with its commit
  * signatures, like any node that is behind.
  *
- * The validators also vote on who validates, with the ballots of proof of authority. With `hasStakes: false`, nothing
- * else changes the validator set, which suits a consortium.
+ * The validators also vote to admit and remove validators, with the same ballots as in proof of authority. With
+ * `hasStakes: false`, nothing else changes the validator set, which suits a consortium.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -117,8 +117,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Begins the current height anew, because this node has passed through its steps without voting, and the others may be
-   * waiting for those votes. They retransmit the proposal and their own votes.
+   * Restarts the current height when this node stops abstaining. It has gone through that height's steps without
+   * voting, and the other validators may be waiting for its votes. They retransmit the proposal and their own votes, so
+   * it can catch up.
    */
   protected override resumeSigning(ctx: Ctx): void {
     this.step = "waiting";

@@ -91,7 +91,10 @@ export class StakeRules implements Rules<StakeState> {
     });
   }
 
-  /** Returns the open ballots after a block, including any that the block decides. */
+  /**
+   * Returns the ballots after a block's vote has been recorded. Those that now form a majority are still included; the
+   * caller removes them.
+   */
   protected ballotsAfter(
     before: StakeState,
     { height, proposer }: Header,

@@ -188,7 +188,10 @@ export class Commit {
     return (yield* wait(this.branches.get(name)!)).commit !== undefined;
   }
 
-  /** Shows recovery that this client is alive, for as long as the deciding branch is open. */
+  /**
+   * Takes a lock in the deciding database, which is held until the branch there ends. Recovery checks that lock to tell
+   * whether this client is still alive.
+   */
   private *claim(decider: string): Task<void> {
     const branch = yield* wait(this.branches.get(decider)!);
     try {

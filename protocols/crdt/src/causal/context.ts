@@ -126,7 +126,8 @@ export class CausalContext {
         for (; at < holes.length && holes[at]! <= to; at += 2) {
           if (holes[at]! > next) rest.addRange(index, next, holes[at]! - 1);
           next = Math.max(next, holes[at + 1]! + 1);
-          // A hole that reaches beyond this range may also cut the next one.
+          // This range of `other` extends past our current range. Do not advance `at`, because it may also overlap our
+          // next range.
           if (next > to) return;
         }
         rest.addRange(index, next, to);

@@ -14,7 +14,7 @@ import { counterOf, indexOf, type PackedDot } from "./dots.ts";
 export const MAX_REMOVALS = 2048;
 
 interface Entry {
-  /** For each actor, the last dot of the changes that made these removals. */
+  /** Identifies the changes that made these removals, by the highest dot of each actor among them. */
   readonly causes: readonly PackedDot[];
   /** The dots that were removed, or whose items were amended. */
   readonly dots: readonly PackedDot[];
@@ -23,7 +23,10 @@ interface Entry {
 export class Removals {
   private readonly entries: Entry[] = [];
   private size = 0;
-  /** For each actor's index, the last dot of the changes whose removals are not in the log. */
+  /**
+   * For each actor's index, the dot of its latest change whose removals are missing from the log. The log cannot serve
+   * a replica that lacks this dot.
+   */
   private readonly forgotten = new Map<number, PackedDot>();
 
   record(causes: readonly PackedDot[], dots: readonly PackedDot[]): void {

@@ -168,7 +168,8 @@ export class State {
   cover(dot: PackedDot): void {
     this.mustChange();
     this.pending.add(dot);
-    // A replica that lacks an unsent dot is told about that dot anyway when it catches up.
+    // An unsent dot need not go into the log of removals. No other replica has it, so every catch-up includes it
+    // anyway.
     if (!this.isUnsent(dot)) this.covered.push(dot);
   }
 

@@ -72,7 +72,10 @@ export class Node {
 /** The base of a node's cache. Each type adds its own fields, and `outdated` is set when the node's children change. */
 export interface Derived {
   outdated: boolean;
-  /** A cache that can be repaired key by key has this set. Changed keys are added to it instead of setting `outdated`. */
+  /**
+   * The keys that have changed since the cache was updated. Only a cache that can be repaired key by key has this
+   * field; any other cache is marked `outdated` instead.
+   */
   readonly changed?: Set<Key>;
 }
 

@@ -34,7 +34,9 @@ export interface Connection {
   close(): void;
 }
 
-/** What connections need from their replica. `join` merges without telling the audience. */
+/**
+ * The methods of a replica that its connections use. `join` merges without notifying listeners or other connections.
+ */
 interface Source {
   delta(): Uint8Array | undefined;
   encode(since: VersionVector): Uint8Array;
@@ -58,11 +60,17 @@ export class Audience {
   private readonly state: State;
   private readonly source: Source;
   private readonly listeners = new Set<{ readonly listener: ChangeListener }>();
-  /** What the listeners know. It exists only while there are listeners. */
+  /**
+   * Remembers the value as the listeners last saw it, to work out what has changed. It exists only while there are
+   * listeners.
+   */
   private view: View | undefined = undefined;
-  /** The peers that have been sent what they lacked, and now get every change. */
+  /** The peers that have been sent their initial catch-up, and now get every change. */
   private readonly peers = new Set<Peer>();
-  /** The calls of user code that are due. If a listener edits the replica, the queue keeps the changes in order. */
+  /**
+   * Queued calls of listeners and of the peers' `send` functions. If a listener edits the replica, the queue keeps the
+   * changes in order.
+   */
   private readonly calls: (() => void)[] = [];
   private isCalling = false;
 
@@ -123,7 +131,8 @@ export class Audience {
     }
     peer.version = versionIn(bytes);
     const missed = this.catchUp(peer);
-    // Edits made without any peer are part of `missed`, so the next delta need not repeat them.
+    // Discard the pending delta. It holds the edits made while no peer was connected, and `missed` already includes
+    // them.
     if (this.peers.size === 0) this.source.delta();
     this.peers.add(peer);
     this.calls.push(() => this.send(peer, missed));

@@ -1,6 +1,7 @@
 /**
- * The view of a tree. An edit of a node's value is reported without visiting other nodes. After a node was created,
- * moved or removed, the whole shape is compared, because a merged move can undo later moves anywhere in the tree.
+ * Works out the changes of a tree for its observers. An edit of a node's value is reported without visiting other
+ * nodes. After a node was created, moved or removed, the whole shape is compared, because a merged move can undo later
+ * moves anywhere in the tree.
  */
 
 import { type State } from "../causal/state.ts";
@@ -35,13 +36,17 @@ export function treeView(
     children: [],
   };
   let visible = new Map<Key, Shown>();
-  /** The dots of each node's moves, joined into a string. While these stay the same, so does the shape. */
+  /**
+   * For each node, the dots (ids) of its moves, joined into a string. The tree's shape can only change if one of these
+   * strings does.
+   */
   const moves = new Map<Key, string>();
 
   function reshape(store: Store | undefined, path: Path, changes: Change[] | undefined): void {
     const outline = type.outline(store as Node | undefined, state);
     visible = new Map();
-    // An inserted node is reported with everything below it, so its descendants go `into` that value instead.
+    // A new node is reported as one `insert` with its whole subtree. So its descendants are added to `into`, the
+    // children of that reported value, and get no changes of their own.
     const stack: { parent: Shown; into: TreeNode<unknown>[] | undefined }[] = [
       { parent: root, into: undefined },
     ];

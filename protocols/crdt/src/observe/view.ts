@@ -16,8 +16,8 @@ export function partOf(store: Store | undefined, key: Key): Store | undefined {
 
 /**
  * Returns the keys of a node that may have changed since the last call. If the node has been created or removed since
- * then, these are all of its keys and all that the view has `shown`. A new view, which is called without
- * `changes`, also gets all keys.
+ * then, any key may have changed, so the result has the node's keys and those in `shown`. The same applies to a view's
+ * first call, in which `changes` is undefined.
  */
 export function changedKeys(
   store: Store | undefined,

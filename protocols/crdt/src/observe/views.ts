@@ -3,7 +3,7 @@
  *
  * A view remembers what observers were last told about one part of the value. Edits and merges note the keys that they
  * change in each node (`noteChange`). Afterwards, the views compare only those keys with what they remember. So the
- * work follows the size of the change, and local edits and merges need no separate code.
+ * cost is proportional to the size of the change, and the same code handles local edits and merges.
  */
 
 import { type State } from "../causal/state.ts";

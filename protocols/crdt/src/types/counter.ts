@@ -26,8 +26,9 @@ interface Amounts {
 const amounts = struct<Amounts>({ plus: uint, minus: uint });
 
 /**
- * The item of a `counter`. `summed` says that garbage collection has added earlier dots to it. A replica that catches
- * up by version may know the dot with its former amounts, so it has to receive such an item again.
+ * The amounts that a `counter` stores under one dot. `summed` is set once garbage collection has added the amounts of
+ * earlier dots to them. Another replica may still have this dot with its old amounts, so a catch-up must send a summed
+ * item again.
  */
 interface Sum extends Amounts {
   readonly summed?: boolean;

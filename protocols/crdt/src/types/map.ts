@@ -78,7 +78,10 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
     return handles as FieldHandles<F>;
   }
 
-  /** Collects garbage in the fields of this schema. Fields that only other schemas have are left to their replicas. */
+  /**
+   * Collects garbage in the fields that this schema declares. A field that only another release's schema has is left to
+   * the replicas that declare it.
+   */
   override settle(cursor: Cursor, stability: Stability): number {
     let dropped = 0;
     for (const [name, type] of this.fields) {

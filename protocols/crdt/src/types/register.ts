@@ -21,7 +21,10 @@ export interface Dated<T> extends Written {
   readonly value: T;
 }
 
-/** Encodes a dated item without its milliseconds, which `codec.ts` writes relative to the latest time, and fills in. */
+/**
+ * Encodes an item with a timestamp, but leaves out the timestamp's milliseconds. `codec.ts` writes those itself,
+ * relative to the latest write time, and restores them after decoding.
+ */
 export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
   const codec: Codec<Dated<T>> = {
     write(writer, item) {

@@ -7,7 +7,10 @@ export interface Placed {
   readonly place: string;
 }
 
-/** Hears of each step of an update. An index refers to the sequence as the earlier steps have left it. */
+/**
+ * Callbacks for each removal and insertion during an update. Each index assumes that the earlier ones have been
+ * applied.
+ */
 interface Steps {
   removed(index: number, key: string): void;
   inserted(index: number, key: string): void;

@@ -169,8 +169,9 @@ export class Plumtree
   }
 
   /**
-   * Delivers and forwards a GOSSIP as {@link onMessage} does, but leaves the tree as it is. If many nodes broadcast at
-   * once, the tree only settles if the messages of all but one of them are handled this way.
+   * Delivers and forwards a GOSSIP as {@link onMessage} does, but never adds or prunes a link. When many nodes
+   * broadcast at once, the tree only becomes stable if one sender's messages change it, and all others go through this
+   * method.
    */
   relay(ctx: Ctx, from: NodeId, { id, payload, hops }: TreeMessage & { type: "gossip" }): void {
     if (payload.length > this.config.payloadBytes || this.seen.has(id)) return;

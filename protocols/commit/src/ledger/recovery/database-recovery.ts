@@ -36,13 +36,13 @@ export interface ParticipantHealth {
   readonly isUp: boolean | undefined;
   /** The number of branches that have stayed prepared for longer than a working client needs. */
   readonly inDoubt: number;
-  /** How long the oldest of them has been prepared at least, or 0 if there is none. */
+  /** A lower bound on how long the oldest in-doubt branch has been prepared, or 0 if no branch is in doubt. */
   readonly oldestInDoubtMs: number;
   /** The number of branches in doubt whose outcome recovery cannot find out. */
   readonly undecidable: number;
 }
 
-/** The prepared branches at one participant. Successive pollers share this record. */
+/** The in-doubt branches at one participant. When a poller is replaced, its successor takes over this record. */
 interface Doubts {
   /** For each branch in doubt, the earliest time at which it is known to have been prepared. */
   sinceMs: ReadonlyMap<TxId, number>;
@@ -146,14 +146,18 @@ class DatabasePoller implements ParticipantPoller {
     if (failure !== undefined) throw failure;
   }
 
-  /** A branch is in doubt once two polls have listed it, or its deadline has passed. */
+  /**
+   * Records which branches are in doubt, and since when. A branch is in doubt once two polls have listed it, or once
+   * its deadline has passed.
+   */
   private noteDoubts({ txs, atMs }: PreparedList, earlier: PreparedList | undefined): void {
     const { doubts } = this;
     const sinceMs = new Map<TxId, number>();
     for (const tx of txs) {
       const seenMs =
         doubts.sinceMs.get(tx) ?? (earlier?.txs.has(tx) === true ? earlier.atMs : atMs);
-      // A branch is prepared before its deadline, so the deadline gives its age even to an instance that just started.
+      // A branch is always prepared before its deadline. So even an instance that has just started knows that the
+      // branch has been waiting at least since then.
       const firstMs = Math.min(seenMs, parseTxId(tx)!.deadlineMs);
       if (firstMs < atMs) sinceMs.set(tx, firstMs);
     }

@@ -62,7 +62,8 @@ export class DeciderQueries {
         yield* withDeadline(timers, timers.now() + pollMs, this.ask(options, decider, tx));
       } catch (error) {
         options.onFailure?.(error, decider);
-        // A short outage needs no operator, and the database's own poll reports it.
+        // Do not report the branch during a short outage. That needs no operator, and polling the deciding database
+        // already reports it as unreachable.
         if (parseTxId(tx)!.deadlineMs + OUTAGE_MS > clock.nowMs) continue;
         this.undecidable.report(
           tx,

@@ -1,4 +1,6 @@
-/** Reports the prepared branches whose outcome recovery cannot find out, because only an operator can free their locks. */
+/**
+ * Reports the prepared branches whose outcome recovery cannot find out, because only an operator can free their locks.
+ */
 
 import type { TxId } from "../../outcome.ts";
 import type { RecoveryEvent } from "./options.ts";

@@ -41,7 +41,7 @@ const TAG = 0;
  */
 export function reverseDelta(past: Doc, present: Doc): Uint8Array {
   const changed = new Map<number, number[]>();
-  // A document does not differ from itself, and finding that out item by item takes long if it is large.
+  // Skip the comparison if both are the same document, because comparing a large one item by item is slow.
   for (const log of past === present ? [] : past.store.logs) {
     const ranges = changedRanges(past.store, log, present.store);
     if (ranges.length > 0) changed.set(log.id, ranges);

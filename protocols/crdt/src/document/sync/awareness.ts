@@ -19,8 +19,9 @@ const RENEW_MS = 15_000;
 /** Other clients are removed after this time without a message. */
 const EXPIRE_MS = 30_000;
 /**
- * A client's return cannot be told from a late echo of its old state. Two peers that echo each other could thus add and
- * remove a departed client for ever, so at most this many returns are accepted with less than `RETURN_MS` between them.
+ * A departed client that reconnects looks the same as a delayed echo of its old state. Two peers that echo each other's
+ * updates could therefore add and remove that client forever. To stop such a loop, we accept at most this many returns
+ * in a row that are less than `RETURN_MS` apart.
  */
 const RETURNS = 3;
 const RETURN_MS = 5000;
@@ -50,12 +51,15 @@ export interface AwarenessChange {
 interface Meta {
   readonly clock: number;
   readonly at: number;
-  /** It is set if the client came back with a clock that was not newer than the one with which it had left. */
+  /** Set if the client has left and then reconnected without a newer clock, for example after a page reload. */
   readonly comeback?: Comeback | undefined;
 }
 
 interface Comeback {
-  /** The lowest clock with which we pass on the client's state, because our peers still remember its old clock. */
+  /**
+   * The minimum clock to use when we forward the client's state. Our peers remember the clock with which the client
+   * left, and would ignore a state that is not newer.
+   */
   readonly clock: number;
   readonly at: number;
   /** Number of returns in quick succession. */

@@ -42,7 +42,7 @@ export function covers(whole: Ids, part: Ids): boolean {
   return unitsOf(part.structs, whole.structs) + unitsOf(part.deletes, whole.deletes) === 0;
 }
 
-/** Counts how many of the units that were inserted in the state `among` are deleted in the state `state`. */
+/** Counts the units (characters or values) that were inserted in `among` and are deleted in `state`. */
 export function deletedUnits(state: Ids, among: Ids): number {
   return unitsOf(among.structs, new Map()) - unitsOf(among.structs, state.deletes);
 }

@@ -23,7 +23,10 @@ export type Pair<Old, New> = readonly [old: Old | undefined, wanted: New | undef
 const HINT_UNITS = 12;
 const NODE_FIELDS = new Set(["type", "attrs", "marks", "content", "text"]);
 
-/** Pairs up two lists, in their order. Each pass works in the gaps that the previous one has left. */
+/**
+ * Pairs old pieces with new ones, keeping their order. The first pass matches pieces with exactly the same content.
+ * Each later pass uses a looser description, and looks only at the pieces between the earlier matches.
+ */
 export function align<Old extends Piece, New extends Piece>(
   old: readonly Old[],
   wanted: readonly New[],

@@ -1,9 +1,10 @@
 /**
- * Gives a document the content of JSON in the form that `export.ts` reads, by editing only what differs. Everything else
- * keeps its ids, so cursors and concurrent edits stay in place.
+ * Edits a document so that it matches a JSON value in the format that `export.ts` produces. Only the differences are
+ * edited. Everything else keeps its ids, so cursors and concurrent edits stay in place.
  *
- * JSON says less than a document: an object may be a plain value or a shared map, and editors lay out the same tree in
- * different ways. So a shared type that exists stays what it is, and new content follows what is already there.
+ * JSON holds less information than a document: an object may be a plain value or a shared map, and editors store the
+ * same tree in different ways. So an existing shared type keeps its kind, and new content copies the structure of the
+ * content around it.
  */
 
 import {
@@ -50,7 +51,7 @@ import { SharedMap } from "./map.ts";
 import { SharedText } from "./text.ts";
 import { type Marks, piecesOf, TextEditor } from "./write-text.ts";
 
-/** A word or a child node that a list is to have. */
+/** A word or a child node of the new content. */
 interface NewPiece extends Piece {
   readonly word?: string;
   readonly node?: TreeNode;
@@ -141,7 +142,10 @@ class JsonWriter {
     );
   }
 
-  /** @param like - A sibling whose nested shared types show which of the new values are to be shared types. */
+  /**
+   * @param like - A sibling map that serves as a template. A new value becomes a shared type if the sibling has a
+   *   shared type under the same key.
+   */
   private writeKeys(branch: Branch, json: JsonObject, like?: Branch): void {
     const { store } = this;
     const map = new SharedMap(this.doc, branch);
@@ -184,7 +188,10 @@ class JsonWriter {
     return canonical(unitJson(this.store, item, offset, 0)) === canonical(json);
   }
 
-  /** Returns a new value. It is plain, unless the `model` item shows that shared types or bytes belong here. */
+  /**
+   * Converts JSON to a value to insert. If the existing item `model` holds a shared type or bytes, the value gets the
+   * same kind where the JSON fits. Otherwise it stays plain JSON.
+   */
   private inputOf(json: Json, model: number | undefined): Input {
     const { store } = this;
     if (model !== undefined && store.kind(model) === BINARY && typeof json === "string") {
@@ -238,7 +245,10 @@ class JsonWriter {
     editor.flush();
   }
 
-  /** Describes an embedded thing in the way that {@link newPiecesOf} describes the new ones. */
+  /**
+   * Describes an existing embed or child as a node, so that it can be compared with the new nodes from
+   * {@link newPiecesOf}.
+   */
   private nodeOf(item: number, offset: number): TreeNode {
     const { store } = this;
     const child = this.branchIn(item);
@@ -294,7 +304,7 @@ function newPiecesOf(nodes: readonly TreeNode[]): { pieces: NewPiece[]; marks: M
   const marks: Marks[] = [];
   let run = "";
   for (const { text, marks: own = [], ...node } of nodes) {
-    // A text of Lexical is two things: a map with its attributes, and then its characters.
+    // Lexical stores a text node in two parts: a map with its attributes, followed by its characters.
     if (text === undefined || node.attrs !== undefined) {
       parts.push(wordsOf(run), [{ node, keys: nodeKeys(node) }]);
       marks.push(own);

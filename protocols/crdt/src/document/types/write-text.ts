@@ -1,6 +1,6 @@
 /**
  * The part of `write-json.ts` that edits formatted text and the children of XML nodes. Both are lists of characters and
- * embedded things, with formatting marks in between.
+ * embeds (values or child nodes), with formatting marks in between.
  */
 
 import type { Branch } from "../core/branch.ts";
@@ -16,13 +16,16 @@ import type { SharedText } from "./text.ts";
 
 type Formats = Readonly<Record<string, Value>>;
 
-/** The marks that a unit is to have. Undefined leaves its formatting as it is, because a plain string states none. */
+/**
+ * The marks that one character or embed should get. `undefined` keeps its current formatting, and is used when the new
+ * content is a plain string.
+ */
 export type Marks = readonly JsonObject[] | undefined;
 
-/** A word or an embedded thing in the document. */
+/** A word or an embed in the existing document. */
 export interface OldPiece extends Piece {
   readonly word?: string;
-  /** The item that holds an embedded thing. */
+  /** For an embed, the item that holds it. */
   readonly item?: number;
 }
 
@@ -70,7 +73,7 @@ export class TextEditor {
   private passed = 0;
   /** How many new units are in place. This is also the position of the next edit. */
   private at = 0;
-  /** The steps that have not been carried out yet. */
+  /** The edits that are buffered until `flush`: the number of units to keep, and the text to insert. */
   private kept = 0;
   private inserted = "";
 
@@ -121,7 +124,7 @@ export class TextEditor {
     this.at++;
   }
 
-  /** Carries out the remaining steps, in runs that have the same formatting. */
+  /** Applies the buffered edits, with one operation for each stretch that has the same formatting. */
   flush(): void {
     const { view, formats, marks } = this;
     while (this.kept > 0 || this.inserted !== "") {
