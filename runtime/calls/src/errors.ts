@@ -4,7 +4,8 @@
  * - `unavailable`: no node could serve the call in time. See docs/troubleshooting.md#unavailable
  * - `refused`: a node has rejected the call. The message has its reason. See docs/troubleshooting.md#refused
  * - `lost`: the lock, the leadership or the lease has ended. See docs/troubleshooting.md#lost
- * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the keys again. See docs/troubleshooting.md#compacted
+ * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the
+ *   keys again. See docs/troubleshooting.md#compacted
  * - `conflict`: other clients kept changing the keys of a transaction. See docs/troubleshooting.md#conflict
  * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
  * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
@@ -46,7 +47,10 @@ export class QuorateError extends Error {
   readonly outcome: CallOutcome;
   /** The error message without the remark that the outcome is unknown. */
   readonly summary: string;
-  /** Where to read what this code means and what to do. It is a field and not a getter, so that Node prints it with the error. */
+  /**
+   * Where to read what this code means and what to do. It is a field and not a getter, so that Node prints it with the
+   * error.
+   */
   readonly help: string;
 
   constructor(

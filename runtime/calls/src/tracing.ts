@@ -47,7 +47,7 @@ const globals: object & {
 const KIND = { internal: 0, client: 2 };
 const STATUS_ERROR = 2;
 
-/** Whether the application has registered a tracer provider. It may do so at any time, so do not keep the answer. */
+/** Whether the application has registered a tracer provider. It may do so at any time, so do not cache the result. */
 export function isTracing(): boolean {
   return globals[REGISTRY]?.trace !== undefined;
 }

@@ -92,7 +92,10 @@ export class NamedValue {
     return this.store.keys(this.collection, Date.now()).toSorted();
   }
 
-  /** The time of day at which the last entry of a counter or a register expires, if all of them do. */
+  /**
+   * The time of day at which the last entry of a counter or a register expires. It is `undefined` if there is no entry,
+   * or if some entry never expires.
+   */
   get expiresAt(): number | undefined {
     return this.at("").at(-1)?.expiresMs || undefined;
   }
@@ -282,8 +285,8 @@ export class MeshRegister<T = Json> {
   }
 
   /**
-   * Replaces all values that this member currently has, and their time to live. To resolve a conflict, read `values` and call `set` without an
-   * `await` in between.
+   * Replaces all values that this member currently has, and their time to live. To resolve a conflict, read `values`
+   * and call `set` without an `await` in between.
    * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
    * @example
    * const cart = mesh.register("cart/7");

@@ -3,9 +3,9 @@ export type MeshErrorCode =
   | "wrongSecret"
   /** A name is used with two types. */
   | "wrongType"
-  /** This member has seeds, but has known no other member for a while. Only reported as a warning. */
+  /** This member has seeds, but has had no contact with any other member for a while. Only reported as a warning. */
   | "alone"
-  /** Published messages have not reached this member. Only a warning, if the `missed` event has no listener. */
+  /** Published messages have not reached this member. Reported as a warning if the `missed` event has no listener. */
   | "missed"
   /** A name, a key, a message or a value exceeds its limit. */
   | "tooLarge"

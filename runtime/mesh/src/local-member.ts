@@ -129,8 +129,8 @@ export class LocalMember {
   }
 
   /**
-   * Resolves the seeds' names and passes the addresses to the protocol, and warns if they have led to no other member.
-   * It then schedules itself again.
+   * Resolves the seeds' names and passes the addresses to the protocol, and warns if this member stays alone. It then
+   * schedules its next run.
    */
   private async updateSeeds(): Promise<void> {
     const { addresses, faults } = await resolveSeeds(

@@ -34,7 +34,10 @@ export interface MeshChange {
 }
 
 export interface MeshEvents {
-  /** A value was written or deleted, on this member or another, or has expired. Writes in the same turn of the event loop produce one event. */
+  /**
+   * A value was written or deleted, on this member or another, or has expired. Writes in the same turn of the event
+   * loop produce one event.
+   */
   change: [change: MeshChange];
   /** Another member has joined, or is reachable again. */
   join: [member: Member];

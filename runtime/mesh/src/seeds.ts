@@ -45,7 +45,10 @@ export async function resolveSeeds(
   return { addresses: [...new Set(addresses.flat())], faults };
 }
 
-/** A member is reported as alone when this many checks in a row have found it so. They are five seconds apart. */
+/**
+ * A member warns that it is alone after this many checks in a row have found no other member. The checks are normally
+ * five seconds apart.
+ */
 const CHECKS_ALONE = 3;
 
 /**

@@ -9,7 +9,10 @@ import { MeshError } from "./errors.ts";
 /** Receives a message, and the name of the member that published it. */
 export type Subscriber<T> = (message: T, publisher: string) => void;
 
-/** Plumtree carries at most 1 MiB at once, and a message may share that with a batch of smaller ones. */
+/**
+ * Maximum size of a message. Plumtree's payloads are limited to 1 MiB, and a message may share its payload with a batch
+ * of smaller ones.
+ */
 const MESSAGE_BYTES = 512 << 10;
 
 /**
@@ -51,14 +54,14 @@ export class Topics {
 
   /**
    * Passes each message to the subscribers of its topic. Every call gets a microtask of its own, so that it runs
-   * outside the protocol's step, and so that a subscriber which throws keeps no message from the others.
+   * outside the protocol's step, and so that a subscriber which throws does not prevent delivery to the others.
    */
   deliver({ name, messages }: MessageBatch): void {
     for (const { topic, data } of messages) {
       for (const subscription of this.subscriptions.get(topic)) {
         queueMicrotask(() => {
           if (!subscription.isActive) return;
-          // Each subscriber gets a copy, because this member keeps the original for members that have lost it.
+          // Each subscriber gets a copy, because this member keeps the original to resend it to members that missed it.
           const message: unknown = typeof data === "string" ? JSON.parse(data) : data.slice();
           // The cast stands for the application's claim about the type of this topic's messages.
           subscription.subscriber(message as never, name);

@@ -1,6 +1,7 @@
 /**
  * Makes a socket's file name usable on every system. Our addresses name a local socket by a file, as in
- * `unix:/var/lib/quorate/quorate.sock`. But Unix limits the length of that name, and Node on Windows has only named pipes.
+ * `unix:/var/lib/quorate/quorate.sock`. But Unix limits the length of that name, and Node on Windows has only named
+ * pipes.
  */
 
 import fs from "node:fs";
@@ -11,7 +12,10 @@ import path from "node:path";
 const PATH_BYTES = 103;
 const PIPES = "\\\\.\\pipe\\";
 
-/** Short paths that lead to directories with long ones, by the directory's device and inode. They last until we exit. */
+/**
+ * Short aliases for directories whose own paths are too long for a socket, keyed by the directory's device and inode.
+ * They stay valid until this process exits.
+ */
 const shortcuts = new Map<string, string>();
 
 /**

@@ -55,8 +55,9 @@ export interface Service<S = object> {
    */
   readonly fixedSettings?: (settings: S, founderCount: number) => Readonly<Record<string, string>>;
   /**
-   * Whether the service replicates its data by a protocol of its own, as a blockchain does. Members are recorded in
-   * replicated logs, so if no other service has one, the node runs a log that holds nothing but the members.
+   * Whether the service replicates its data by a protocol of its own, as a blockchain does. The cluster's membership is
+   * stored in its replicated logs. So if no other service has such a log, the node runs an extra one that holds only
+   * the member list.
    */
   readonly needsMemberList?: (settings: S, founderCount: number) => boolean;
   /** Whether a backup must capture this service's state last, because it refers to the state of other groups. */
@@ -100,8 +101,8 @@ export interface ServiceModule<S = object> {
    */
   readonly importSnapshot?: (file: string) => ImportedSnapshot | undefined;
   /**
-   * Writes the pieces from {@link PreparedService.openBackup} into a new member's data directory, for `quorate restore`.
-   * Resolves to a sentence that tells the operator which settings the restored service needs.
+   * Writes the pieces from {@link PreparedService.openBackup} into a new member's data directory, for `quorate
+   * restore`. Resolves to a sentence that tells the operator which settings the restored service needs.
    */
   readonly restore?: (
     dataDir: string,

@@ -142,8 +142,9 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   /**
-   * Checks each answer that says "I have no copy of this value". The clients cannot check this, because the error that
-   * they get for a damaged value is also the right answer while the good copies are out of reach.
+   * Checks that a node tells a peer "I have no copy of this value" only if that is true. The simulated clients cannot
+   * detect a false answer: they just get the error for a damaged value, which is also correct while the good copies are
+   * unreachable.
    */
   sent(from: NodeId, to: NodeId, message: NodeVocabulary["Message"]): void {
     if (message.type !== "valuePart" || message.part !== undefined) return;

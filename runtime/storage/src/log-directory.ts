@@ -43,8 +43,9 @@ export function placeLog(
 }
 
 /**
- * Makes `wal` a link to `target`. A move gives the copy its final name only after the original has lost its own, so an
- * interruption never leaves a log in both places.
+ * Makes `wal` a link to `target`, and moves an existing log there. The log is copied under a temporary name, then the
+ * original is renamed, and only then does the copy get its final name. So an interruption never leaves a log in both
+ * places.
  */
 function link(wal: string, target: string, hasLog: boolean): void {
   const [moved, copy] = [`${wal}.moved`, `${target}.tmp`];
@@ -69,9 +70,10 @@ function link(wal: string, target: string, hasLog: boolean): void {
     if (!hasLog) fs.mkdirSync(target, { recursive: true, mode: 0o700 });
     if (!fs.existsSync(target)) throw new Error(`${target} is missing; is its disk mounted?`);
     syncDirectorySync(path.dirname(target));
-    // A link that is left here leads nowhere, because the operator has moved the log to `target`.
+    // If a link still exists here, it is dangling, because the operator has moved the log to `target`.
     fs.rmSync(wal, { force: true });
-    // Windows allows only administrators to create symbolic links, but anyone to create a junction. Other systems ignore the type.
+    // Windows allows only administrators to create symbolic links, but anyone to create a junction. Other systems
+    // ignore the type.
     fs.symlinkSync(target, wal, "junction");
     syncDirectorySync(path.dirname(wal));
   }

@@ -61,8 +61,8 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
 }
 
 /**
- * Whether a plain HTTP request was answered with a TLS alert. Servers with a recent OpenSSL send one before they close the
- * connection, and Node's parser then reports only that the response is not HTTP.
+ * Whether a plain HTTP request was answered with a TLS alert. Servers with a recent OpenSSL send one before they close
+ * the connection, and Node's parser then reports only that the response is not HTTP.
  */
 function isTlsAlert(error: unknown): boolean {
   const packet = error instanceof Error && "rawPacket" in error ? error.rawPacket : undefined;

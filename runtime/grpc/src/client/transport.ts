@@ -1,7 +1,7 @@
 /**
- * The part of `node:http2` that the gRPC client uses to move bytes. In production these types are Node's own session and
- * stream. The simulator implements them on its network, so that everything above them runs there unchanged: timeouts,
- * keepalive PINGs, and the decision whether a failed call may have been executed.
+ * The part of `node:http2` that the gRPC client uses to move bytes. In production these types are Node's own session
+ * and stream. The simulator implements them on its network, so that everything above them runs there unchanged:
+ * timeouts, keepalive PINGs, and the decision whether a failed call may have been executed.
  */
 
 import type { IncomingHttpHeaders } from "node:http2";

@@ -22,7 +22,8 @@ const maxPooledBuffers = 64;
 
 /**
  * Limits for the pool of larger buffers. A long response fills one buffer while the socket writes another. Without the
- * pool, it would allocate twice its own size, and the operating system would have to clear all that memory.
+ * pool, such a response would allocate twice its own size in new buffers, and the operating system would have to clear
+ * all that memory.
  */
 const maxLargeBuffers = 2;
 const maxLargeBytes = 2 << 20;

@@ -52,7 +52,10 @@ export interface OutboundHost {
 
 /** Up to this many bytes, a plain loop copies faster than `Uint8Array.set`. */
 const loopBytes = 32;
-/** A message above this size gets a separate frame for its prefix, which is cheaper than copying the message once more. */
+/**
+ * For a message above this size, gRPC's 5-byte prefix is sent in a frame of its own. That is cheaper than copying the
+ * whole message just to put the prefix in front of it.
+ */
 const largeBytes = 128 << 10;
 
 /** Writes frames to an output buffer, and flushes the buffer once per event-loop iteration. */

@@ -1,8 +1,8 @@
 /**
  * An optional login on top of certificates, for clusters whose members must have both a certificate and a password.
  *
- * Each end sends one frame before its part of the handshake: a signature of a secret that only the two ends of this TLS
- * connection know (RFC 5705). So a signature is useless on any other connection.
+ * Before its part of the handshake, each end sends one frame with a signature. It signs a secret that is derived from
+ * this TLS connection (RFC 5705), so the signature cannot be replayed on another connection.
  */
 
 import type { Socket } from "node:net";

@@ -67,8 +67,8 @@ export class Database {
 
   /**
    * Reads a value without copying it. The bytes are valid only until the next read from any database, or until the end
-   * of this turn of the event loop. The result may be the library's shared buffer with only its `length` property changed,
-   * so make a view of that length before passing it on.
+   * of this turn of the event loop. The result may be the library's shared buffer with only its `length` property
+   * changed, so make a view of that length before passing it on.
    */
   get(ref: ValueRef): Uint8Array | undefined {
     return this.lmdb.getBinaryFast(ref);

@@ -24,7 +24,10 @@ const FULL_BYTES = budgetBytes(16 << 20);
 const DELETED_REFS = 2048;
 /** How many values are read ahead or copied in one step. */
 const STEP_REFS = 256;
-/** A read-ahead of many values first tries one in this many, to find out whether they are in memory. */
+/**
+ * Before prefetching many values, we load one in every `SAMPLE_STRIDE` of them, to find out whether they are already in
+ * memory.
+ */
 const SAMPLE_STRIDE = 16;
 const CHECKSUM_BYTES = 4;
 /** Disk space that defragmentation must leave free for the write-ahead log. */
@@ -185,9 +188,10 @@ export class LmdbFile implements ValueFile {
   }
 
   /**
-   * Makes the operating system load these values, so that reading them does not block the thread. Usually it has them
-   * in memory already, and asking for each would add half to the cost of a long list. So of many values, a sample is
-   * loaded first. If that causes no disk access, so few of the others can be on disk that they are left to the read.
+   * Makes the operating system load these values into its page cache, so that reading them does not block the thread.
+   * They are usually cached already, and prefetching each one would make a long list about 50% more expensive. So for
+   * many values, we prefetch a sample first. If the sample causes no disk access, we skip the rest, because few of them
+   * can be on disk.
    */
   private async readAhead(refs: readonly ValueRef[]): Promise<void> {
     if (refs.length > STEP_REFS) {

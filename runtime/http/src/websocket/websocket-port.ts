@@ -65,9 +65,10 @@ export class WebSocketPort {
   };
 
   /**
-   * Takes over a WebSocket that another server of the `ws` package has accepted, such as a web framework's. That server's
-   * limit on the length of a message applies, and it counts the connection among its own.
-   * @returns The client, or undefined if it has gone or its page is forbidden. `onConnection` is not called.
+   * Takes over a WebSocket that another server of the `ws` package has accepted, such as a web framework's. That
+   * server's limit on the length of a message applies, and it counts the connection among its own.
+   * @returns The client, or undefined if it has gone or its web page's origin is not allowed. `onConnection` is not
+   *   called.
    * @throws TypeError if the arguments are not such a WebSocket and its request.
    */
   adopt(connection: object, request: UpgradeRequest): ClientSocket | undefined {
