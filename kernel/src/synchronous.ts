@@ -6,7 +6,10 @@
  * wrong with it. So every driver uses these checks on the code that a user passes in.
  */
 
-/** Thrown for a callback that is `async` or returns a promise. It is a mistake in using a driver, never a finding. */
+/**
+ * Thrown for a callback that is `async` or returns a promise. This is a usage error, so the simulator and the model
+ * checker rethrow it instead of reporting a bug in the protocol.
+ */
 export class AsyncCallbackError extends TypeError {
   override readonly name = "AsyncCallbackError";
 }
@@ -37,7 +40,8 @@ export function synchronous<T>(result: T, owner: object, method: string): T {
 }
 
 /**
- * Rejects those of the named methods that are declared `async` or as generators, even if no run would call them.
+ * Throws if one of the named methods is declared `async` or as a generator. This also catches methods that a test would
+ * never get to call.
  * @throws AsyncCallbackError that names the method.
  */
 export function refuseAsync(owner: object, methods: readonly string[]): void {
@@ -89,7 +93,7 @@ export function withSynchronous<T extends object>(owner: T, methods: readonly st
   return guarded;
 }
 
-/** The prototypes that have no `async` method. Simulations start processes very often, so each is searched only once. */
+/** Caches the prototypes that were found to have no `async` method, because simulations start processes very often. */
 const cleared = new WeakSet<object>();
 
 function asyncMethodOf(prototype: object | null): string | undefined {

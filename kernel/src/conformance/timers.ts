@@ -79,8 +79,8 @@ export const timerScenarios: readonly Scenario[] = [
     title: "a timer that is set again in a later step is replaced",
     async play(cluster) {
       cluster.perform("a", setTimer("t", 40), setTimer("again", 10, [setTimer("t", 60)]));
-      // On a busy machine both timers can become overdue, and then `t` may rightly fire first. So count only the firings
-      // after it was set again.
+      // On a busy machine both timers can become overdue, and then `t` may rightly fire first. So count only the
+      // firings of `t` after the timer `again` has reset it.
       const firedSince = () => {
         const step = cluster.timersFired("a", "again")[0]?.step ?? Infinity;
         return cluster.timersFired("a", "t").filter((each) => each.step > step);
