@@ -1,4 +1,7 @@
-/** Guards a model's functions against promises. The search waits for none, so it would prove nothing about their results. */
+/**
+ * Rejects models whose functions return promises. The model checker never awaits a promise, so it would pass such a
+ * model without having checked it.
+ */
 
 import { type Process, refuseAsync, type Vocabulary, withSynchronous } from "@quorate/kernel";
 

@@ -36,8 +36,9 @@ export class Distortion {
 
   /**
    * Returns a stored message with some values replaced, or `undefined` if there is none.
-   * @param honest - The message that the member was about to send, which is used instead half of the time. Its receiver
-   *   is waiting for it, so it gets past the checks of term and role that discard most stored messages.
+   * @param honest - The message that the member was about to send. Half of the time, this message is distorted instead
+   *   of a stored one. The receiver expects it, so it passes the checks of term and role that reject most stored
+   *   messages.
    */
   next(honest?: unknown): unknown {
     const { random } = this;

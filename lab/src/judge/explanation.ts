@@ -1,10 +1,13 @@
-/** Explains a verdict by the operations themselves, so that nobody has to look up their indices in the history. */
+/**
+ * Describes a failed consistency check in words. It prints the operations involved, so that nobody has to look up their
+ * indices in the history.
+ */
 
 import type { Operation } from "./history.ts";
 import type { Call } from "./model.ts";
 import type { Culprit } from "./pinpoint.ts";
 
-/** The most operations to list under one heading. */
+/** Maximum number of operations that are listed under one heading. */
 const LISTED = 5;
 
 /**

@@ -177,7 +177,10 @@ function judgeParts<State, Op>(
   );
 }
 
-/** Builds the verdict for a key whose calls could not be ordered. `describe` formats an operation by its index in the history. */
+/**
+ * Builds the verdict for a key whose calls could not be ordered. `describe` formats an operation by its index in the
+ * history.
+ */
 function failure<Op>(
   verdict: "illegal" | "unknown",
   key: string,

@@ -1,6 +1,7 @@
 /**
- * How a user describes a protocol to the `quorate` command. It is much smaller than the `Subject` and `Model` of the
- * built-in protocols, and both are derived from it, so that the simulator and the model checker test the same claims.
+ * How a user describes a protocol to the `quorate` command. A built-in protocol has a `Subject` for the simulator and a
+ * `Model` for the model checker. For a user's protocol, both are derived from this much smaller definition, so the two
+ * tools test the same properties.
  */
 
 import {
@@ -50,9 +51,15 @@ export interface ProtocolDefinition<
   readonly responses?: Readonly<
     Record<string, (answered: Answered<V>, earlier: readonly Answered<V>[]) => Holds>
   >;
-  /** Properties of the running nodes that must come true within `recoveryMs` after the faults end. Only the simulator checks them. */
+  /**
+   * Properties of the running nodes that must come true within `recoveryMs` after the faults end. Only the simulator
+   * checks them.
+   */
   readonly eventually?: Readonly<Record<string, (processes: readonly P[]) => Holds>>;
-  /** Describes a single server. Clients must be unable to tell the cluster from it. */
+  /**
+   * Checks that the protocol is linearizable. Describe how a single server would answer each request; the cluster's
+   * responses must be ones that this server could have given.
+   */
   readonly linearizable?: {
     readonly initial: State;
     apply(
@@ -64,7 +71,7 @@ export interface ProtocolDefinition<
   readonly recoveryMs?: number;
   /** The faults that the protocol tolerates, besides crashes, pauses, slow disks and an unreliable network. */
   readonly tolerates?: {
-    /** How many nodes may fail for good while the others must go on. Default: 0. */
+    /** How many nodes may fail permanently while the others must still make progress. Default: 0. */
     readonly lost?: number;
     /** How much the clocks' rates may differ, in parts per thousand. Default: 100. */
     readonly driftPermille?: number;
@@ -73,18 +80,21 @@ export interface ProtocolDefinition<
   };
   /** The limits of `quorate check`. Keep them small, because the number of states grows exponentially. */
   readonly check?: {
-    /** Default: 2. */
+    /** Number of nodes in the model. Default: 2. */
     readonly nodes?: number;
     /** The requests that each node receives, in order. Default: two for each node, made by `request`. */
     readonly requests?: Readonly<Record<NodeId, readonly V["Request"][]>>;
-    /** The most crashes in a run. Default: 1. */
+    /** Maximum number of crashes in a run. Default: 1. */
     readonly crashes?: number;
-    /** The most timers that fire in a run. Default: 2. */
+    /** Maximum number of timers that fire in a run. Default: 2. */
     readonly timeouts?: number;
-    /** The most messages that arrive twice in a run. Default: 1. */
+    /** Maximum number of messages that are delivered twice in a run. Default: 1. */
     readonly duplicates?: number;
   };
-  /** Deliberately wrong versions of `create`, for `--bug NAME` and `quorate exam`. They show that your properties can fail. */
+  /**
+   * Deliberately wrong versions of `create`, for `--bug NAME` and `quorate exam`. They show that your properties can
+   * fail.
+   */
   readonly bugs?: Readonly<Record<string, (node: NodeId, nodes: readonly NodeId[]) => Process<V>>>;
 }
 
@@ -93,7 +103,9 @@ interface Shape {
   readonly [option: string]: string | Shape;
 }
 
-/** The key under which a shape describes fields that the user names. */
+/**
+ * A wildcard. As a key, it matches any field name, such as the name of an invariant. As a value, it matches any type.
+ */
 const ANY = "*";
 const FUNCTIONS: Shape = { [ANY]: "function" };
 const SHAPE: Shape = {
@@ -118,8 +130,8 @@ const SHAPE: Shape = {
 };
 
 /**
- * Describes your protocol to `quorate simulate`, `check`, `replay`, `exam` and `lab`. Make the result the default export
- * of a module, and give those commands the module's path.
+ * Describes your protocol to `quorate simulate`, `check`, `replay`, `exam` and `lab`. Make the result the default
+ * export of a module, and give those commands the module's path.
  *
  * @throws Error if an option is unknown or invalid, or if a function is `async`.
  * @example
@@ -147,7 +159,7 @@ export function defineProtocol<V extends Vocabulary, P, State = unknown>(
   }
   if (definition.nodes === 0 || definition.check?.nodes === 0)
     throw new RunError("`nodes` must be at least 1");
-  // A bug's name is part of the line that identifies a run, which must need no quotes in a shell.
+  // A bug's name appears in the text that `quorate replay` takes, and that text must work in a shell without quotes.
   const odd = Object.keys(bugs).find((name) => !/^[\w-]+$/.test(name));
   if (odd !== undefined)
     throw new RunError(`the bug "${odd}" needs a name of letters, digits and dashes`);

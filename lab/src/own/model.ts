@@ -24,7 +24,7 @@ type AnyProcess = Process<Vocabulary>;
 
 /** The requests and responses of a run so far. */
 interface Calls {
-  /** Counts the requests and responses. */
+  /** A logical clock that advances with each request and each response. */
   readonly clock: number;
   readonly unanswered: readonly { readonly id: RequestId; readonly asked: Unanswered }[];
   readonly answers: readonly Answered<Vocabulary>[];

@@ -26,7 +26,7 @@ type Operation = Answered<Vocabulary> | Unanswered;
 
 /** The name under which a history that is not linearizable is reported. */
 export const LINEARIZABLE = "linearizable";
-/** The work that one search for a linearization may take. It is small, because every run has several searches. */
+/** Limits the work of one linearizability check. The limit is low, because each run is checked several times. */
 const JUDGE_BUDGET = 300_000;
 
 /** Returns the names `n1` to `nN`. */
@@ -50,7 +50,9 @@ export function createProcess(
   );
 }
 
-/** Calls a user's function. Its errors are mistakes in the definition, so they end the command instead of failing a run. */
+/**
+ * Calls a user's function. Its errors are mistakes in the definition, so they end the command instead of failing a run.
+ */
 export function called<T>(name: string, call: () => T): T {
   let result: T;
   try {
@@ -103,7 +105,8 @@ export function judgeOperations(
   server: NonNullable<ProtocolDefinition["linearizable"]>,
   operations: readonly Operation[],
 ): Verdict {
-  // The judge takes `undefined` for an impossible result, so the user's state is wrapped.
+  // The linearizability checker treats `undefined` as "this result is impossible". The user's state may itself be
+  // `undefined`, so we wrap it in an object.
   const model: Model<{ readonly state: unknown }, Operation> = {
     name: LINEARIZABLE,
     initial: { state: server.initial },

@@ -1,4 +1,7 @@
-/** Turns a user's protocol definition into a subject, so that the simulator treats it like a built-in protocol. */
+/**
+ * Turns a user's protocol definition into a `Subject`, the interface through which the simulator runs the built-in
+ * protocols.
+ */
 
 import {
   type Broken,
@@ -87,8 +90,8 @@ export function ownSubject(name: string, definition: ProtocolDefinition): Subjec
 }
 
 /**
- * Simulates the beginning of one seed twice. Seeds, shrinking and the model checker all assume that a run can be
- * repeated, and would mislead without a word if it cannot.
+ * Checks that a protocol is deterministic, by simulating the beginning of one seed twice. Replaying a seed, shrinking
+ * and model checking all assume that a run can be repeated, and silently give misleading results if it cannot.
  * @throws RunError if the two runs differ.
  */
 export function checkDeterminism(subject: Subject): void {
@@ -110,14 +113,17 @@ class OwnWorkload implements Workload {
   private readonly definition: ProtocolDefinition;
   private readonly nodes: readonly NodeId[];
   private readonly view: RunView;
-  /** The requests without a response, by their numbers. Those that timed out stay, because they may have taken effect. */
+  /**
+   * The requests without a response, by their numbers. Those that timed out stay, because they may have taken effect.
+   */
   private readonly unanswered: Map<number, Unanswered> = new Map();
   private readonly answers: Answered<Vocabulary>[] = [];
   /** Counts requests and responses, which orders them more exactly than their times in milliseconds. */
   private clock = 0;
   /**
-   * The number of responses at which the history is judged next, or `Infinity` after a search has given up. Short
-   * histories are judged after each response, so that a shrunk run ends with the wrong one. Long ones would take too long.
+   * The number of responses at which linearizability is checked next, or `Infinity` once a check has given up. A short
+   * history is checked after each response, so that a shrunk run ends with the faulty response. A long history is
+   * checked only when its length has doubled, to save time.
    */
   private nextJudged = 1;
 

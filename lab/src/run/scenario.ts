@@ -222,7 +222,8 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   aimed("partitions", "the network is partitioned in various shapes", () => [new Partitions(600)]),
   manual("manual", "messages take 10 to 25 ms", { latencyMs: [10, 25], syncMs: [2, 8] }),
-  // The lab's stories use this one, because messages that leave together then also arrive together.
+  // The lab's guided stories use this scenario, because its fixed latency makes messages that are sent together also
+  // arrive together.
   manual("steady", "every message takes 20 ms", { latencyMs: [20, 20], syncMs: [4, 4] }),
 ];
 

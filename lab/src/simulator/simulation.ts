@@ -64,8 +64,8 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   private readonly capacity: number;
   private order = 0;
   /**
-   * The lowest order given to an event that waited during a pause. It counts down from 0, because such an event must run
-   * before the events that are already queued for the millisecond in which the pause ends.
+   * Events of the same millisecond run by ascending `order`. Those that waited during a pause get negative numbers, so
+   * that they run before the events that are already queued. This is the lowest such number so far.
    */
   private overdueOrder = 0;
   private requests = 0;

@@ -13,7 +13,10 @@ export interface TraceFile {
   readonly title: string;
   /** The nodes, in the order in which they are drawn. */
   readonly nodes: readonly NodeId[];
-  /** Those of the nodes that form the cluster under a user's application. The lab hides their steps at first. */
+  /**
+   * The nodes that belong to the Quorate cluster which the user's application talks to. The lab hides their steps at
+   * first.
+   */
   readonly members?: readonly NodeId[];
   readonly events: readonly TraceEvent[];
   /** What went wrong, in one or more lines. It is absent if the run passed. */

@@ -34,7 +34,9 @@ export interface TraceEvent {
   readonly atMs: number;
   /** The node that takes the step; undefined if the event concerns the network or several nodes. */
   readonly node?: NodeId;
-  /** An `action` is an injected fault. A `log` is free text about a node, such as a line that an application has logged. */
+  /**
+   * An `action` is an injected fault. A `log` is free text about a node, such as a line that an application has logged.
+   */
   readonly kind: Kind | "start" | "stop" | "action" | "log";
   /** The step that sent the message, set the timer or started the write. */
   readonly cause?: number;

@@ -96,7 +96,7 @@ export function judgeIsolation(
   return { verdict, anomalies, rulesOut, explanation };
 }
 
-/** Describes an anomaly, and then the transactions to which its steps refer by number. */
+/** Returns a line that describes an anomaly, followed by one line for each transaction that it involves. */
 function anomalyLines(
   { type, steps, transactions: involved }: Anomaly,
   transactions: readonly Transaction[],
