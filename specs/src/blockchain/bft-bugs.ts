@@ -27,7 +27,10 @@ class RepeatedBallotRules extends StakeRules {
   }
 }
 
-/** Accepts the blocks that too small a quorum has decided. */
+/**
+ * Accepts every block's proof, so that nodes do not reject the blocks that `KeepsFoundersQuorum` decides with too few
+ * votes.
+ */
 class CredulousRules extends StakeRules {
   override isProven(): boolean {
     return true;

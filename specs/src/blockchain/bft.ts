@@ -21,7 +21,10 @@ import { ROUND_TIMES } from "./stake.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
 
-/** Number of nodes that are no founders. They are the last ones, and are voted in and out again and again. */
+/**
+ * Number of nodes that are not validators at first. They are the last nodes in the list, and are repeatedly voted in
+ * and out.
+ */
 const CANDIDATES = 2;
 /** The operators change their minds about a candidate at this interval. */
 const PHASE_MS = 8_000;
@@ -84,8 +87,8 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
 });
 
 /**
- * The votes that every operator gives its node at a time. The candidates join and leave in all combinations, and the
- * faulty validators are voted out in every third phase and back in afterwards.
+ * Returns the votes that every operator asks its node to cast at the time `nowMs`. The candidates join and leave in all
+ * combinations, and the faulty validators are voted out in every third phase and back in afterwards.
  */
 function votesAt(nowMs: number, nodes: readonly NodeId[], settings: Settings): SignerVote[] {
   const phase = 1 + Math.floor(nowMs / PHASE_MS);

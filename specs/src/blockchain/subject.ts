@@ -50,7 +50,10 @@ export interface ChainProtocol<E extends Engine> {
     bug: string | undefined,
     release: number,
   ): Made<E>;
-  /** The votes on validators that the operators give their nodes at a time of the run. By default, there are none. */
+  /**
+   * Returns the votes on validators that the operators ask their nodes to cast at the time `nowMs`. By default, there
+   * are none.
+   */
   votesAt?(nowMs: number, nodes: readonly NodeId[], settings: Settings): readonly SignerVote[];
   /** Number of nodes that may fail while the others still produce blocks. */
   lost(settings: Settings): number;

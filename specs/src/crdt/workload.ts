@@ -150,7 +150,7 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 }
 
-/** Parses a request that a run spells out, as in `ask.n1.1.add.milk`. */
+/** Parses a request that is written out in a run's list of actions, such as the `add.milk` in `ask.n1.1.add.milk`. */
 function commandOf(words: readonly string[]): ShopCommand {
   const [type, item = ""] = words;
   if (type === "visit" && words.length === 1) return { type };

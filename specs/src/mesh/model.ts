@@ -42,8 +42,9 @@ const PLACES = 40;
 
 export class MeshModel {
   /**
-   * The latest time of day at which any member has removed expired entries. An entry that expires later must still be
-   * on every replica that has its change. One that expires earlier may be gone, even where the clock is behind.
+   * The latest time of day at which any member has removed expired entries. An entry that expires after this time must
+   * still be on every replica that has received it. An entry that expired before it may be missing even on a replica
+   * whose own clock is behind.
    */
   sweptMs = 0;
   private readonly places: Map<string, KeyHistory> = new Map();
