@@ -95,12 +95,15 @@ export interface Locking {
   readonly service: Service;
   /** Cancels the wait for a lock, or asks running work to stop. A held lock is kept until the work has finished. */
   readonly stop: AbortSignal;
-  /** The value of a lock whose options have none. */
+  /** The text to store in a lock's key if the caller passes no `value` option. */
   readonly defaultValue: string;
 }
 
 const MOST_DELAY_SECONDS = 60;
-/** The holder behind each `Lock`. It is kept here, because users' code receives the `Lock` and must not reach the holder. */
+/**
+ * Maps each `Lock` to its `Holder`. The holder is not a field of the `Lock`, because user code receives that object and
+ * must not reach the holder.
+ */
 const holders = new WeakMap<Lock, Holder>();
 
 /** Names this process for people who want to know who holds a lock. */
@@ -272,8 +275,8 @@ export class Holder {
 }
 
 /**
- * Keeps Node from exiting until the signal aborts. A lease is renewed in the background, so a leader that only waits for
- * its signal would otherwise leave Node with nothing to do, and its process would end without a word.
+ * Keeps Node from exiting until the signal aborts. A lease is renewed in the background, so a leader that only waits
+ * for its signal would otherwise leave Node with nothing to do, and its process would exit silently.
  */
 async function keepProcessRunning(signal: AbortSignal): Promise<void> {
   const DAY_MS = 86_400_000;

@@ -119,7 +119,7 @@ export class Quorate {
   private readonly service: Service;
   private readonly writes: Writes;
   private readonly spans: Spans;
-  /** Whether this client's locks show its host and process, unless the caller gives another value. */
+  /** Whether a lock's value defaults to this process's host name and pid. Otherwise it defaults to the empty string. */
   private readonly isNamed: boolean;
   private readonly leases = new Set<Session>();
   private readonly monitor: ConnectionMonitor;
@@ -130,7 +130,8 @@ export class Quorate {
   private ended: Promise<void> | undefined;
 
   /**
-   * @param addresses - Omitted in a simulation, whose course must not depend on this machine or on a tracer.
+   * @param addresses - The cluster's addresses. A simulation omits them, which turns off tracing and keeps the host
+   *   name out of locks, so that a run is the same on every machine.
    * @internal Use {@link connect}.
    */
   constructor(service: Service, timeoutMs: number, addresses?: Addresses) {

@@ -72,7 +72,7 @@ export class Spans {
     return this.cluster !== undefined && isTracing();
   }
 
-  /** Records a held lock in its span, and returns a lock whose writes are traced. */
+  /** Adds a held lock's name and token to `span`, and returns a copy of the lock whose writes are traced. */
   private held<Held extends Lock>(lock: Held, span: Span | undefined): Held {
     span?.setAttributes({
       "quorate.lock.name": lock.name,
