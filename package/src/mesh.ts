@@ -1,5 +1,6 @@
 /**
- * Publish and subscribe, and replicated counters, sets, registers and presence in the processes of an application, without a leader or a server.
+ * Publish and subscribe, and replicated counters, sets, registers and presence in the processes of an application,
+ * without a leader or a server.
  * @module quorate/mesh
  */
 

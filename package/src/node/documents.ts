@@ -105,9 +105,9 @@ export class Documents {
   }
 
   /**
-   * Serves a WebSocket from your framework's own route. Use it instead of {@link mount} if the route's middleware has to
-   * run first. Call it before your handler awaits anything, or pause the socket meanwhile, because the client's first
-   * messages would be lost. The origin is checked and `authenticate` is called, as with `mount`.
+   * Serves a WebSocket from your framework's own route. Use it instead of {@link mount} if the route's middleware has
+   * to run first. Call it before your handler awaits anything, or pause the socket meanwhile, because the client's
+   * first messages would be lost. The origin is checked and `authenticate` is called, as with `mount`.
    * @param socket - A WebSocket of the `ws` package, which `@fastify/websocket` and `websocket-express` also provide.
    * @param name - The document of a y-websocket client, which is the end of its URL. Omit it for Hocuspocus clients.
    * @throws TypeError if the socket is not from `ws` 8.4 or later.
@@ -180,8 +180,8 @@ export class Documents {
 
   /**
    * Empties a document, including the replicas that clients hold, and removes its versions.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
-   *   have been deleted, or may still be deleted later. `refused` if there is no such document.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
+   *   document may have been deleted, or may still be deleted later. `refused` if there is no such document.
    * @example
    * await documents.delete("notes");
    */
@@ -194,8 +194,8 @@ export class Documents {
    * Makes the cluster ask the `load` hook for a document again. Call it after you have replaced the document in your
    * database. Open editors get the new content, and a client that returns later cannot merge the old content back. The
    * document's versions and its undelivered changes are discarded.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
-   *   have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
+   *   document may have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
    * @example
    * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
    * await documents.unload("notes");
@@ -221,8 +221,8 @@ export class Documents {
    * for each of those clients, so change your own permissions first. Once the call has resolved, no edit is stored from
    * a client that the hook has not admitted again. Without that hook, tokens that were issued earlier are refused.
    * @param target - A user's name, `{ user }` or `{ document }`.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the access may
-   *   have been ended, or may still be ended later. It is safe to call again.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the access
+   *   may have been ended, or may still be ended later. It is safe to call again.
    * @example
    * await documents.revoke({ user: "ann" });
    * await documents.revoke({ document: "notes" });
@@ -259,8 +259,8 @@ export class Documents {
   }
 
   /**
-   * Lists up to 1,000 documents whose changes the `change` hook has not confirmed yet, with their last errors. Those with
-   * the most failures come first.
+   * Lists up to 1,000 documents whose changes the `change` hook has not confirmed yet, with their last errors. Those
+   * with the most failures come first.
    * @throws QuorateError `unavailable` if this node cannot reach a majority.
    * @example
    * for (const { document, failures, error } of await documents.undelivered()) console.log(document, failures, error);

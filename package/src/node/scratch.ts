@@ -1,6 +1,6 @@
 /**
- * An instance of `Documents` without a `dataDir` keeps its documents in the application's database. Its node still needs
- * somewhere to put its log, so it gets a temporary directory that lasts only as long as the instance.
+ * An instance of `Documents` without a `dataDir` keeps its documents in the application's database. Its node still
+ * needs somewhere to put its log, so it gets a temporary directory that lasts only as long as the instance.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -22,7 +22,10 @@ export interface Scratch {
   close(undelivered: number): void;
 }
 
-/** Without a disk, other instances may share the database, so documents are read again and are not kept for long. */
+/**
+ * Default settings without a `dataDir`. Other instances may write to the same database, so open documents are reloaded
+ * regularly, and closed ones are unloaded soon.
+ */
 const FLAGS = { documentsUnloadMs: 5000, documentsRefreshMs: 2000 };
 
 /** Creates the temporary directory. @throws TypeError if the options need a lasting disk. */

@@ -1,4 +1,4 @@
-/** Shares an application's HTTP server with its other users of WebSockets. */
+/** Lets Quorate accept WebSockets on an application's HTTP server, next to the application's own WebSocket handlers. */
 
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";

@@ -25,8 +25,9 @@ export function patchAbortSignals(patches: Patches): void {
     signals.push(signal);
     return signal;
   });
-  // Removing listeners is not enough for a timeout. Node also holds the signal's timer until the signal is collected,
-  // and that never happens if the timer leads to the run and the run leads to the signal. So we use a plain controller.
+  // For `AbortSignal.timeout`, removing the listeners is not enough. Node keeps the signal's timer until the signal is
+  // garbage collected. The timer references the run and the run references the signal, so that never happens. We
+  // therefore build the signal from a plain controller.
   patches.divert(mainGlobal.AbortSignal, "timeout", (_, [delayMs], original) => {
     // The original throws the usual error for a delay that is not an unsigned 32-bit integer.
     if (typeof delayMs !== "number" || delayMs !== delayMs >>> 0) return original();
@@ -40,7 +41,9 @@ export function patchAbortSignals(patches: Patches): void {
   });
 }
 
-/** Removes the listeners from a finished run's signals. It does not abort them, because that would run the hosts' code. */
+/**
+ * Removes the listeners from a finished run's signals. It does not abort them, because that would run the hosts' code.
+ */
 export function releaseAbortSignals(world: World): void {
   for (const signal of combined.get(world) ?? []) {
     for (const listener of getEventListeners(signal, "abort") as (() => void)[]) {

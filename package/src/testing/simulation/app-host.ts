@@ -8,7 +8,10 @@ import { bodyText, type Envelope, Messaging } from "./messaging.ts";
 import type { AnyFormat } from "./recording.ts";
 import { TEST, type World, type WorldNode } from "./world.ts";
 
-/** Hosts begin up to this much later than they are started, so that each seed tries another order. */
+/**
+ * A host's function starts after a random delay of up to this long, so that each seed starts the hosts in a different
+ * order.
+ */
 const START_SPREAD_MS = 5;
 
 const FORMAT: AnyFormat = {

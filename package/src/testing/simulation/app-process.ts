@@ -44,7 +44,10 @@ export class AppProcess implements Process<Vocabulary> {
   /** Handles a message from another host. */
   receive: (from: NodeId, message: unknown) => void = () => {};
 
-  /** The simulator has one context for each node, so we may keep it between steps, unlike a protocol (K1). */
+  /**
+   * A protocol must not keep its context between steps (K1). We can, because the simulator passes the same context to
+   * every step of a node.
+   */
   private ctx!: Context<Vocabulary>;
   private readonly tasks = new Map<string, Task>();
   private readonly crashListeners: (() => void)[] = [];
@@ -81,7 +84,8 @@ export class AppProcess implements Process<Vocabulary> {
    * Runs a task on this host after `ms` milliseconds. The task waits while the host is paused, and never runs after a
    * crash. Returns a function that cancels it.
    * @param label - A line for the timeline.
-   * @param isCancelled - Asked when the task is due, for a caller that is not told of a cancellation.
+   * @param isCancelled - Called when the task is due; if it returns true, the task is skipped. This is for Node's
+   *   timers, which the user's code clears without telling us.
    */
   after(ms: number, run: () => void, label?: string, isCancelled?: () => boolean): () => void {
     if (!this.isAlive) return () => {};

@@ -1,7 +1,7 @@
 /**
- * The connections between clients on simulated hosts and the members of the simulated cluster. They behave like TCP: each
- * direction delivers in order, and data that meets a cut link is retransmitted until it gets through. A request can
- * therefore arrive long after its client has given up on it.
+ * The connections between clients on simulated hosts and the members of the simulated cluster. They behave like TCP:
+ * each direction delivers in order, and data that meets a cut link is retransmitted until it gets through. A request
+ * can therefore arrive long after its client has given up on it.
  */
 
 import { CallLog, type Frame } from "@quorate/etcd/simulated-members";
@@ -29,7 +29,9 @@ export class ClusterConnections {
     this.world = world;
   }
 
-  /** Opens a connection from a host to a member. The handler runs on that host, so it waits while the host is paused. */
+  /**
+   * Opens a connection from a host to a member. The handler runs on that host, so it waits while the host is paused.
+   */
   connect(host: AppProcess, member: NodeId, handler: LinkHandler<Frame>): Link<Frame> {
     const { world } = this;
     const connection = ++this.count;
@@ -108,7 +110,7 @@ class Pipe {
   private readonly deliver: (packet: Packet) => void;
   /** The packets that have not left yet. While there are any, a call of `transmit` is scheduled. */
   private unsent: Packet[] = [];
-  /** When the latest packet arrives. Later packets must not overtake it. */
+  /** The arrival time of the packet that was sent last. Later packets must not overtake it. */
   private arrivalMs = 0;
 
   constructor(world: World, from: NodeId, to: NodeId, deliver: (packet: Packet) => void) {

@@ -159,7 +159,10 @@ export class SimulatedCluster {
     }
   }
 
-  /** A member may start during the action, and its code must not count as that of the calling host. */
+  /**
+   * Performs a fault or a repair outside of the calling host's async context. The action may start a member, whose code
+   * would otherwise be taken for that host's code.
+   */
   private act(action: FaultAction): void {
     outside(() => this.world.act(action));
   }

@@ -29,8 +29,8 @@ const ADVICE = {
 type Route = keyof typeof ADVICE;
 
 /**
- * The types of Node's asynchronous resources that mean an escape. They reveal calls that our patches miss, because the
- * caller saved the original function earlier.
+ * The types of Node's async resources whose creation shows that code has left the simulation. They reveal calls that
+ * our patches miss because the caller saved the original function earlier.
  */
 const RESOURCES: readonly (readonly [RegExp, Route])[] = [
   [/^(TCP|UDP|PIPECONNECT|GETADDRINFO|GETNAMEINFO|QUERY)/, "a socket"],

@@ -10,7 +10,10 @@ import type { TraceFile } from "@quorate/lab";
 import type { Line } from "./recording.ts";
 import type { Outcome } from "./run.ts";
 
-/** Of a long timeline, the message shows this many lines at the end, and this many before and after each fault. */
+/**
+ * The error message shortens a long timeline. It shows the last `LAST_LINES` lines, and `NEAR_FAULT` lines before and
+ * after each fault.
+ */
 const LAST_LINES = 30;
 const NEAR_FAULT = 6;
 
@@ -19,7 +22,7 @@ export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
   /** Pass this as the `seed` option to repeat the failure. */
   readonly seed: number;
-  /** The injected faults that the failure needs, each as a sentence. */
+  /** The injected faults that are needed to reproduce the failure, each as a sentence. */
   declare readonly faults: readonly string[];
   /** Everything that the hosts did, line by line. */
   declare readonly timeline: readonly string[];

@@ -1,6 +1,7 @@
 /**
  * The faults that the simulator injects by itself. A run either draws them from its seed, or takes them from a list,
- * which is how a failure is shrunk. Both ways schedule a fault alike, so the complete list repeats the run exactly.
+ * which is how a failure is shrunk. Faults are scheduled in the same way in both cases, so a list of all of a run's
+ * faults reproduces that run exactly.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -34,8 +35,8 @@ export interface Listed {
   /** The faults of a run are numbered in the order in which they began. */
   readonly number: number;
   /**
-   * Where the fault hit the code. If shrinking removes an earlier fault, the code gets to this place at another time,
-   * so `atMs` would miss it.
+   * The point in a host's execution at which the fault struck. If shrinking removes an earlier fault, the host reaches
+   * that point at a different time, so injecting the fault at `atMs` would miss it.
    */
   readonly anchor: Anchor;
 }
@@ -49,7 +50,7 @@ export interface Injected extends Listed {
 }
 
 /**
- * Each fault lasts between half of one of these times and all of it. They span from a hiccup to longer than common
+ * A fault picks one of these durations, and lasts for 50 to 100% of it. They range from a hiccup to longer than common
  * timeouts and leases, because we do not know which timeouts the user's code has.
  */
 const DURATIONS_MS = [20, 100, 500, 2000, 8000, 16_000, 40_000];
@@ -60,7 +61,10 @@ export class Faults {
   private readonly world: World;
   /** The functions that end the faults in progress. */
   private readonly active = new Map<Fault, () => void>();
-  /** The nodes that one of our faults has crashed or paused, and that the test has not touched since. */
+  /**
+   * The nodes that an injected fault has crashed or paused, and must restart or resume when it ends. A node is removed
+   * if the test itself crashes, starts, pauses or resumes it.
+   */
   private readonly held = new Map<NodeId, Fault>();
   private readonly cuts = new Map<Fault, FaultAction & { type: "partition" }>();
   /** For each host, how many steps it has taken since its start, and when it took the last one. */
@@ -139,7 +143,8 @@ export class Faults {
   private schedule(fault: Fault): void {
     const cancel = this.world.inject(fault.atMs, () => {
       this.active.delete(fault);
-      // Cluster nodes have no steps of the user's code, so their faults are anchored to the host that ran last.
+      // Cluster nodes run none of the user's code, so the time of a fault on such a node is recorded relative to the
+      // host that ran last.
       const host = this.progress.has(fault.node) ? fault.node : this.lastHost;
       const { step, atMs } = this.progress.get(host)!;
       const anchor = { host, step, afterMs: fault.atMs - atMs };

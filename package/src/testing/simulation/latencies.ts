@@ -6,7 +6,7 @@ import { NO_FAULTS, SeededChoices } from "@quorate/lab";
 /** Each seed picks one of these as the longest ordinary latency, so that some runs reorder much more than others. */
 const LONGEST_MS = [3, 10, 30];
 
-/** A message that a fault will delay: the next one that `node` sends or is sent. */
+/** A pending delay fault. It delays the next message that `node` sends or receives, depending on `way`. */
 interface Straggler {
   readonly node: number;
   readonly way: "from" | "to";
@@ -43,7 +43,10 @@ export class Latencies extends SeededChoices {
     return latencyMs + straggler.ms;
   }
 
-  /** Nodes never postpone the end of a turn. That only varies the size of batches, and costs a step each time. */
+  /**
+   * Never postpones a node's `onIdle` call. Postponing it would only vary the size of batches, and would cost an extra
+   * simulation step each time.
+   */
   override busy(): boolean {
     return false;
   }

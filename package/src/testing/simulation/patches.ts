@@ -20,7 +20,9 @@ type Simulated = (
 export class Patches {
   private readonly undos: (() => void)[] = [];
 
-  /** Changes a function for code on simulated hosts. All other code, such as the test runner, still gets the original. */
+  /**
+   * Changes a function for code on simulated hosts. All other code, such as the test runner, still gets the original.
+   */
   divert(owner: object, name: string, simulated: Simulated): void {
     const original: unknown = Reflect.get(owner, name);
     if (typeof original !== "function") return;

@@ -14,7 +14,10 @@ export interface Line {
   readonly isFault: boolean;
 }
 
-/** Feeds the lab's tracer. Hosts and cluster nodes have different formats, so it selects one before each event. */
+/**
+ * Passes events to the lab's tracer. Hosts and cluster nodes format their messages differently, so this class selects
+ * the node's format before each event.
+ */
 export class Trace {
   private readonly tracer: Tracer;
   private readonly formatOf: (node: NodeId) => AnyFormat;

@@ -23,7 +23,7 @@ export interface Outcome {
   /** The faults that had an effect, in the order of their effects. */
   readonly injected: readonly Injected[];
   readonly nodes: readonly string[];
-  /** Those of the nodes that belong to the cluster. */
+  /** The nodes that are members of the cluster, as opposed to hosts with the user's code. */
   readonly members: readonly string[];
   readonly timeline: readonly Line[];
   readonly trace: readonly TraceEvent[];

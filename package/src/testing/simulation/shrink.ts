@@ -20,7 +20,7 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
   let runs = 0;
   const attempt = async (faults: readonly Listed[]): Promise<boolean> => {
     // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
-    // also try each fault directly after the step that it followed.
+    // also try injecting each fault 1 ms after the host's step that preceded it in the failing run.
     const prompt = faults.map((each) => ({ ...each, anchor: { ...each.anchor, afterMs: 1 } }));
     const variants = [
       [faults, "anchor"],
@@ -40,7 +40,8 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
     const before = best.length;
     for (let start = 0; start < best.length;)
       if (!(await attempt(best.toSpliced(start, size)))) start += size;
-    // Removing one fault can make another unnecessary, so single faults are tried until none can go.
+    // Removing one fault can make another unnecessary, so we keep trying to remove single faults until a whole pass
+    // removes none.
     if (size > 1 || best.length === before) size >>= 1;
   }
   // Shorter faults leave fewer retries in the timeline, and show roughly how long a fault has to last.

@@ -13,9 +13,13 @@ import { createContext, type TestContext } from "./test-context.ts";
 export interface SimulateOptions {
   /** How many seeds to try, counting up from `seed`. Default: 100, or 1 if `seed` is given. */
   readonly seeds?: number;
-  /** The first seed. Default: 1. The environment variable `QUORATE_SEED` runs only its seed, whatever the options say. */
+  /**
+   * The first seed. Default: 1. The environment variable `QUORATE_SEED` runs only its seed, whatever the options say.
+   */
   readonly seed?: number;
-  /** The faults that the simulator injects by itself. Default: all kinds. With `[]`, only the timing of messages varies. */
+  /**
+   * The faults that the simulator injects by itself. Default: all kinds. With `[]`, only the timing of messages varies.
+   */
   readonly faults?: readonly FaultKind[];
   /** A run fails if it has not ended after this much virtual time. Default: 600,000, which is ten minutes. */
   readonly timeLimitMs?: number;
@@ -38,8 +42,8 @@ const REPEAT_EVERY = 100;
  * Runs a test once for each seed, in virtual time and with injected faults. The seed decides all timing, faults and
  * random numbers, so a failure can be repeated exactly. The test's function may run more than once for a seed, and must
  * create all of its state itself.
- * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also thrown
- *   if the code uses a real socket, file or child process, or behaves differently when a seed is repeated.
+ * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
+ *   thrown if the code uses a real socket, file or child process, or behaves differently when a seed is repeated.
  * @throws TypeError or RangeError for an invalid option.
  * @example
  * await simulate({ seeds: 200 }, async ({ hosts }) => {

@@ -1,10 +1,10 @@
 /**
  * Moves the timers of simulated hosts into virtual time.
  *
- * Libraries for fake timers, such as `@sinonjs/fake-timers`, do not fit here. They have one queue for the whole program,
- * whereas we must pause or drop the timers of a single host, and order them among the simulator's other events. They
- * also replace the global functions, which misses code that saved a reference earlier, as in
- * `const { setTimeout } = require("node:timers/promises")`.
+ * Libraries for fake timers, such as `@sinonjs/fake-timers`, do not fit here. They have one queue for the whole
+ * program, whereas we must pause or drop the timers of a single host, and order them among the simulator's other
+ * events. They also replace the global functions, which misses code that saved a reference earlier, as in `const {
+ * setTimeout } = require("node:timers/promises")`.
  *
  * So we let Node create its usual timer object, and take it over in an async hook: the real timer is postponed for
  * weeks, and the simulator calls its callback. Every way to start a timer passes through that hook, including
@@ -36,7 +36,10 @@ interface NodeImmediate {
 
 /** Node's own functions, saved before a test can install fake ones. */
 const real = { ...timers };
-/** A callback runs in the async context that started its timer, so that the application's `AsyncLocalStorage` works. */
+/**
+ * The type name of the `AsyncResource` in which a timer's callback runs. That resource restores the async context that
+ * started the timer, so that the application's `AsyncLocalStorage` works.
+ */
 const SCOPE = "QuorateTimer";
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** The real timers of each process, which we clear when it ends so that they do not keep Node running. */
@@ -75,7 +78,7 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   let cancel: (() => void) | undefined;
   const isCleared = (): boolean => typeof timeout._onTimeout !== "function";
-  // A timer that has fired stays among the postponed ones, because `refresh` may still start it again.
+  // A timer that has fired is not cleared until its process ends, because `refresh` may still start it again.
   const fire = (): void => {
     if (timeout._repeat !== null) arm();
     scope.runInAsyncScope(timeout._onTimeout, timeout, ...(timeout._timerArgs ?? []));

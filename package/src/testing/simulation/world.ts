@@ -39,8 +39,8 @@ export const TEST = "test";
 /** We keep the real function, because a test runner may replace the module's property with a fake later. */
 const { setImmediate: realSetImmediate } = timers;
 /**
- * Node runs all promise callbacks between two immediates, even within one turn of its event loop. Queueing many at
- * once therefore saves the system calls of a whole turn for each step.
+ * How many immediates are queued at once. Node runs all pending promise callbacks after each immediate, even within one
+ * turn of its event loop. So a batch of immediates lets many simulation steps share the system calls of one turn.
  */
 const IMMEDIATES_PER_TURN = 32;
 /** A run that takes this many steps within one virtual millisecond is in an endless loop. */
@@ -68,15 +68,18 @@ export class World {
 
   private readonly agenda = new Agenda();
   /**
-   * Faults have their own agenda, and come first in their millisecond. Their place in the order of events then does not
-   * depend on whether they were drawn during the run or listed before it.
+   * The scheduled faults. They run before all other events of the same millisecond, so the order of events is the same
+   * whether a fault was drawn at random during the run or replayed from a list.
    */
   private readonly faults = new Agenda();
   private readonly streams = new Map<string, Random>();
-  /** The cuts that the test has made. They are kept apart from random ones, so that each kind ends on its own. */
+  /**
+   * The network cuts that the test has made. They are kept apart from the simulator's random cuts, so that healing one
+   * kind leaves the other in place.
+   */
   private testCuts: FaultAction[] = [];
   private randomCuts: readonly FaultAction[] = [];
-  /** The user's code that the current step has made due. */
+  /** The user's code that must run as soon as the current step has returned. See {@link runAfterStep}. */
   private due: (() => void) | undefined;
   private mustYield = false;
   private stepping: NodeId | undefined;
@@ -131,7 +134,9 @@ export class World {
     return random;
   }
 
-  /** Runs a task outside of all nodes, before their events of the same millisecond. Returns a function that cancels it. */
+  /**
+   * Runs a task outside of all nodes, before their events of the same millisecond. Returns a function that cancels it.
+   */
   after(ms: number, task: () => void): () => void {
     return this.agenda.add(this.now + Math.max(0, Math.ceil(ms)), task);
   }
@@ -181,7 +186,9 @@ export class World {
     for (const cut of [...this.testCuts, ...cuts]) perform(this.simulation, cut);
   }
 
-  /** Adds a line to the timeline. It also goes into the trace, unless it is about a message, which the trace has anyway. */
+  /**
+   * Adds a line to the timeline. It also goes into the trace, unless it is about a message, which the trace has anyway.
+   */
   note(node: NodeId, text: string, about?: "fault" | "message"): void {
     if (!this.isTraced || this.isOver) return;
     this.timeline.push({ atMs: this.now, node, text, isFault: about === "fault" });
