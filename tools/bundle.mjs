@@ -149,7 +149,8 @@ function withOwnUrl(text, file) {
  * without those flags.
  */
 async function saveCode() {
-  // A process saves its cache when it exits, and on Windows we could only kill it. The bundles work without a cache.
+  // A process saves its code cache when it exits cleanly, but on Windows we can only kill it. The bundles also work
+  // without a cache.
   if (process.platform === "win32") return;
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-bundle-"));
   const flags = ["--nodes", "1", "--port-base", "0", "--json"];
@@ -170,9 +171,9 @@ async function saveCode() {
 }
 
 /**
- * Adds the code to the node's cache that a single node does not run: etcd's flags, the connections between members, an
- * election and a gRPC call. This shortens the cold start of a cluster by about a tenth. If the members fail to start, the
- * cache merely stays as it is.
+ * Runs a cluster of two etcd members, so that V8's code cache also covers what a single node never runs: etcd's flags,
+ * the connections between members, an election and a gRPC call. This shortens a cluster's cold start by about a tenth.
+ * If the members fail to start, the cache stays as it is.
  */
 async function saveEtcdCode(directory) {
   const [client, otherClient, ...peers] = await freeUrls(4);
@@ -187,7 +188,8 @@ async function saveEtcdCode(directory) {
       "--initial-cluster": `n0=${peers[0]},n1=${peers[1]}`,
     });
     return spawn(process.execPath, ["apps/cli/bin/quorate.mjs", "etcd", ...flags.flat()], {
-      // The first member is elected, and hands over when it stops. So it runs the code of both roles.
+      // Only the first member saves the cache. It is elected leader and hands over when it stops, so it has run the
+      // code of both a leader and a follower.
       env: { ...process.env, QUORATE_SAVE_CODE: index === 0 ? "1" : "0" },
       stdio: ["ignore", "ignore", "pipe"],
       timeout: 20_000,

@@ -1,4 +1,7 @@
-/** Writes the compatibility tables in the documentation from `tests/differences.yaml`. With `--check`, fails if one is outdated. */
+/**
+ * Writes the compatibility tables in the documentation from `tests/differences.yaml`. With `--check`, fails if one is
+ * outdated.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 
 import { DIFFERENCES } from "../tests/dist/differential/differences.js";

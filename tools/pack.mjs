@@ -47,7 +47,9 @@ const PORTABLE =
   /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
 
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
-/** The repository's address. Only a GitHub workflow knows it, so a package that is made elsewhere has no links to it. */
+/**
+ * The repository's address. Only a GitHub workflow knows it, so a package that is made elsewhere has no links to it.
+ */
 const REPOSITORY = server && repository ? `${server}/${repository}` : undefined;
 
 const manifest = readManifest("package");
@@ -162,7 +164,8 @@ function packedManifest() {
     license,
     engines,
     ...repositoryFields(),
-    // Yarn lets a project `import` packages only if one of them has this type. Our own files declare theirs per folder.
+    // Yarn supports `import` only if some package in the project has the type "module". This does not affect our own
+    // files, because `dist` and `types` each have a package.json that declares CommonJS.
     type: "module",
     bin: { quorate: "dist/quorate.js" },
     exports: { ...Object.fromEntries(exported), "./package.json": "./package.json" },

@@ -49,8 +49,8 @@ export function testFiles(kinds, only = [], except = []) {
 }
 
 /**
- * Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process. `node`
- * is the function that starts Node.
+ * Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process.
+ * `node` is the function that starts Node.
  */
 export function runFiles({
   files,

@@ -154,8 +154,8 @@ const SUITES = {
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."], "node-zookeeper."),
   "newest-node": { kind: "long", only: ["package/package."], env: withNewestNode, sample: {} },
   // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
-  // left out, because Wine is slow. What Windows itself cannot do is marked in the tests (testkit/src/platform.ts). The
-  // exceptions here are Wine's.
+  // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
+  // testkit/src/platform.ts). The lists below exclude only those that fail because of Wine.
   windows: {
     kind: "unit",
     prepareNode: windowsNode,
@@ -165,7 +165,8 @@ const SUITES = {
     except: [
       "/simulation/",
       "apps/cli/dist/lab/",
-      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for Linux.
+      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for
+      // Linux.
       "values/lmdb-file.",
       "portable/browser.",
       // Wine cannot create junctions.

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 
 /**
- * Prepares Wine, and returns a function that runs Windows' Node with the given arguments and environment variables. That
- * function returns Node's exit status.
+ * Prepares Wine, and returns a function that runs Windows' Node with the given arguments and environment variables.
+ * That function returns Node's exit status.
  */
 export async function windowsNode() {
   const { installPeer, peerFile } = await import("../testkit/dist/peers/installed.js");
@@ -18,7 +18,8 @@ export async function windowsNode() {
     NODE_OPTIONS: `--import=${onDriveZ(new URL("wine-preload.mjs", import.meta.url).href)}`,
   };
   return (args, env) => {
-    // Collect the output in a file, because Node under Wine cannot use a pipe or a terminal that it inherits from Linux.
+    // Collect the output in a file, because Node under Wine cannot use a pipe or a terminal that it inherits from
+    // Linux.
     const folder = mkdtempSync(path.join(tmpdir(), "quorate-wine-"));
     const file = path.join(folder, "output");
     const output = openSync(file, "a");

@@ -11,7 +11,10 @@ import path from "node:path";
 import hostGlobals from "./host-globals.cjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
-/** The replacement for `import.meta.url`. A user's bundle has no `__filename` if it is an ES module. */
+/**
+ * The code that replaces `import.meta.url`. It has a fallback name, because `__filename` is undefined if a user bundles
+ * this package into an ES module.
+ */
 const OWN_URL = `${load("node:url")}.pathToFileURL(typeof __filename==="string"?__filename:"bundle.js").href`;
 
 /**

@@ -22,7 +22,9 @@ const OTHER_PAGES = {
   "CHANGELOG.md": "CHANGELOG.md",
   "SECURITY.md": "SECURITY.md",
 };
-/** Running an example leaves dependencies, builds, data and perhaps secrets in its folder. None of that is published. */
+/**
+ * Running an example leaves dependencies, builds, data and perhaps secrets in its folder. None of that is published.
+ */
 const SKIPPED = /^(\..*|node_modules|dist|data|package-lock\.json)$/;
 const SHIPPED = /\.(md|png|svg|m?js|ts|json|html|css|sql)$/;
 /** Matches a block or span of code, which is left alone, or else a link or an image. */

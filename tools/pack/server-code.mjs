@@ -1,7 +1,7 @@
 /**
  * Builds the package's code for Node, Bun and Deno. The entry points, the command and the worker threads share common
- * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can all
- * load that.
+ * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can
+ * all load that.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -92,7 +92,9 @@ function bundle(entryPoints, outdir, external, plugins) {
   });
 }
 
-/** An esbuild plugin that imports the modules of {@link SEPARATE} from their own files, instead of bundling them again. */
+/**
+ * An esbuild plugin that imports the modules of {@link SEPARATE} from their own files, instead of bundling them again.
+ */
 function importSeparate({ onResolve }) {
   onResolve({ filter: /^@quorate\/client$/ }, () => ({ path: "./client.js", external: true }));
   onResolve({ filter: /^\..*\/errors\.js$/ }, ({ path: module, resolveDir, kind }) => {
