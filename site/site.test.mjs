@@ -36,7 +36,7 @@ test("each link within the site leads to a file and to its anchor", () => {
 
 test("the check finds a missing page, a missing anchor, and a link without the base path", () => {
   const wrong = [`${BASE}no-page.html`, `${BASE}api/#no-anchor`, "/guarantees.html"];
-  const links = [...wrong, `${BASE}contents.html#guides`].map(
+  const links = [...wrong, `${BASE}contents.html#tasks`].map(
     (href) => `<a href="${href}">link</a>`,
   );
   writeFileSync("site/dist/broken.html", links.join("\n"));
