@@ -56,6 +56,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   /** Whether any value was damaged. */
   private isDamaged = false;
   private readonly damagePermille: number;
+  private readonly checksSharedCopies: boolean;
   private readonly view: RunView<NodeVocabulary, ServiceNode>;
   private readonly nodes: readonly NodeId[];
   private readonly connections: Connections;
@@ -86,6 +87,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
       setup.nodes.map((node, index) => [node, new SimulatedValueDisk(new Random(index))]),
     );
     this.damagePermille = setup.settings["damagePermille"]!;
+    this.checksSharedCopies = service.checksSharedCopies === true;
     this.connections = new Connections(view);
     this.service = service.open({
       ...setup,
@@ -147,7 +149,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
    * unreachable.
    */
   sent(from: NodeId, to: NodeId, message: NodeVocabulary["Message"]): void {
-    if (message.type !== "valuePart" || message.part !== undefined) return;
+    if (!this.checksSharedCopies || message.type !== "valuePart" || message.part !== undefined)
+      return;
     const { machine, fault } = this.view.process(from)!.replica;
     const { values } = machine;
     if (values === undefined || fault !== "") return;

@@ -37,6 +37,11 @@ export interface SimulatedService<Machine extends AnyMachine, Up, Down> {
   readonly guarantees: readonly Guarantee[];
   readonly marks: readonly Mark[];
   readonly bugs: readonly Bug[];
+  /**
+   * Whether to check that a member shares its good copy of a value. The checker calls the machine's `nameValues`, so
+   * set this only if that method changes nothing. Default false.
+   */
+  readonly checksSharedCopies?: boolean;
   /** Formats a message for traces. Default: its fields. */
   messageText?(message: Up | Down): string;
   /** Called once for each run, before the nodes start. */

@@ -79,7 +79,12 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     summary,
     bugs,
     parameters: { ...PARAMETERS, ...service.parameters },
-    invariants: () => [...service.guarantees, EQUAL_REPLICAS, MONOTONIC_MEMBERS, SHARED_COPIES],
+    invariants: () => [
+      ...service.guarantees,
+      EQUAL_REPLICAS,
+      MONOTONIC_MEMBERS,
+      ...(service.checksSharedCopies === true ? [SHARED_COPIES] : []),
+    ],
     marks: [...service.marks, ...COMMON_MARKS],
     format: nodeFormat(engine, (message) => service.messageText?.(message) ?? anyText(message)),
     placeholderOf(outer) {

@@ -11,6 +11,7 @@ export const subject: Subject = serviceSubject({
   version: 1,
   summary: "the etcd service on Raft: transactions, watches, leases and locks",
   engine: "raft",
+  checksSharedCopies: true,
   parameters: {
     clients: { summary: "number of clients", fallback: 3, min: 1, max: 20, swarm: [2, 3] },
     pauseMs: {
