@@ -4,8 +4,7 @@
  * - `unavailable`: no node could serve the call in time. See docs/troubleshooting.md#unavailable
  * - `refused`: a node has rejected the call. The message has its reason. See docs/troubleshooting.md#refused
  * - `lost`: the lock, the leadership or the lease has ended. See docs/troubleshooting.md#lost
- * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the
- *   keys again. See docs/troubleshooting.md#compacted
+ * - `compacted`: a watch may have missed changes, so read the keys again. See docs/troubleshooting.md#compacted
  * - `conflict`: other clients kept changing the keys of a transaction. See docs/troubleshooting.md#conflict
  * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
  * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
