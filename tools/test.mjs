@@ -176,6 +176,8 @@ const SUITES = {
       "^lmdb: ",
       // Under Wine, 2,000 concurrent streams stall even between Node's own HTTP/2 client and server.
       "many concurrent calls each get their own answer",
+      // This test reads the source through Git, which is not installed under Wine.
+      "the source contains each message that the page quotes",
     ],
   },
   // This suite's data is not in this repository: see tests/README.md.
