@@ -148,7 +148,7 @@ const debianVersion = (name: string): string => versionFrom("dpkg-query", "--sho
 const peerVersion = (peer: string, name: string): string => npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
 const etcdPeer = (): string => `etcd ${versionFrom(etcdProgram("etcd"), "--version")}`;
 
-/** The products in the order of the table, by their names for `--only`. */
+/** All products, in the order of the table's rows. Each key is the name that `--only` accepts. */
 export const PRODUCTS: Readonly<Record<string, Product>> = {
   etcd: { name: "etcd API", peer: etcdPeer, measure: etcd },
   zookeeper: { name: "ZooKeeper API", peer: () => `ZooKeeper ${debianVersion("zookeeper")}`, measure: zooKeeper },

@@ -13,7 +13,10 @@ export interface Comparison {
   readonly isFeatured?: boolean;
 }
 
-/** The outcome of one product's benchmarks. It has a date and a machine of its own, because it can be repeated alone. */
+/**
+ * The measurements of one product. Each result records when and on which machine it was taken, because `--only` can
+ * measure one product again without the others.
+ */
 export interface Result {
   readonly product: string;
   /** The system that the product is compared with, with its version. */

@@ -17,7 +17,10 @@ import { RULES } from "./rules.ts";
 
 interface Scenario {
   readonly name: string;
-  /** The values of each series in promtool's notation, by `METRIC INSTANCE LABELS`. */
+  /**
+   * The metrics that the alert rules get as input. A key names a time series as `METRIC INSTANCE LABELS`, and its value
+   * lists that series' samples in promtool's notation.
+   */
   readonly series: Readonly<Record<string, string>>;
   /** The alerts that fire at each of these times. No other alert may fire then. */
   readonly firing: Readonly<Record<string, readonly string[]>>;

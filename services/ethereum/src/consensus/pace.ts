@@ -12,7 +12,10 @@ export interface Pace {
   readonly periodS: number;
   /** Seconds between two blocks of an idle chain. It equals `periodS` on a chain that never slows down. */
   readonly emptyPeriodS: number;
-  /** How many blocks follow the last transaction at the short period before the chain counts as idle. */
+  /**
+   * After the last transaction, the chain makes this many more blocks at intervals of `periodS`. Then it counts as
+   * idle, and slows down to `emptyPeriodS`.
+   */
   readonly confirmations: number;
 }
 
