@@ -64,9 +64,7 @@ function testOf(pay) {
 }
 
 // A slow network is enough to break the first version. The second one faces all kinds of faults.
-const failure = await simulate({ seeds: 200, faults: ["delay"] }, testOf(payWithNewKeys)).catch(
-  (error) => error,
-);
+const failure = await simulate({ seeds: 200, faults: ["delay"] }, testOf(payWithNewKeys)).catch((error) => error);
 assert.ok(failure instanceof SimulationFailure, "the simulator finds the bug");
 console.error(failure.message);
 console.log(`a new key for each attempt: ${failure.cause.message}`);

@@ -16,8 +16,7 @@ function naiveIndexer(client) {
   return async () => {
     const last = await client.getBlockNumber();
     if (last < next) return total;
-    for (const log of await client.getLogs({ fromBlock: next, toBlock: last }))
-      total += BigInt(log.data);
+    for (const log of await client.getLogs({ fromBlock: next, toBlock: last })) total += BigInt(log.data);
     next = last + 1n;
     return total;
   };
@@ -44,8 +43,7 @@ const [near, far] = cluster.nodes.map((node) => {
   return createWalletClient(options).extend(publicActions);
 });
 const [naive, correct] = [naiveIndexer(near), await correctIndexer(near)];
-const report = async (when) =>
-  console.log(`${when}: naive ${await naive()}, correct ${await correct()}`);
+const report = async (when) => console.log(`${when}: naive ${await naive()}, correct ${await correct()}`);
 
 await cluster.cut("n1"); // Each node now mines a chain of its own.
 // In place of a shop's contract, this code logs the value that it receives.
@@ -57,8 +55,7 @@ const height = await near.getBlockNumber();
 await cluster.pause("n1"); // So the other chain becomes the longer one.
 while ((await far.getBlockNumber()) <= height + 6n) await sleep(100);
 await cluster.heal(); // n1 changes to that chain, and the payment returns to the pool.
-while ([blockHash, null].includes((await near.getTransaction({ hash })).blockHash))
-  await sleep(100);
+while ([blockHash, null].includes((await near.getTransaction({ hash })).blockHash)) await sleep(100);
 await report("after the fork");
 await cluster.stop();
 

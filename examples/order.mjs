@@ -7,10 +7,7 @@
 import { Cluster } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
 
-const cluster = await Cluster.start({
-  services: ["transactions"],
-  flags: { keyspaces: "orders,stock" },
-});
+const cluster = await Cluster.start({ services: ["transactions"], flags: { keyspaces: "orders,stock" } });
 const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
 const transactions = new Transactions({ endpoints });
 

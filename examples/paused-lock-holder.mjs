@@ -46,9 +46,7 @@ function testOf(issue) {
       const storage = (request) => self.call("storage", request);
       while (issued.length < 4) {
         // An outage, a timeout or the loss of the lock makes an attempt fail. The worker then tries again.
-        await q
-          .lock("invoices", (lock) => issue(lock, storage), { ttl: 5 })
-          .catch(() => sleep(500));
+        await q.lock("invoices", (lock) => issue(lock, storage), { ttl: 5 }).catch(() => sleep(500));
       }
       await q.close();
     });
@@ -57,9 +55,7 @@ function testOf(issue) {
 }
 
 // Pauses alone are enough to break the first version. The second one faces all kinds of faults.
-const failure = await simulate({ seeds: 200, faults: ["pause"] }, testOf(issueUnfenced)).catch(
-  (error) => error,
-);
+const failure = await simulate({ seeds: 200, faults: ["pause"] }, testOf(issueUnfenced)).catch((error) => error);
 assert.ok(failure instanceof SimulationFailure, "the simulator finds the bug");
 console.error(failure.message);
 console.log(`without fencing: ${failure.cause.message}`);

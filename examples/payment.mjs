@@ -25,9 +25,7 @@ const { status } = await auditor.waitForTransactionReceipt({ hash });
 console.log(`payment: ${status}`);
 
 await cluster.crash("n1");
-console.log(
-  `the supplier has ${formatEther(await auditor.getBalance({ address: supplier }))} ether`,
-);
+console.log(`the supplier has ${formatEther(await auditor.getBalance({ address: supplier }))} ether`);
 await cluster.stop();
 
 // Prints:

@@ -13,9 +13,7 @@ const web2 = await Mesh.join({ name: "web-2", port: 0, seeds: [web1.address] });
 async function show(users) {
   const room = web1.presence("room/1");
   while (room.list.length !== users) await once(web1, "change");
-  console.log(
-    room.list.map(({ key, value, member }) => `${key} (${value.status}) on ${member}`).join(", "),
-  );
+  console.log(room.list.map(({ key, value, member }) => `${key} (${value.status}) on ${member}`).join(", "));
 }
 
 web1.presence("room/1").track("ada", { status: "typing" });

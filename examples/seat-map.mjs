@@ -4,14 +4,7 @@
 //     node seat-map.mjs
 
 import { execute, JsonStateMachine, Replica } from "quorate/consensus";
-import {
-  MultiPaxos,
-  multiPaxosDefaults,
-  Raft,
-  raftDefaults,
-  Zab,
-  zabDefaults,
-} from "quorate/consensus";
+import { MultiPaxos, multiPaxosDefaults, Raft, raftDefaults, Zab, zabDefaults } from "quorate/consensus";
 import { Simulation } from "quorate/lab";
 
 const voters = ["a", "b", "c"];

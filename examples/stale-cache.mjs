@@ -64,10 +64,7 @@ function testOf(cached) {
     calm();
     await sleep(30_000); // lets the web server reconnect and receive all invalidations
     const page = await call("web", "prices/lamp");
-    assert.ok(
-      page === `The lamp costs ${await q.get("prices/lamp")}`,
-      "the cache serves an old price",
-    );
+    assert.ok(page === `The lamp costs ${await q.get("prices/lamp")}`, "the cache serves an old price");
   };
 }
 

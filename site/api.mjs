@@ -13,10 +13,7 @@ import { entryPoints } from "./entry-points.mjs";
 const APPENDIX = "types";
 
 const OPTIONS = {
-  plugin: [
-    import.meta.resolve("typedoc-plugin-markdown"),
-    import.meta.resolve("typedoc-plugin-missing-exports"),
-  ],
+  plugin: [import.meta.resolve("typedoc-plugin-markdown"), import.meta.resolve("typedoc-plugin-missing-exports")],
   tsconfig: "site/tsconfig.api.json",
   name: "API",
   readme: "none",
@@ -24,16 +21,7 @@ const OPTIONS = {
   entryFileName: "index",
   internalModule: APPENDIX,
   sort: ["source-order"],
-  groupOrder: [
-    "Functions",
-    "Classes",
-    "Variables",
-    "Constructors",
-    "Properties",
-    "Accessors",
-    "Methods",
-    "*",
-  ],
+  groupOrder: ["Functions", "Classes", "Variables", "Constructors", "Properties", "Accessors", "Methods", "*"],
   skipErrorChecking: true,
   disableSources: true,
   excludeExternals: true,
@@ -69,10 +57,7 @@ export async function writeApi(directory) {
     out: directory,
   });
   typedoc.renderer.on(MarkdownPageEvent.END, (page) => {
-    const text = compact(page.contents).replaceAll(
-      HELP,
-      "[troubleshooting](../troubleshooting.md$1).",
-    );
+    const text = compact(page.contents).replaceAll(HELP, "[troubleshooting](../troubleshooting.md$1).");
     page.contents = page.model.name === APPENDIX ? asAppendix(text, page.model.parent.name) : text;
   });
   const project = await typedoc.convert();
@@ -114,9 +99,7 @@ function compact(text) {
 
 /** Turns a table of parameters into a list, and keeps only the parameters that have a description. */
 function describedRows(table) {
-  const rows = table.includes("| Description |")
-    ? table.matchAll(/^\| ([`<.].*?) \| (?:.* \| )?(.*) \|$/gm)
-    : [];
+  const rows = table.includes("| Description |") ? table.matchAll(/^\| ([`<.].*?) \| (?:.* \| )?(.*) \|$/gm) : [];
   const items = Array.from(rows, ([, name, text]) => (text === "-" ? "" : `- ${name}: ${text}\n`));
   return `${items.join("")}\n`;
 }

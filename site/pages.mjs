@@ -3,15 +3,7 @@
  * and all that they link to, directly or not: a source file becomes a page with its code, and a folder one with a list.
  * The working directory must be the root.
  */
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { posix as path } from "node:path";
 
 import { walk } from "../tools/workspaces.mjs";
@@ -36,19 +28,9 @@ const FOR_CLONES = /^docs\/internals\/(tours\/|glossary\.md)/;
 /** Matches a relative link to anything but a Markdown page, and captures the link's text. */
 const SOURCE_LINK = /\[([^\]]+)\]\(\.(?![^)]*\.md[#)])[^)\s]*\)/g;
 const IMAGE = /\.(png|svg)$/;
-const LANGUAGES = {
-  ".json": "json",
-  ".mjs": "js",
-  ".sh": "sh",
-  ".ts": "ts",
-  ".tsx": "tsx",
-  ".yaml": "yaml",
-};
+const LANGUAGES = { ".json": "json", ".mjs": "js", ".sh": "sh", ".ts": "ts", ".tsx": "tsx", ".yaml": "yaml" };
 /** Maps each entry point's source file to its API reference page, to which links to that file are redirected. */
-const API = new Map([
-  ["package/src", "api/index.md"],
-  ...entryPoints().map(({ source, page }) => [source, page]),
-]);
+const API = new Map([["package/src", "api/index.md"], ...entryPoints().map(({ source, page }) => [source, page])]);
 
 /**
  * Writes every page of the site into `directory`.
@@ -103,10 +85,7 @@ function withLinks(file, linked) {
   if (statSync(file).isDirectory()) return linksReplaced(listing(file), file);
   if (!file.endsWith(".md")) return code(file);
   const markdown = file === "README.md" ? home() : readFileSync(file, "utf8");
-  return linksReplaced(
-    FOR_CLONES.test(file) ? markdown.replaceAll(SOURCE_LINK, "$1") : markdown,
-    path.dirname(file),
-  );
+  return linksReplaced(FOR_CLONES.test(file) ? markdown.replaceAll(SOURCE_LINK, "$1") : markdown, path.dirname(file));
 
   function linksReplaced(text, folder) {
     return text.replaceAll(LINK, (all, link) => {
@@ -151,8 +130,7 @@ function home() {
 
 function listing(folder) {
   const items = readdirSync(folder).map((name) => {
-    const title =
-      name.endsWith(".md") && /^# (.*)/.exec(readFileSync(path.join(folder, name), "utf8"))?.[1];
+    const title = name.endsWith(".md") && /^# (.*)/.exec(readFileSync(path.join(folder, name), "utf8"))?.[1];
     return `- [${title || `\`${name}\``}](${name})\n`;
   });
   return `---\nsearch: false\n---\n\n# ${folder}\n\n${items.join("")}`;

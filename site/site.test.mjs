@@ -36,9 +36,7 @@ test("each link within the site leads to a file and to its anchor", () => {
 
 test("the check finds a missing page, a missing anchor, and a link without the base path", () => {
   const wrong = [`${BASE}no-page.html`, `${BASE}api/#no-anchor`, "/guarantees.html"];
-  const links = [...wrong, `${BASE}contents.html#tasks`].map(
-    (href) => `<a href="${href}">link</a>`,
-  );
+  const links = [...wrong, `${BASE}contents.html#tasks`].map((href) => `<a href="${href}">link</a>`);
   writeFileSync("site/dist/broken.html", links.join("\n"));
   const { broken, successful } = checkLinks("site/dist/broken.html");
   assert.equal(broken.length, wrong.length);
@@ -108,9 +106,7 @@ test("each protocol of the lab runs within a page under Protocols", async (t) =>
   for (const { text, link } of sidebar().find((group) => group.text === "Protocols").items) {
     await page.locator(".VPSidebar").getByRole("link", { name: text, exact: true }).click();
     // The theme derives a CSS class from the page's path, so this selects only the current page's frames.
-    const labs = page.locator(
-      `.${path.join(BASE, link.replace(".md", "")).replaceAll("/", "_")} iframe`,
-    );
+    const labs = page.locator(`.${path.join(BASE, link.replace(".md", "")).replaceAll("/", "_")} iframe`);
     await labs.first().waitFor();
     for (const lab of await labs.all()) {
       await lab.scrollIntoViewIfNeeded();
@@ -144,13 +140,7 @@ for (const [colorScheme, width] of [
 
 /** Checks the links in the given files with lychee. Links to other hosts are not followed. */
 function checkLinks(files) {
-  const flags = [
-    "--offline",
-    "--include-fragments",
-    "--index-files=index.html",
-    "--no-progress",
-    "--format=json",
-  ];
+  const flags = ["--offline", "--include-fragments", "--index-files=index.html", "--no-progress", "--format=json"];
   // In the lab's URLs, the part after `#` names a protocol instead of an anchor. The browser test opens each of them.
   flags.push("--remap", "(.*/lab/index.html).* $1");
   const lychee = peerFile("lychee", "env/bin/lychee");
@@ -159,9 +149,7 @@ function checkLinks(files) {
     maxBuffer: 2 ** 28,
   });
   const { error_map: errors, successful } = JSON.parse(stdout);
-  const broken = Object.entries(errors).flatMap(([file, links]) =>
-    links.map(({ url }) => `${file}: ${url}`),
-  );
+  const broken = Object.entries(errors).flatMap(([file, links]) => links.map(({ url }) => `${file}: ${url}`));
   return { broken, successful };
 }
 
@@ -178,10 +166,7 @@ async function open(t, name, options) {
   const problems = [];
   page.on("pageerror", ({ message }) => problems.push(message));
   page.on("console", (line) => line.type() === "error" && problems.push(line.text()));
-  page.on(
-    "request",
-    (request) => request.url().startsWith(server.origin + BASE) || problems.push(request.url()),
-  );
+  page.on("request", (request) => request.url().startsWith(server.origin + BASE) || problems.push(request.url()));
   t.after(async () => {
     await page.close();
     assert.deepEqual(problems, []);
@@ -198,9 +183,7 @@ async function go(page, name) {
 /** Returns the page's accessibility violations. Frames are skipped, because the lab has its own tests. */
 async function violations(page) {
   await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(
-    "axe.run({ iframes: false, resultTypes: ['violations'] })",
-  );
+  const { violations } = await page.evaluate("axe.run({ iframes: false, resultTypes: ['violations'] })");
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`));

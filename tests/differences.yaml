@@ -8,8 +8,7 @@ etcd:
     original: reports its own version; in 3.4, the body has no `reason`
     quorate: as 3.7
     e2e:
-      tests:
-        [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
+      tests: [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
       output: 'expected "(etcd_server_version|\{\\"health)'
   - case: v2 API
     original: "with `--enable-v2`, until 3.5"

@@ -83,10 +83,7 @@ export async function bundle() {
       logLevel: "warning",
       plugins: [{ name: "quorate", setup: (hooks) => plugin(hooks, included, isEager) }],
     });
-    const source = readFileSync(outfile, "utf8").replaceAll(
-      /\bimport\("(?=\.\/|@quorate\/)/g,
-      'importModule("',
-    );
+    const source = readFileSync(outfile, "utf8").replaceAll(/\bimport\("(?=\.\/|@quorate\/)/g, 'importModule("');
     writeFileSync(outfile, source);
   }
   // Store relative paths, because the clone may be moved or copied.
@@ -97,9 +94,7 @@ export async function bundle() {
 
 function plugin({ onLoad, onResolve }, included, isEager) {
   const isIncluded = (module, directory) =>
-    included.test(
-      module.startsWith(".") ? path.resolve(directory, module).replaceAll(path.sep, "/") : module,
-    );
+    included.test(module.startsWith(".") ? path.resolve(directory, module).replaceAll(path.sep, "/") : module);
   onResolve({ filter: /^(\.|@quorate\/)/ }, ({ kind, path: module, resolveDir }) => {
     if (kind !== "dynamic-import" || isIncluded(module, resolveDir)) return undefined;
     const file = path.resolve(resolveDir, module);
@@ -154,14 +149,10 @@ async function saveCode() {
   if (process.platform === "win32") return;
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-bundle-"));
   const flags = ["--nodes", "1", "--port-base", "0", "--json"];
-  const cluster = spawn(
-    process.execPath,
-    ["apps/cli/bin/quorate.mjs", "up", ...flags, "--data-dir", directory],
-    {
-      env: { ...process.env, QUORATE_SAVE_CODE: "1" },
-      stdio: ["ignore", "pipe", "ignore"],
-    },
-  );
+  const cluster = spawn(process.execPath, ["apps/cli/bin/quorate.mjs", "up", ...flags, "--data-dir", directory], {
+    env: { ...process.env, QUORATE_SAVE_CODE: "1" },
+    stdio: ["ignore", "pipe", "ignore"],
+  });
   createInterface({ input: cluster.stdout }).on("line", (line) => {
     if (JSON.parse(line).event === "ready") cluster.kill("SIGTERM");
   });

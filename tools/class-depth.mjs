@@ -14,8 +14,7 @@ export function classProblems(files) {
   const classes = files.filter((file) => /\.tsx?$/.test(file)).flatMap(classesOf);
   const chainOf = (child) => {
     // If several classes have the base class's name, assume the one in the nearest file.
-    const distance = ({ file }) =>
-      file === child.file ? 0 : path.relative(child.file, file).split(path.sep).length;
+    const distance = ({ file }) => (file === child.file ? 0 : path.relative(child.file, file).split(path.sep).length);
     const [base] = classes
       .filter((each) => each !== child && each.name === child.base)
       .toSorted((a, b) => distance(a) - distance(b));
@@ -23,9 +22,7 @@ export function classProblems(files) {
   };
   return classes.flatMap((each) => {
     const chain = chainOf(each);
-    return chain.length > MAX_DEPTH
-      ? [[each.file, `more than ${MAX_DEPTH} classes deep: ${chain.join(" → ")}`]]
-      : [];
+    return chain.length > MAX_DEPTH ? [[each.file, `more than ${MAX_DEPTH} classes deep: ${chain.join(" → ")}`]] : [];
   });
 }
 

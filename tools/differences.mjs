@@ -22,8 +22,7 @@ for (const [service, entries] of Object.entries(DIFFERENCES)) {
   const row = (entry) => `| ${columns.map((column) => cell(entry, column)).join(" | ")} |\n`;
   const table = `\n\n${[TITLES, {}, ...entries].map(row).join("")}\n`;
   if (unpadded(TABLE.exec(page)[0]) === unpadded(table)) continue;
-  if (process.argv.includes("--check"))
-    throw new Error(`the table of ${service} is outdated: run "npm run generate"`);
+  if (process.argv.includes("--check")) throw new Error(`the table of ${service} is outdated: run "npm run generate"`);
   writeFileSync(
     file,
     page.replace(TABLE, () => table),

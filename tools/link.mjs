@@ -45,23 +45,12 @@ function linkServices() {
 function linkProjects(directory) {
   const { dependencies, devDependencies } = read(`${directory}/package.json`);
   const pathsOf = (packages = {}) =>
-    Object.keys(packages).flatMap((name) =>
-      byName.has(name) ? path.relative(directory, byName.get(name)) : [],
-    );
+    Object.keys(packages).flatMap((name) => (byName.has(name) ? path.relative(directory, byName.get(name)) : []));
   const project = (name, options) => ({
     extends: path.relative(directory, "tsconfig.host.json"),
-    compilerOptions: {
-      rootDir: "src",
-      outDir: "dist",
-      tsBuildInfoFile: `dist/${name}.tsbuildinfo`,
-      ...options,
-    },
+    compilerOptions: { rootDir: "src", outDir: "dist", tsBuildInfoFile: `dist/${name}.tsbuildinfo`, ...options },
   });
-  refer(`${directory}/tsconfig.json`, pathsOf(dependencies), {
-    ...project("src"),
-    include: ["src"],
-    exclude: TESTS,
-  });
+  refer(`${directory}/tsconfig.json`, pathsOf(dependencies), { ...project("src"), include: ["src"], exclude: TESTS });
   refer(
     `${directory}/tsconfig.test.json`,
     ["./tsconfig.json", ...pathsOf({ ...dependencies, ...devDependencies })],

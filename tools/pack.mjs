@@ -10,15 +10,7 @@
  * for browsers: see the files in `pack/`, and decision 0050.
  */
 import { spawnSync } from "node:child_process";
-import {
-  copyFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -43,8 +35,7 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
  */
 const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 /** The entry points that also run in browsers. */
-const PORTABLE =
-  /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
+const PORTABLE = /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
 
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
 /**
@@ -172,15 +163,11 @@ function packedManifest() {
     // For tools that do not read `exports`, such as TypeScript 5 with its default settings for CommonJS.
     main: "./dist/index.js",
     types: "./types/index.d.ts",
-    typesVersions: {
-      "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])),
-    },
+    typesVersions: { "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])) },
     // Yarn would otherwise keep the package in a zip file, where users cannot read its guides and deployment files.
     preferUnplugged: true,
     optionalDependencies: lmdbBinaries(),
     peerDependencies: peers,
-    peerDependenciesMeta: Object.fromEntries(
-      Object.keys(peers).map((peer) => [peer, { optional: true }]),
-    ),
+    peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((peer) => [peer, { optional: true }])),
   };
 }

@@ -32,8 +32,7 @@ else writeFileSync(new URL("../docs/reference/settings.md", import.meta.url), pa
 
 function lineOf([name, setting]) {
   const [flag, text] = helpOf(name, setting);
-  const choice =
-    setting.argument === "<port>" ? null : /from \d+ to \d+$|^one of .*/.exec(setting.allowed);
+  const choice = setting.argument === "<port>" ? null : /from \d+ to \d+$|^one of .*/.exec(setting.allowed);
   const escaped = [text, ...(choice ?? [])].join("; ").replaceAll(/[*<]/g, "\\$&");
   return `- \`${flag}\`${setting.isPerNode ? "†" : ""}: ${escaped}\n`;
 }

@@ -37,14 +37,7 @@ if (current !== wanted && current !== complete) {
   const scope = isProduct
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]
     : ["--include=dev"];
-  run("npm", [
-    ...command,
-    ...scope,
-    "--prefer-offline",
-    "--no-audit",
-    "--no-fund",
-    "--loglevel=error",
-  ]);
+  run("npm", [...command, ...scope, "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"]);
   writeFileSync(stamp, wanted);
 }
 const projects = isProduct ? ["apps/cli", "package", "--noCheck"] : [];

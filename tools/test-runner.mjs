@@ -14,11 +14,7 @@ import { walk, workspaces } from "./workspaces.mjs";
  */
 const GROUPS = [
   { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
-  {
-    packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//,
-    files: 20,
-    isCold: true,
-  },
+  { packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//, files: 20, isCold: true },
   { packages: /^(runtime|services)\//, files: 16, isCold: true },
 ];
 /**
@@ -52,14 +48,7 @@ export function testFiles(kinds, only = [], except = []) {
  * Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process.
  * `node` is the function that starts Node.
  */
-export function runFiles({
-  files,
-  flags,
-  env: defaults,
-  inGroups = false,
-  atOnce,
-  node = ownNode,
-}) {
+export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce, node = ownNode }) {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {
     console.error(`${missing} is not built: run "npm run build"`);
@@ -107,23 +96,13 @@ async function runSuite({ files, env = {}, atOnce, prepareNode, skipped = [] }, 
   return withFolder((folder) => {
     const report = path.join(folder, "report");
     writeFileSync(report, "");
-    const reporters = Object.entries({ spec: "stdout", [REPORTER]: report }).flatMap(
-      ([name, to]) => {
-        return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
-      },
-    );
-    const status = runFiles({
-      files,
-      flags: [...reporters, ...flags],
-      env: variables,
-      atOnce,
-      node,
+    const reporters = Object.entries({ spec: "stdout", [REPORTER]: report }).flatMap(([name, to]) => {
+      return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
     });
+    const status = runFiles({ files, flags: [...reporters, ...flags], env: variables, atOnce, node });
     const lines = readFileSync(report, "utf8").split("\n").slice(0, -1);
     const records = lines.map((line) => JSON.parse(line));
-    const failed = records
-      .filter(({ passed }) => passed === false)
-      .map(({ file }) => path.relative(".", file));
+    const failed = records.filter(({ passed }) => passed === false).map(({ file }) => path.relative(".", file));
     if (status !== 0 && failed.length === 0) failed.push(`exit status ${status}`);
     return { failed, records };
   });
@@ -136,12 +115,9 @@ function printSummary(results) {
     for (const { skipped } of records) if (skipped) console.log(`skipped in ${name}: ${skipped}`);
   }
   for (const { name, ms, failed, records } of results) {
-    console.log(
-      `${name.padEnd(16)}${seconds(ms).padStart(7)}  ${failed.length > 0 ? "FAILED" : "passed"}`,
-    );
+    console.log(`${name.padEnd(16)}${seconds(ms).padStart(7)}  ${failed.length > 0 ? "FAILED" : "passed"}`);
     const slow = records.filter((each) => each.ms > 30_000).toSorted((a, b) => b.ms - a.ms);
-    for (const each of slow)
-      console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
+    for (const each of slow) console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
   }
   for (const { name, failed, records } of results) {
     for (const file of failed) console.log(`failed in ${name}: ${file}`);
@@ -158,9 +134,7 @@ function printSummary(results) {
 function grouped(all, folder) {
   // A file whose `before` hook starts a cluster runs alone, because that cluster would lose its leader while other
   // files' tests block the process.
-  const sharing = all.filter(
-    (file) => !/^before\(.*Cluster\.start/ms.test(readFileSync(file, "utf8")),
-  );
+  const sharing = all.filter((file) => !/^before\(.*Cluster\.start/ms.test(readFileSync(file, "utf8")));
   const programs = GROUPS.flatMap(({ packages, files, isCold }, group) => {
     const shared = sharing.filter((file) => packages.test(file));
     return Array.from({ length: Math.ceil(shared.length / files) }, (_, i) => {
@@ -172,8 +146,7 @@ function grouped(all, folder) {
       return program;
     });
   });
-  const isGrouped = (file) =>
-    sharing.includes(file) && GROUPS.some(({ packages }) => packages.test(file));
+  const isGrouped = (file) => sharing.includes(file) && GROUPS.some(({ packages }) => packages.test(file));
   return [...programs, ...all.filter((file) => !isGrouped(file))];
 }
 

@@ -45,10 +45,7 @@ const WINDOWS_FILES = [
  */
 const SUITES = {
   // The same files as `npm test`, but each simulation runs its full number of seeds.
-  seeds: {
-    kind: "unit",
-    sample: { only: [".sim.", "/simulation/", "specs/"], env: { QUORATE_SEEDS: "10" } },
-  },
+  seeds: { kind: "unit", sample: { only: [".sim.", "/simulation/", "specs/"], env: { QUORATE_SEEDS: "10" } } },
   // If QUORATE_SEEDS is set, each fault test runs on one engine in rotation, instead of on all three.
   long: {
     kind: "long",
@@ -143,10 +140,7 @@ const SUITES = {
       "/orms.",
     ],
     env: { QUORATE_TEST_DATABASE: "mysql" },
-    sample: {
-      only: ["/mariadb.", "/orms."],
-      env: { ...FEW_SEEDS, QUORATE_TEST_DATABASE: "mysql" },
-    },
+    sample: { only: ["/mariadb.", "/orms."], env: { ...FEW_SEEDS, QUORATE_TEST_DATABASE: "mysql" } },
   },
   // These suites run the services on consensus engines other than their default.
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),

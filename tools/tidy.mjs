@@ -53,14 +53,7 @@ const LAYERS = {
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
   "runtime/mesh": ["kernel", "protocols/mesh", "runtime/net", "runtime/storage", "runtime/host"],
   "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
-  "runtime/simulation": [
-    "kernel",
-    "protocols/consensus",
-    "lab",
-    "runtime/net",
-    "runtime/host",
-    "runtime/service",
-  ],
+  "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],
   "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
   // The transaction service's key spaces are etcd stores.
   "services/transactions": ["kernel", "lab", "protocols/*", "runtime/*", "services/etcd"],
@@ -161,14 +154,7 @@ const LAYERS = {
 };
 
 const PURE = ["kernel", "protocols/", "lab", "specs"];
-const ROOT_FILES = [
-  "README.md",
-  "LICENSE",
-  "CONTRIBUTING.md",
-  "CHANGELOG.md",
-  "SECURITY.md",
-  ".ci/run",
-];
+const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", ".ci/run"];
 
 const problems = [];
 const directories = workspaces();

@@ -25,8 +25,7 @@ export const withoutNode = {
   setup({ onResolve, onLoad }) {
     const folders = IMPORTERS.map((folder) => path.resolve(folder, "src"));
     onResolve({ filter: /^[^.]/ }, ({ path: name, importer }) => {
-      if (name.startsWith("@quorate/") || !folders.some((each) => importer.startsWith(each)))
-        return undefined;
+      if (name.startsWith("@quorate/") || !folders.some((each) => importer.startsWith(each))) return undefined;
       const place = isBuiltin(name) ? { namespace: "node" } : { external: true };
       return { path: name, sideEffects: false, ...place };
     });

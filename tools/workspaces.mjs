@@ -18,8 +18,6 @@ export function workspaces() {
 export function walk(directory) {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) =>
-    entry.isDirectory()
-      ? walk(path.join(directory, entry.name))
-      : [path.join(directory, entry.name)],
+    entry.isDirectory() ? walk(path.join(directory, entry.name)) : [path.join(directory, entry.name)],
   );
 }

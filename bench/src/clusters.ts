@@ -64,7 +64,11 @@ export function clusterOf(nodes: Nodes, title: string): Cluster {
     name: title,
     ports: names.map((name) => nodes.base(name) + 2),
     ready: started.then(() => nodes.serving(...names)),
-    syncs: () => counted(names.map((name) => `http://${nodes.http(name)}`), "quorate_log_syncs_total"),
+    syncs: () =>
+      counted(
+        names.map((name) => `http://${nodes.http(name)}`),
+        "quorate_log_syncs_total",
+      ),
   };
 }
 

@@ -9,13 +9,7 @@ const LOCAL = "127.0.0.1:7502,127.0.0.1:7522,127.0.0.1:7542";
 const ZOOKEEPER_PORT = 2181;
 
 /** The protocol that each URL scheme selects. */
-const PROTOCOLS = {
-  http: "etcd",
-  https: "etcd",
-  etcd: "etcd",
-  zookeeper: "zookeeper",
-  chubby: "chubby",
-} as const;
+const PROTOCOLS = { http: "etcd", https: "etcd", etcd: "etcd", zookeeper: "zookeeper", chubby: "chubby" } as const;
 
 export interface Addresses {
   readonly protocol: (typeof PROTOCOLS)[keyof typeof PROTOCOLS];
@@ -60,8 +54,7 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
   });
   const [chroot = "", second] = new Set(parts.flatMap(({ path }) => path ?? []));
   if (second !== undefined) throw new TypeError(`give one chroot, not ${chroot} and ${second}`);
-  if (chroot !== "" && !isValidPath(chroot))
-    throw new TypeError(`the chroot ${chroot} is not a path`);
+  if (chroot !== "" && !isValidPath(chroot)) throw new TypeError(`the chroot ${chroot} is not a path`);
   return { protocol, endpoints, isSecure: scheme === "https", chroot };
 }
 

@@ -65,10 +65,6 @@ test("a leader that only waits for its signal keeps its process running", async 
       setTimeout(() => q.close(), 500).unref();
     }));
     console.log("resigned");`;
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--input-type=module",
-    "-e",
-    program,
-  ]);
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
   assert.equal(stdout, "resigned\n");
 });

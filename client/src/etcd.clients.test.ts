@@ -32,19 +32,13 @@ for (const [server, start] of [
     const q = client();
     const env = { ...process.env, ETCDCTL_API: "3" };
     const command = ["--endpoints", address, "lock", "jobs"];
-    const holder = spawn(etcdProgram("etcdctl"), command, {
-      env,
-      stdio: ["ignore", "pipe", "inherit"],
-    });
+    const holder = spawn(etcdProgram("etcdctl"), command, { env, stdio: ["ignore", "pipe", "inherit"] });
     await once(holder.stdout, "data");
     const signal = AbortSignal.timeout(300);
     const busy = q.lock("jobs", () => assert.fail("etcdctl has the lock"), { signal });
     await assert.rejects(busy, { name: "TimeoutError" });
     const waiting = q.lock("jobs", async () => {
-      const other = spawn(etcdProgram("etcdctl"), command, {
-        env,
-        stdio: ["ignore", "pipe", "inherit"],
-      });
+      const other = spawn(etcdProgram("etcdctl"), command, { env, stdio: ["ignore", "pipe", "inherit"] });
       const isFirst = once(other.stdout, "data").then(() => "etcdctl");
       const later = new Promise((resolve) => setTimeout(resolve, 500, "none"));
       const winner = await Promise.race([isFirst, later]);

@@ -95,11 +95,7 @@ export async function every(
  * Waits for a period that begins after the last run's period.
  * @throws the signal's reason if it aborts.
  */
-async function nextRun(
-  last: LastRun | undefined,
-  periodMs: number,
-  signal: AbortSignal,
-): Promise<LastRun> {
+async function nextRun(last: LastRun | undefined, periodMs: number, signal: AbortSignal): Promise<LastRun> {
   for (;;) {
     signal.throwIfAborted();
     const now = Date.now();
@@ -140,8 +136,5 @@ async function persist<T>({ signal }: Lock, call: () => Promise<T>): Promise<T> 
 function parse(key: string, text: string | undefined): LastRun | undefined {
   if (text === undefined) return undefined;
   if (/^\{"due":\d+,"missed":\d+,"hasEnded":(true|false)\}$/.test(text)) return JSON.parse(text);
-  throw new QuorateError(
-    "refused",
-    `${key} does not contain the record of a scheduled run: delete it`,
-  );
+  throw new QuorateError("refused", `${key} does not contain the record of a scheduled run: delete it`);
 }

@@ -22,13 +22,11 @@ export function textOf(bytes: Uint8Array): string {
 /** @throws TypeError if the value is neither a string nor a Uint8Array. */
 export function bytesOfValue(value: string | Uint8Array): Uint8Array {
   const bytes = typeof value === "string" ? Buffer.from(value) : value;
-  if (!(bytes instanceof Uint8Array))
-    throw new TypeError("a value must be a string or a Uint8Array");
+  if (!(bytes instanceof Uint8Array)) throw new TypeError("a value must be a string or a Uint8Array");
   return bytes;
 }
 
 /** @throws TypeError for an empty key */
 export function checkKey(key: string): void {
-  if (typeof key !== "string" || key === "")
-    throw new TypeError("a key must be a non-empty string");
+  if (typeof key !== "string" || key === "") throw new TypeError("a key must be a non-empty string");
 }

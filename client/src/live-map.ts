@@ -38,12 +38,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
    * @throws QuorateError `closed` if the client is closed before
    * @internal
    */
-  static async open(
-    service: Service,
-    prefix: string,
-    onChange: OnChange,
-    closing: AbortSignal,
-  ): Promise<LiveMap> {
+  static async open(service: Service, prefix: string, onChange: OnChange, closing: AbortSignal): Promise<LiveMap> {
     const live = new LiveMap(prefix, onChange, closing);
     const news = service.follow(prefix, live.signal);
     const { value: first } = await news.next();

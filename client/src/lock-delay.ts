@@ -16,11 +16,7 @@ const POLL_MS = 100;
 const MARKER = /\/quorate-lock-(?:shared-)?(\d+)-running$/;
 
 /** Resolves when no earlier holder can be working, or when the signal of the request aborts. */
-export async function awaitMarkers(
-  service: Service,
-  request: LockRequest,
-  place: HeldLock,
-): Promise<void> {
+export async function awaitMarkers(service: Service, request: LockRequest, place: HeldLock): Promise<void> {
   const { name, isShared, ifFree, delay, signal } = request;
   const isEarlier = ({ key }: { readonly key: string }): boolean => {
     return Number(MARKER.exec(key)?.[1]) < place.token && waitsFor(isShared, key);

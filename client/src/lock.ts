@@ -84,9 +84,7 @@ export interface Lock {
 }
 
 /** The result of `tryLock`. If the lock was acquired, `value` is what the work returned. */
-export type Tried<T> =
-  | { readonly isAcquired: true; readonly value: T }
-  | { readonly isAcquired: false };
+export type Tried<T> = { readonly isAcquired: true; readonly value: T } | { readonly isAcquired: false };
 
 export type Work<T> = (lock: Lock) => T | Promise<T>;
 
@@ -123,12 +121,7 @@ export function isStillHeld(lock: Lock): boolean {
  * Waits for the lock, runs `work` and releases the lock.
  * @throws QuorateError `lost` if the lock was lost before the work was done, even if `work` itself has not failed
  */
-export async function withLock<T>(
-  locking: Locking,
-  name: string,
-  work: Work<T>,
-  options: LockOptions,
-): Promise<T> {
+export async function withLock<T>(locking: Locking, name: string, work: Work<T>, options: LockOptions): Promise<T> {
   return (await Holder.acquire(locking, name, options)).run(work);
 }
 
@@ -148,20 +141,13 @@ export class Holder {
   private timer: NodeJS.Timeout | undefined;
 
   /** Waits for the lock. The caller must {@link run} or {@link release} the result. */
-  static async acquire(
-    locking: Locking,
-    name: string,
-    options: LockOptions,
-    ifFree: boolean = false,
-  ): Promise<Holder> {
+  static async acquire(locking: Locking, name: string, options: LockOptions, ifFree: boolean = false): Promise<Holder> {
     const { ttl = TTL_SECONDS, delay = 0, shared: isShared = false } = options;
     const { value = locking.defaultValue } = options;
     checkKey(name);
     checkTtl(ttl);
     if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
-      throw new RangeError(
-        `the lock-delay must be a whole number of seconds up to ${MOST_DELAY_SECONDS}`,
-      );
+      throw new RangeError(`the lock-delay must be a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
     }
     const { signal, detach } = anyOf(locking.stop, options.signal);
     const holder = new Holder(locking, { name, value, delay, isShared, ifFree, signal });
@@ -177,11 +163,7 @@ export class Holder {
   }
 
   /** Like {@link acquire}, but returns undefined instead of waiting if the lock is busy. */
-  static async tryAcquire(
-    locking: Locking,
-    name: string,
-    options: LockOptions,
-  ): Promise<Holder | undefined> {
+  static async tryAcquire(locking: Locking, name: string, options: LockOptions): Promise<Holder | undefined> {
     try {
       return await Holder.acquire(locking, name, options, true);
     } catch (error) {
@@ -230,8 +212,7 @@ export class Holder {
     const place = await orAborted((await this.open(ttl, 0)).acquire(request), signal);
     if (service.hasLockDelay) return place;
     await orAborted(awaitMarkers(service, request, place), signal);
-    if (delay > 0)
-      await orAborted(putMarker(service, await this.open(ttl, delay), request, place), signal);
+    if (delay > 0) await orAborted(putMarker(service, await this.open(ttl, delay), request, place), signal);
     return place;
   }
 

@@ -4,12 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import {
-  startLockNode,
-  startNode,
-  startProxy,
-  startZooKeeperNode,
-} from "./suites/servers.fixture.ts";
+import { startLockNode, startNode, startProxy, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
   ["etcd", startNode],

@@ -34,8 +34,7 @@ export function isData({ key }: { readonly key: string }): boolean {
 
 /** @throws TypeError if the key's name is reserved for locks, because reads would omit it. */
 export function checkDataKey(key: string): void {
-  if (!isData({ key }))
-    throw new TypeError(`${key}: names that begin with quorate-lock- are reserved for locks`);
+  if (!isData({ key })) throw new TypeError(`${key}: names that begin with quorate-lock- are reserved for locks`);
 }
 
 /** Whether a request has to wait for an earlier key in the queue. It does unless both are in shared mode. */

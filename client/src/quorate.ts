@@ -12,33 +12,11 @@ import { every, type EveryOptions, type Run } from "./every.ts";
 import type { Entry, Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { LiveMap, type OnChange } from "./live-map.ts";
-import {
-  Holder,
-  type Lock,
-  type Locking,
-  type LockOptions,
-  processName,
-  type Tried,
-  withLock,
-} from "./lock.ts";
+import { Holder, type Lock, type Locking, type LockOptions, processName, type Tried, withLock } from "./lock.ts";
 import { checkDataKey, isData } from "./queue.ts";
-import {
-  discover,
-  type Discovery,
-  register,
-  type RegisterOptions,
-  type Registration,
-} from "./registry.ts";
+import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
 import { type SemaphoreOptions, withPermit } from "./semaphore.ts";
-import type {
-  Batch,
-  Change,
-  ClusterMember,
-  Lease,
-  LockStatus,
-  Service,
-  Session,
-} from "./service.ts";
+import type { Batch, Change, ClusterMember, Lease, LockStatus, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
 import { anyOf, atMost } from "./signals.ts";
 import { Spans } from "./spans.ts";
@@ -87,10 +65,7 @@ const TIMEOUT_MS = 10_000;
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
  */
-export function connect(
-  addresses?: string | readonly string[],
-  options: ConnectOptions = {},
-): Quorate {
+export function connect(addresses?: string | readonly string[], options: ConnectOptions = {}): Quorate {
   const { timeoutMs = TIMEOUT_MS } = options;
   const cluster = readAddresses(addresses);
   return new Quorate(serviceAt(cluster, { ...options, timeoutMs }), timeoutMs, cluster);
@@ -100,11 +75,7 @@ export function connect(
  * Creates the same client as {@link connect} does for etcd's API, but on connections that `dial` opens. The simulator
  * uses it to run the production client on a simulated network.
  */
-export function connectThrough(
-  dial: Dial,
-  endpoints: readonly string[],
-  timeoutMs: number = TIMEOUT_MS,
-): Quorate {
+export function connectThrough(dial: Dial, endpoints: readonly string[], timeoutMs: number = TIMEOUT_MS): Quorate {
   const anonymous = { tls: undefined, user: undefined, password: undefined };
   return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs);
 }
@@ -217,10 +188,7 @@ export class Quorate {
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */
-  async watch(
-    keys: Keys,
-    { after, signal }: WatchOptions = {},
-  ): Promise<AsyncIterableIterator<Change>> {
+  async watch(keys: Keys, { after, signal }: WatchOptions = {}): Promise<AsyncIterableIterator<Change>> {
     const { signal: closing } = this.closing;
     const stop = signal === undefined ? closing : AbortSignal.any([closing, signal]);
     const batches = this.service.watch(keys, { after, signal: stop });
@@ -236,9 +204,7 @@ export class Quorate {
    * limits.get("rate"); // the latest value of limits/rate
    */
   live(prefix: string, onChange: OnChange = () => {}): Promise<LiveMap> {
-    return this.spans.request("live", () =>
-      LiveMap.open(this.service, prefix, onChange, this.closing.signal),
-    );
+    return this.spans.request("live", () => LiveMap.open(this.service, prefix, onChange, this.closing.signal));
   }
 
   /**
@@ -280,11 +246,7 @@ export class Quorate {
    * @example
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
-  lock<T>(
-    name: string,
-    work: (lock: Lock) => T | Promise<T>,
-    options: LockOptions = {},
-  ): Promise<T> {
+  lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
     return this.hold(undefined, (locking) =>
       this.spans.lock("lock", name, work, (held) => withLock(locking, name, held, options)),
     );
@@ -296,11 +258,7 @@ export class Quorate {
    * @example
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
-  tryLock<T>(
-    name: string,
-    work: (lock: Lock) => T | Promise<T>,
-    options: LockOptions = {},
-  ): Promise<Tried<T>> {
+  tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<Tried<T>> {
     return this.hold(undefined, (locking) =>
       this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
         const holder = await Holder.tryAcquire(locking, name, options);
@@ -332,9 +290,7 @@ export class Quorate {
     options: SemaphoreOptions = {},
   ): Promise<T> {
     return this.hold(undefined, (locking) =>
-      this.spans.lock("semaphore", name, work, (held) =>
-        withPermit(locking, name, permits, held, options),
-      ),
+      this.spans.lock("semaphore", name, work, (held) => withPermit(locking, name, permits, held, options)),
     );
   }
 
@@ -351,14 +307,8 @@ export class Quorate {
    *   while (!signal.aborted) await sendNextMail();
    * });
    */
-  lead<T>(
-    name: string,
-    work: (leader: Lock) => T | Promise<T>,
-    options: LockOptions = {},
-  ): Promise<T> {
-    return this.hold(options.signal, (locking) =>
-      lead(locking, name, this.spans.term(work), options),
-    );
+  lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    return this.hold(options.signal, (locking) => lead(locking, name, this.spans.term(work), options));
   }
 
   /**
@@ -374,15 +324,8 @@ export class Quorate {
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    */
-  every(
-    name: string,
-    periodMs: number,
-    work: (run: Run) => unknown,
-    options: EveryOptions = {},
-  ): Promise<void> {
-    return this.hold(options.signal, (locking) =>
-      every(locking, name, periodMs, this.spans.run(work), options),
-    );
+  every(name: string, periodMs: number, work: (run: Run) => unknown, options: EveryOptions = {}): Promise<void> {
+    return this.hold(options.signal, (locking) => every(locking, name, periodMs, this.spans.run(work), options));
   }
 
   /**
@@ -406,10 +349,7 @@ export class Quorate {
    * const web = await q.discover("web");
    * await fetch(`http://${web.addresses[0]}/`);
    */
-  discover(
-    name: string,
-    onChange: (addresses: readonly string[]) => void = () => {},
-  ): Promise<Discovery> {
+  discover(name: string, onChange: (addresses: readonly string[]) => void = () => {}): Promise<Discovery> {
     return discover(this, name, onChange);
   }
 
@@ -472,10 +412,7 @@ export class Quorate {
     return entries.filter(isData);
   }
 
-  private hold<T>(
-    signal: AbortSignal | undefined,
-    use: (locking: Locking) => Promise<T>,
-  ): Promise<T> {
+  private hold<T>(signal: AbortSignal | undefined, use: (locking: Locking) => Promise<T>): Promise<T> {
     const { signal: stop, detach } = anyOf(this.closing.signal, signal);
     // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
     setMaxListeners(0, stop);

@@ -47,11 +47,7 @@ export async function withPermit<T>(
 }
 
 /** Waits for all the locks at once, and keeps whichever is granted first. */
-async function firstOf(
-  locking: Locking,
-  names: readonly string[],
-  options: LockOptions,
-): Promise<Holder> {
+async function firstOf(locking: Locking, names: readonly string[], options: LockOptions): Promise<Holder> {
   const attempts = names.map((name) => {
     const stop = new AbortController();
     return { stop, holder: Holder.acquire(locking, name, { ...options, signal: stop.signal }) };
@@ -64,9 +60,7 @@ async function firstOf(
   } finally {
     for (const { stop } of attempts) stop.abort();
     // Withdraw the other attempts before returning, so that the next client in the queue finds those permits free.
-    const releases = attempts.map(
-      async ({ holder }) => (await holder) === first || (await holder).release(),
-    );
+    const releases = attempts.map(async ({ holder }) => (await holder) === first || (await holder).release());
     await Promise.allSettled(releases);
   }
 }

@@ -136,11 +136,7 @@ export interface LockStatus {
    * The current holders. `id` is the holder's key in the queue, or its session on Chubby. During a lock-delay on
    * Chubby, the list is empty.
    */
-  readonly holders: readonly {
-    readonly id: string;
-    readonly token: number;
-    readonly value: string;
-  }[];
+  readonly holders: readonly { readonly id: string; readonly token: number; readonly value: string }[];
   /** Number of clients that are waiting for the lock. */
   readonly waiting: number;
 }

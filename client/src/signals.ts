@@ -38,7 +38,5 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
 /** Waits for a promise for at most `ms`. */
 export async function atMost(ms: number, promise: Promise<void>): Promise<void> {
   const waiting = new AbortController();
-  await Promise.race([promise, pause(ms, { signal: waiting.signal })]).finally(() =>
-    waiting.abort(),
-  );
+  await Promise.race([promise, pause(ms, { signal: waiting.signal })]).finally(() => waiting.abort());
 }

@@ -51,10 +51,7 @@ export class Spans {
 
   /** Wraps a leader's work, so that each term of office is a span. The wait for an election is not traced. */
   term<T>(work: Work<Lock, T>): Work<Lock, T> {
-    return (lock) =>
-      this.isOn
-        ? traced("quorate.lead", {}, async (span) => work(this.held(lock, span)))
-        : work(lock);
+    return (lock) => (this.isOn ? traced("quorate.lead", {}, async (span) => work(this.held(lock, span))) : work(lock));
   }
 
   /** Wraps a scheduled job. Each run starts a new trace, because one trace for all runs would grow without end. */
@@ -62,9 +59,7 @@ export class Spans {
     return (run) => {
       if (!this.isOn) return work(run);
       const attributes = { "quorate.job.due": run.due, "quorate.job.missed": run.missed };
-      return traced("quorate.every", { isRoot: true, attributes }, async (span) =>
-        work(this.held(run, span)),
-      );
+      return traced("quorate.every", { isRoot: true, attributes }, async (span) => work(this.held(run, span)));
     };
   }
 
@@ -91,8 +86,5 @@ export class Spans {
 function attributesOf({ protocol, endpoints }: Addresses): Attributes {
   // A call may go to any of the endpoints, so we can name the server only if there is just one.
   const server = endpoints.length === 1 ? parseAddress(endpoints[0]!) : undefined;
-  return {
-    "db.system.name": protocol,
-    ...(server && { "server.address": server.host, "server.port": server.port }),
-  };
+  return { "db.system.name": protocol, ...(server && { "server.address": server.host, "server.port": server.port }) };
 }

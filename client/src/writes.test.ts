@@ -15,9 +15,7 @@ test("without snapshots, two reads of a key at the same time do not hide a chang
   };
   const commit = ({ conditions = [] }: Commit): Promise<Committed> => {
     const holds = conditions.every((condition) => condition.revision === revision);
-    return Promise.resolve(
-      holds ? { type: "committed", revision, deleted: 0 } : { type: "conflict" },
-    );
+    return Promise.resolve(holds ? { type: "committed", revision, deleted: 0 } : { type: "conflict" });
   };
   // A stub with only the members of `Service` that a transaction uses.
   const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Service);
@@ -31,9 +29,7 @@ test("a transaction is retried after a slow attempt, and gives up after five", a
   let conflicts = 1;
   const commit = (): Promise<Committed> => {
     now += 60_000;
-    return Promise.resolve(
-      conflicts-- > 0 ? { type: "conflict" } : { type: "committed", revision: 1, deleted: 0 },
-    );
+    return Promise.resolve(conflicts-- > 0 ? { type: "conflict" } : { type: "committed", revision: 1, deleted: 0 });
   };
   const writes = new Writes({ hasSnapshots: false, commit } as unknown as Service);
   const work = t.mock.fn((tx: Transaction) => tx.put("a", "1"));

@@ -22,13 +22,8 @@ function element(tag, properties, ...children) {
 
 async function call(method, path, body) {
   const headers = { "Content-Type": "application/json" };
-  const response = await fetch(path, {
-    method,
-    headers,
-    ...(body && { body: JSON.stringify(body) }),
-  });
-  if (!response.ok)
-    throw new Error(response.status === 401 ? "wrong name or password" : response.statusText);
+  const response = await fetch(path, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+  if (!response.ok) throw new Error(response.status === 401 ? "wrong name or password" : response.statusText);
   return response.json();
 }
 
@@ -57,11 +52,7 @@ function openEditor({ user, access }) {
   let isConnected = false;
   const showStatus = () => {
     const connected = provider.hasUnsyncedChanges ? "Saving…" : "Saved";
-    $("#status").textContent = isConnected
-      ? access === "write"
-        ? connected
-        : "Read only"
-      : "Offline";
+    $("#status").textContent = isConnected ? (access === "write" ? connected : "Read only") : "Offline";
   };
   provider.on("unsyncedChanges", showStatus).on("status", ({ status }) => {
     isConnected = status === "connected";
@@ -86,16 +77,9 @@ async function showNotes() {
   const found = await call("GET", `/api/notes?${new URLSearchParams({ words })}`);
   if (words !== $("#words").value) return;
   showList($("#notes"), found, ({ note: name, title, excerpt }) => {
-    const parts = excerpt
-      .split(/[«»]/)
-      .map((part, at) => (at % 2 ? element("mark", {}, part) : part));
+    const parts = excerpt.split(/[«»]/).map((part, at) => (at % 2 ? element("mark", {}, part) : part));
     const link = { href: `?${new URLSearchParams({ note: name })}`, ariaCurrent: name === note };
-    return element(
-      "a",
-      link,
-      element("b", {}, title || "Untitled"),
-      element("small", {}, ...parts),
-    );
+    return element("a", link, element("b", {}, title || "Untitled"), element("small", {}, ...parts));
   });
 }
 
@@ -105,12 +89,7 @@ async function showHistory() {
     const time = new Date(timeMs).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
     const details = [label && time, authors.join(", ")].filter(Boolean).join(" · ");
     const show = action(() => showVersion(timeMs, label || time));
-    return element(
-      "button",
-      { onclick: show },
-      element("b", {}, label || time),
-      element("small", {}, details),
-    );
+    return element("button", { onclick: show }, element("b", {}, label || time), element("small", {}, details));
   });
 }
 

@@ -10,14 +10,7 @@ import { Documents, postgresHooks } from "quorate/node";
 import { index, search } from "./search.mjs";
 import { addUser, logIn, logOut, userOf } from "./users.mjs";
 
-const {
-  DATABASE_URL,
-  HOST = "127.0.0.1",
-  PORT = "3000",
-  NAME = "n1",
-  CLUSTER,
-  DISKLESS,
-} = process.env;
+const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER, DISKLESS } = process.env;
 
 const db = new pg.Pool({ connectionString: DATABASE_URL }).on("error", console.error);
 await db.query(readFileSync("schema.sql", "utf8"));
@@ -25,11 +18,7 @@ await addUser(db, "ann", "ann", "write");
 await addUser(db, "bob", "bob", "write");
 await addUser(db, "guest", "guest", "read");
 
-const heading = {
-  type: "heading",
-  attrs: { level: 1 },
-  content: [{ type: "text", text: "Untitled" }],
-};
+const heading = { type: "heading", attrs: { level: 1 }, content: [{ type: "text", text: "Untitled" }] };
 const template = { default: { type: "doc", content: [heading, { type: "paragraph" }] } };
 const notes = postgresHooks(db, { table: "notes" });
 
@@ -66,9 +55,7 @@ app.delete("/api/login", async (_request, response) => {
   await documents.revoke(response.locals.grant.user);
   response.json({});
 });
-app.get("/api/notes", async ({ query }, response) =>
-  response.json(await search(db, query.words ?? "")),
-);
+app.get("/api/notes", async ({ query }, response) => response.json(await search(db, query.words ?? "")));
 app.post("/api/keep", async ({ body }, response) => {
   await documents.keep(body.note, body.label);
   response.json({});
@@ -80,9 +67,7 @@ app.post("/api/restore", async ({ body }, response) => {
 
 const server = createServer(app);
 documents.mount(server);
-server.listen(Number(PORT), HOST, () =>
-  console.log(`open http://${HOST}:${server.address().port}`),
-);
+server.listen(Number(PORT), HOST, () => console.log(`open http://${HOST}:${server.address().port}`));
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.once(signal, () => void documents.stop().then(() => process.exit()));
 }

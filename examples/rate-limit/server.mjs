@@ -6,12 +6,7 @@ import { Mesh } from "quorate/mesh";
 
 import { MeshStore } from "./mesh-store.mjs";
 
-const {
-  HOST = "127.0.0.1",
-  PORT = "3000",
-  MESH_PORT = "7946",
-  SEEDS = "127.0.0.1:7946",
-} = process.env;
+const { HOST = "127.0.0.1", PORT = "3000", MESH_PORT = "7946", SEEDS = "127.0.0.1:7946" } = process.env;
 const { LIMIT = "10", WINDOW_MS = "60000", MESH_SECRET } = process.env;
 
 const mesh = await Mesh.join({

@@ -27,9 +27,7 @@ async function answer(request, response) {
   try {
     const { sql, args } = await json(request);
     const result =
-      request.url === "/execute"
-        ? await replica.execute({ sql, args })
-        : await replica.read((db) => db.all(sql, args));
+      request.url === "/execute" ? await replica.execute({ sql, args }) : await replica.read((db) => db.all(sql, args));
     response.end(JSON.stringify(result));
   } catch (error) {
     // Only errors of the cluster have an outcome. If it is "unknown", the command may still be applied.

@@ -46,9 +46,7 @@ function showLine(line) {
 }
 
 function showLeader() {
-  find("#status").textContent = replica.leader
-    ? `Tab ${replica.leader} is the leader.`
-    : "Waiting for the other tabs.";
+  find("#status").textContent = replica.leader ? `Tab ${replica.leader} is the leader.` : "Waiting for the other tabs.";
 }
 
 replica.on("applied", ({ command }) => showLine(command));

@@ -10,8 +10,5 @@ test("the oldest key is removed first, and setting an existing key removes none"
   latest.set("b", 3);
   assert.deepEqual([latest.get("a"), latest.get("b")], [1, 3]);
   latest.set("c", 4);
-  assert.deepEqual(
-    [latest.has("a"), latest.get("b"), latest.get("c"), latest.size],
-    [false, 3, 4, 2],
-  );
+  assert.deepEqual([latest.has("a"), latest.get("b"), latest.get("c"), latest.size], [false, 3, 4, 2]);
 });

@@ -369,10 +369,7 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
  * const message = union({ ping: [1, { round: uint }], bye: [2, {}] });
  */
 export function union<T extends { readonly type: string }>(members: {
-  readonly [K in T["type"]]: readonly [
-    tag: number,
-    fields: Fields<Omit<Extract<T, { readonly type: K }>, "type">>,
-  ];
+  readonly [K in T["type"]]: readonly [tag: number, fields: Fields<Omit<Extract<T, { readonly type: K }>, "type">>];
 }): Codec<T> {
   interface Member {
     readonly tag: number;

@@ -24,12 +24,7 @@ for (let slice = 1; slice < SLICES; slice++) {
  *
  * @param seed - The checksum of the preceding bytes.
  */
-export function crc32c(
-  bytes: Uint8Array,
-  start: number = 0,
-  end: number = bytes.length,
-  seed: number = 0,
-): number {
+export function crc32c(bytes: Uint8Array, start: number = 0, end: number = bytes.length, seed: number = 0): number {
   let crc = ~seed;
   let at = start;
   const table = TABLE;

@@ -6,11 +6,7 @@ import { type DiskState, earlierRuns, hasLostData, isSetBack, type Lineage } fro
 const seen: DiskState = { directory: "d", starts: 3, start: "c", position: 70 };
 
 test("a disk that goes on from what was seen is no older copy", () => {
-  assert.equal(
-    isSetBack({ ...seen, position: 50 }, seen),
-    false,
-    "another connection of this start",
-  );
+  assert.equal(isSetBack({ ...seen, position: 50 }, seen), false, "another connection of this start");
   assert.equal(isSetBack({ ...seen, starts: 4, start: "d" }, seen), false);
   assert.equal(isSetBack({ ...seen, starts: 9, start: "i", position: 99 }, seen), false);
 });

@@ -176,8 +176,5 @@ test("parts can be nested, with one wrapper per level", () => {
     ["send", "b", { part: "m!" }],
     ["persist", { part: "r!" }],
   ]);
-  assert.throws(
-    () => new Embedded<Whole, Part>(recorder, new Inner()).send("b", "m"),
-    /not spoken/,
-  );
+  assert.throws(() => new Embedded<Whole, Part>(recorder, new Inner()).send("b", "m"), /not spoken/);
 });

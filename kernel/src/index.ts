@@ -44,16 +44,7 @@ export { jsonCopy } from "./json-copy.ts";
 export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
 export { PendingMap } from "./pending-map.ts";
-export type {
-  Checkpoint,
-  Context,
-  NodeId,
-  Position,
-  Process,
-  RequestId,
-  VocabularyOf,
-  Vocabulary,
-} from "./process.ts";
+export type { Checkpoint, Context, NodeId, Position, Process, RequestId, VocabularyOf, Vocabulary } from "./process.ts";
 export { Random } from "./random.ts";
 export { copy, fingerprint, freeze, shortFingerprint } from "./structure.ts";
 export {

@@ -97,11 +97,7 @@ export class InvariantChecker<P> {
     if (this.recovered === undefined || this.ofMessages.length === 0) return undefined;
     const recovered = this.recovered(node);
     for (const invariant of this.ofMessages) {
-      const text = synchronous(
-        invariant.checkMessage!(node, message, recovered),
-        invariant,
-        "checkMessage",
-      );
+      const text = synchronous(invariant.checkMessage!(node, message, recovered), invariant, "checkMessage");
       if (text !== undefined) return { invariant: invariant.name, text };
     }
     return undefined;

@@ -15,14 +15,12 @@ export function jsonCopy<T>(value: T, path: readonly string[]): T {
 }
 
 function copyAt(value: unknown, path: (string | number)[]): unknown {
-  if (path.length > MAX_DEPTH)
-    throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
+  if (path.length > MAX_DEPTH) throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return value;
   if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path));
   if (!isPlain(value)) {
-    const what =
-      value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
+    const what = value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
     throw new TypeError(`${path.join(".")} is ${what}, which JSON does not preserve`);
   }
   // A plain loop, because every command of an application passes through here.

@@ -41,11 +41,7 @@ export interface Vocabulary {
 
 /** A complete vocabulary, in which the types missing in `V` are `never`. */
 export type VocabularyOf<V extends Partial<Vocabulary>> = {
-  [Word in keyof Vocabulary]: Word extends keyof V
-    ? V[Word] extends Vocabulary[Word]
-      ? V[Word]
-      : never
-    : never;
+  [Word in keyof Vocabulary]: Word extends keyof V ? (V[Word] extends Vocabulary[Word] ? V[Word] : never) : never;
 };
 
 /** The records of a checkpoint. */

@@ -110,10 +110,7 @@ class SimulatedWorld implements Cluster {
 }
 
 function simulator(seed: number, conditions: Conditions): Driver {
-  return {
-    holdsDisk: true,
-    open: async (nodes, create) => new SimulatedWorld(seed, conditions, nodes, create),
-  };
+  return { holdsDisk: true, open: async (nodes, create) => new SimulatedWorld(seed, conditions, nodes, create) };
 }
 
 /**

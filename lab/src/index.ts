@@ -9,23 +9,8 @@ export { type Intervention, readToken, token } from "./run/intervention.ts";
 export { randomOf } from "./run/clients.ts";
 export { RunDigest } from "./run/digest.ts";
 export { BUDGET } from "./run/plan.ts";
-export {
-  type Finding,
-  type Outcome,
-  Play,
-  play,
-  type PlayOptions,
-  type Spectator,
-} from "./run/play.ts";
-export {
-  decodeRun,
-  encodeRun,
-  LISTED,
-  type Run,
-  RunError,
-  settingsOf,
-  subjectOf,
-} from "./run/run.ts";
+export { type Finding, type Outcome, Play, play, type PlayOptions, type Spectator } from "./run/play.ts";
+export { decodeRun, encodeRun, LISTED, type Run, RunError, settingsOf, subjectOf } from "./run/run.ts";
 export { SCENARIOS } from "./run/scenario.ts";
 export { listed, shrink, type Shrunk, type ShrinkOptions } from "./run/shrink.ts";
 export type { Substitute } from "./simulator/disk.ts";

@@ -9,8 +9,7 @@ import type { NodeId } from "@quorate/kernel";
 export const STEP = {
   start: (node: NodeId): string => `${node} starts`,
   crash: (node: NodeId): string => `${node} crashes`,
-  message: (node: NodeId, from: NodeId, message: string): string =>
-    `${node} receives from ${from}: ${message}`,
+  message: (node: NodeId, from: NodeId, message: string): string => `${node} receives from ${from}: ${message}`,
   request: (node: NodeId, request: string): string => `${node}: request ${request}`,
   timer: (node: NodeId, timer: string): string => `${node}: timer ${timer}`,
   sync: (node: NodeId, records: string = ""): string => `${node}: disk synced${records}`,
@@ -20,11 +19,9 @@ export const STEP = {
 
 /** Formats the effects of a step. A `~` marks an eager effect, which does not wait for the disk (K5). */
 export const EFFECT = {
-  send: (to: string, message: string, eager: boolean): string =>
-    `${eager ? "~>" : "->"} ${to}: ${message}`,
+  send: (to: string, message: string, eager: boolean): string => `${eager ? "~>" : "->"} ${to}: ${message}`,
   persist: (record: string): string => `disk ${record}`,
   note: (note: string): string => `note ${note}`,
   output: (output: string, eager: boolean = false): string => `output${eager ? "~" : ""} ${output}`,
-  reply: (response: string, eager: boolean = false): string =>
-    `reply${eager ? "~" : ""} ${response}`,
+  reply: (response: string, eager: boolean = false): string => `reply${eager ? "~" : ""} ${response}`,
 };

@@ -9,17 +9,7 @@
  * (`readonly Subject[]`).
  */
 
-import type {
-  Broken,
-  Codec,
-  Format,
-  Invariant,
-  NodeId,
-  Position,
-  Process,
-  Random,
-  Vocabulary,
-} from "@quorate/kernel";
+import type { Broken, Codec, Format, Invariant, NodeId, Position, Process, Random, Vocabulary } from "@quorate/kernel";
 
 import type { Substitute } from "./simulator/disk.ts";
 
@@ -220,12 +210,7 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
    * @param words - The request as text, if the run gives one: `["send", "n2"]` for `12.ask.n1.5.send.n2`.
    * @throws RunError if the words are not a valid request.
    */
-  ask(
-    op: number,
-    random: Random,
-    node: NodeId,
-    words?: readonly string[],
-  ): V["Request"] | undefined;
+  ask(op: number, random: Random, node: NodeId, words?: readonly string[]): V["Request"] | undefined;
   /**
    * Receives an operation's response, after the step that sent it. It is not called if the client has already timed
    * out.

@@ -44,10 +44,7 @@ function simulated(create: () => Any): void {
   simulation.start("a");
 }
 
-const DISGUISES = [
-  async (): Promise<void> => {},
-  (): Promise<void> => Promise.reject(new Error("later")),
-];
+const DISGUISES = [async (): Promise<void> => {}, (): Promise<void> => Promise.reject(new Error("later"))];
 
 for (const [driver, run] of Object.entries({ "model checker": checked, simulator: simulated })) {
   test(`the ${driver} names a handler that is async or returns a promise`, () => {

@@ -110,11 +110,10 @@ function shows(doc: string, name: string): boolean {
 
 /** The names that a file exports from other files. */
 function linksIn(text: string): readonly { name: string; original: string; from: string }[] {
-  return Array.from(text.matchAll(/^export (?:type )?\{([^}]*)\} from "(.+)"/gm)).flatMap(
-    ([, list, from]) =>
-      Array.from(list!.matchAll(/(?:type )?(\w+)(?: as (\w+))?/g), ([, original, alias]) => {
-        return { name: alias ?? original!, original: original!, from: from! };
-      }),
+  return Array.from(text.matchAll(/^export (?:type )?\{([^}]*)\} from "(.+)"/gm)).flatMap(([, list, from]) =>
+    Array.from(list!.matchAll(/(?:type )?(\w+)(?: as (\w+))?/g), ([, original, alias]) => {
+      return { name: alias ?? original!, original: original!, from: from! };
+    }),
   );
 }
 

@@ -37,12 +37,7 @@ export {
   Simulation,
   type SimulationOptions,
 } from "@quorate/lab";
-export {
-  check,
-  type CheckOptions,
-  type Verdict as CheckVerdict,
-  type Model,
-} from "@quorate/lab/checker";
+export { check, type CheckOptions, type Verdict as CheckVerdict, type Model } from "@quorate/lab/checker";
 export {
   type Call,
   HistoryError,

@@ -5,21 +5,8 @@ import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
 
-import {
-  ClockError,
-  compareHybrid,
-  DottedSet,
-  HybridClock,
-  noDisk,
-  VersionVector,
-} from "./clocks.ts";
-import {
-  execute,
-  JsonStateMachine,
-  Raft,
-  raftDefaults,
-  Replica as LogReplica,
-} from "./consensus/index.ts";
+import { ClockError, compareHybrid, DottedSet, HybridClock, noDisk, VersionVector } from "./clocks.ts";
+import { execute, JsonStateMachine, Raft, raftDefaults, Replica as LogReplica } from "./consensus/index.ts";
 import {
   counter,
   CrdtError,
@@ -46,9 +33,7 @@ import { Simulation } from "./lab.ts";
 
 function orders<T>(items: readonly T[]): T[][] {
   if (items.length === 0) return [[]];
-  return items.flatMap((item, i) =>
-    orders(items.toSpliced(i, 1)).map((rest) => rest.concat([item])),
-  );
+  return items.flatMap((item, i) => orders(items.toSpliced(i, 1)).map((rest) => rest.concat([item])));
 }
 
 test("a counter of zero equals a missing one, and equal vectors are not concurrent", () => {
@@ -103,10 +88,7 @@ test("news arrives through a third replica, and equal versions have equal values
     }
     assert.equal(first!.version.compare(last!.version), "equal");
     for (const { value } of [first!, relay!, last!]) {
-      assert.deepEqual(
-        JSON.stringify([value.stock, [...value.tags], value.title]),
-        '[{"pens":3},["a","b","c"],"c"]',
-      );
+      assert.deepEqual(JSON.stringify([value.stock, [...value.tags], value.title]), '[{"pens":3},["a","b","c"],"c"]');
     }
   }
 });
@@ -116,11 +98,7 @@ test("counters in a map equal a plain sum, also with negative shares, from delta
   const replicas = ["a", "b", "c"].map((name) => new Replica(mapOf(counter), name));
   const sums = [0, 0];
   const deltas = Array.from({ length: 200 }, () => {
-    const [replica, key, amount] = [
-      replicas[random.below(3)]!,
-      random.below(2),
-      1 + random.below(9),
-    ];
+    const [replica, key, amount] = [replicas[random.below(3)]!, random.below(2), 1 + random.below(9)];
     const isUp = random.chance(1, 3);
     sums[key]! += isUp ? amount : -amount;
     replica.mutate((all) => all.at(String(key))[isUp ? "increment" : "decrement"](amount));
@@ -207,10 +185,7 @@ test("an old version ignores later edits, and undoing everything restores it", (
   text.insert(2, "new");
   text.delete(0, 4);
   const old = docAt(doc, version, 2).root("t", SharedText);
-  assert.deepEqual(
-    [old.toString(), old.length, old.toDelta()],
-    ["start", 5, [{ insert: "start" }]],
-  );
+  assert.deepEqual([old.toString(), old.length, old.toDelta()], ["start", 5, [{ insert: "start" }]]);
   while (history.undo());
   assert.deepEqual(text.toDelta(), old.toDelta());
 });
@@ -218,11 +193,9 @@ test("an old version ignores later edits, and undoing everything restores it", (
 test("sides that declared each other failed reunite, and a quick restart shows its new tags", () => {
   const nodes = ["a", "b", "c", "d"];
   let release = "1";
-  const create = (name: string) =>
-    new Serf(serfDefaults(lan({ name, wire: plainWire }), { tags: { release } }));
+  const create = (name: string) => new Serf(serfDefaults(lan({ name, wire: plainWire }), { tags: { release } }));
   const cluster = new Simulation({ seed: 1, nodes, create });
-  const join = (node: string) =>
-    cluster.request(node, { type: "join", addresses: ["a"], replay: false });
+  const join = (node: string) => cluster.request(node, { type: "join", addresses: ["a"], replay: false });
   const view = (node: string) => {
     const members = cluster.process(node)!.memberList();
     return members
@@ -248,8 +221,7 @@ test("sides that declared each other failed reunite, and a quick restart shows i
 
 test("an isolated leader serves no stale read and loses its entry, and the other two keep their leader", () => {
   const nodes = ["a", "b", "c"];
-  const journal = () =>
-    new JsonStateMachine<string[], string, number>([], (all, one) => all.push(one));
+  const journal = () => new JsonStateMachine<string[], string, number>([], (all, one) => all.push(one));
   const create = () => new LogReplica(new Raft(raftDefaults({ voters: nodes })), journal());
   const cluster = new Simulation({ seed: 1, nodes, create });
   cluster.runFor(3000);
@@ -271,9 +243,6 @@ test("an isolated leader serves no stale read and loses its entry, and the other
   cluster.heal();
   cluster.runFor(3000);
   for (const replica of cluster.processes) {
-    assert.deepEqual(
-      [replica.machine.state, replica.leader, replica.log.term],
-      [["majority"], leader, term],
-    );
+    assert.deepEqual([replica.machine.state, replica.leader, replica.log.term], [["majority"], leader, term]);
   }
 });

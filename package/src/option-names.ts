@@ -9,6 +9,5 @@ export function checkOptionNames(options: unknown, known: Readonly<Record<string
   if (typeof options !== "object" || options === null)
     throw new TypeError(`the options must be an object; its properties are: ${names()}`);
   const unknown = Object.keys(options).find((key) => !Object.hasOwn(known, key));
-  if (unknown !== undefined)
-    throw new TypeError(`${unknown} is not an option; the options are: ${names()}`);
+  if (unknown !== undefined) throw new TypeError(`${unknown} is not an option; the options are: ${names()}`);
 }

@@ -3,10 +3,4 @@
  * @module quorate/pg
  */
 
-export {
-  type PgDriver,
-  pgDriver,
-  pgPool,
-  type PrismaExtension,
-  prismaExtension,
-} from "@quorate/transactions/pg";
+export { type PgDriver, pgDriver, pgPool, type PrismaExtension, prismaExtension } from "@quorate/transactions/pg";

@@ -61,26 +61,15 @@ export default {
     logo: { src: `/${ICON}`, alt: "" },
     nav: [
       { text: "Which protocol?", link: "/start/which-protocol" },
-      {
-        text: "Protocols",
-        link: "/protocols/raft",
-        activeMatch: "^/protocols/",
-      },
-      {
-        text: "Guides",
-        link: "/guides/distributed-lock",
-        activeMatch: "^/(guides|source/client)/",
-      },
+      { text: "Protocols", link: "/protocols/raft", activeMatch: "^/protocols/" },
+      { text: "Guides", link: "/guides/distributed-lock", activeMatch: "^/(guides|source/client)/" },
       { text: "API", link: "/api/", activeMatch: "^/api/" },
       { text: "Lab", link: "/lab/index.html", target: "_self", noIcon: true },
     ],
     sidebar: sidebar(),
     search: {
       provider: "local",
-      options: {
-        detailedView: false,
-        miniSearch: { searchOptions: { boostDocument: weightOf } },
-      },
+      options: { detailedView: false, miniSearch: { searchOptions: { boostDocument: weightOf } } },
     },
   },
 };

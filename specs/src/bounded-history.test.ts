@@ -14,8 +14,5 @@ test("a bounded history keeps the last items under their numbers", () => {
     }
   }
   assert.equal(tail.hasForgotten(1), true);
-  assert.deepEqual(
-    [tail.at(1), tail.at(101), tail.hasForgotten(101)],
-    [undefined, undefined, false],
-  );
+  assert.deepEqual([tail.at(1), tail.at(101), tail.hasForgotten(101)], [undefined, undefined, false]);
 });

@@ -38,12 +38,7 @@ const LINE = 19;
 const LABEL_GAP = 22;
 
 /** SVG paths for the markers: a circle, a square, a triangle and a diamond, each centred on the current point. */
-const MARKERS = [
-  "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0",
-  "m-4.5-4.5h9v9h-9z",
-  "m0-6l5.5 10h-11z",
-  "m0-6l6 6l-6 6l-6-6z",
-];
+const MARKERS = ["m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0", "m-4.5-4.5h9v9h-9z", "m0-6l5.5 10h-11z", "m0-6l6 6l-6 6l-6-6z"];
 
 const STYLE = `
   svg { font: 13px system-ui, sans-serif; color: #1f2328; }
@@ -72,12 +67,7 @@ export function chart(panels: readonly Panel[], legendLines: number = 0): string
 }
 
 /** Wraps SVG elements in an image that has the charts' background and style classes, for light and dark pages. */
-export function image(
-  title: string,
-  width: number,
-  height: number,
-  body: readonly string[],
-): string {
+export function image(title: string, width: number, height: number, body: readonly string[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">`,
     `<title>${escaped(title)}</title>`,

@@ -65,9 +65,7 @@ function draw(subject: Subject, { title, run, names, shown }: Diagram): string {
   const diagram = new Recorder(Object.values(names));
   let index = -1;
   const dots = shown.map(([node, pattern, above, below]) => {
-    index = events.findIndex(
-      (each, at) => at > index && each.node === node && pattern.test(each.text),
-    );
+    index = events.findIndex((each, at) => at > index && each.node === node && pattern.test(each.text));
     assert.ok(index >= 0, `${node} has no further event that matches ${pattern}`);
     return { dot: { ...events[index]!, pattern }, mark: diagram.event(names[node]!, above, below) };
   });

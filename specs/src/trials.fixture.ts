@@ -25,10 +25,7 @@ export function testInvariants(subject: Subject, usual: number): void {
  *   protocol, such a seed may no longer find its bug. The search then continues from there, and you should update the
  *   seed (`quorate exam NAME --no-shrink` prints them).
  */
-export function testPlantedBugs(
-  subject: Subject,
-  firstSeeds: { readonly [bug: string]: number } = {},
-): void {
+export function testPlantedBugs(subject: Subject, firstSeeds: { readonly [bug: string]: number } = {}): void {
   for (const bug of subject.bugs) {
     test(`exam of ${subject.name}: ${bug.name} (${bug.sentence})`, () => {
       assert.equal(bugProblem(subject, bug, firstSeeds[bug.name]), undefined);

@@ -88,10 +88,7 @@ export async function pathsAt(address: string): Promise<readonly string[]> {
  * Builds an `admits` function for routes that deny access with status 401 or 403. That function also fails if an
  * anonymous client is shown protected data.
  */
-export function byStatus(
-  address: string,
-  authorizations: Partial<Record<Role, string>> = {},
-): RouteSet["admits"] {
+export function byStatus(address: string, authorizations: Partial<Record<Role, string>> = {}): RouteSet["admits"] {
   return async (path, role) => {
     const headers = headersOf(role, authorizations[role]);
     const read = await fetch(`http://${address}${path}`, { headers });

@@ -1,13 +1,6 @@
 /** A certificate authority for tests. It signs X.509 certificates over P-256, with only the fields that TLS checks. */
 
-import {
-  createPublicKey,
-  generateKeyPairSync,
-  type KeyObject,
-  randomBytes,
-  sign,
-  X509Certificate,
-} from "node:crypto";
+import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";
 import net from "node:net";
 
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
@@ -42,10 +35,7 @@ export class Authority {
   /** @param parent - Makes this an intermediate authority. */
   constructor(name: string, parent?: Authority) {
     this.name = distinguished(name);
-    const isAuthority = extension(
-      x509.id_ce_basicConstraints,
-      new x509.BasicConstraints({ cA: true }),
-    );
+    const isAuthority = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }));
     this.pem = (parent ?? this).certify(this.name, this.key, isAuthority, {});
   }
 
@@ -105,10 +95,7 @@ export class Authority {
       subjectPublicKeyInfo: AsnConvert.parse(publicKey, x509.SubjectPublicKeyInfo),
       ...(only && { extensions: new x509.Extensions([only]) }),
     });
-    const signed = {
-      signatureAlgorithm: ECDSA_WITH_SHA256,
-      signatureValue: this.sign(tbsCertificate),
-    };
+    const signed = { signatureAlgorithm: ECDSA_WITH_SHA256, signatureValue: this.sign(tbsCertificate) };
     return pem("CERTIFICATE", new x509.Certificate({ tbsCertificate, ...signed }));
   }
 

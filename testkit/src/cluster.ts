@@ -56,10 +56,7 @@ let turn = 0;
  * Registers a test for the consensus engines. With `--long`, it runs on every engine. Otherwise it runs on one, and
  * successive tests rotate through the engines.
  */
-export function testOnEngines(
-  title: string,
-  body: (engine: EngineName, context: TestContext) => Promise<void>,
-): void {
+export function testOnEngines(title: string, body: (engine: EngineName, context: TestContext) => Promise<void>): void {
   const isLong = process.env["QUORATE_SEEDS"] === undefined;
   const engines = isLong ? ENGINES : [ENGINES[turn++ % ENGINES.length]!];
   for (const engine of engines) void test(`on ${engine}, ${title}`, (t) => body(engine, t));
@@ -129,8 +126,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.flagsOf = options.flagsOf;
     this.program = options.program ?? COMMAND;
     // The cast relies on the environment variable naming one of the engines.
-    this.engine =
-      engine ?? (process.env["QUORATE_TEST_ENGINE"] as EngineName | undefined) ?? "raft";
+    this.engine = engine ?? (process.env["QUORATE_TEST_ENGINE"] as EngineName | undefined) ?? "raft";
     const served = services ?? (proxied ? "etcd" : "etcd,serf");
     const consensus = served.includes("etcd") ? ["--consensus", `etcd=${this.engine}`] : [];
     this.flags = [...consensus, "--services", served, ...flags];
@@ -226,10 +222,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   /** Waits until nodes serve under a leader. */
   async serving(...names: readonly NodeName[]): Promise<void> {
     for (const name of names) {
-      await this.process(name).until(
-        `${name} serves`,
-        async () => (await this.status(name)).healthy,
-      );
+      await this.process(name).until(`${name} serves`, async () => (await this.status(name)).healthy);
     }
   }
 
@@ -256,9 +249,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     if (this.security !== undefined) {
       return this.security.get(`https://${http}/status`, STATUS_MS);
     }
-    const response = await fetch(`http://${http}/status`, {
-      signal: AbortSignal.timeout(STATUS_MS),
-    });
+    const response = await fetch(`http://${http}/status`, { signal: AbortSignal.timeout(STATUS_MS) });
     return response.json();
   }
 
@@ -268,15 +259,11 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
       "a majority follows one leader",
       async () => {
         const answers = await Promise.allSettled(this.names.map((name) => this.status(name)));
-        const statuses = answers.flatMap((answer) =>
-          answer.status === "fulfilled" ? [answer.value] : [],
-        );
+        const statuses = answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
         return statuses.find(
           ({ name, group }) =>
             group.role === "leader" &&
-            statuses.filter((each) => each.group.leader === name && each.group.term === group.term)
-              .length *
-              2 >
+            statuses.filter((each) => each.group.leader === name && each.group.term === group.term).length * 2 >
               this.names.length,
         )?.name;
       },
@@ -316,19 +303,13 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
       clockFile: this.clockFiles.get(name),
       namesFile: this.nameTables.get(name)?.file,
       redirects:
-        proxies &&
-        Object.fromEntries(
-          this.others(name).map((to) => [this.peer(to), proxies.address(name, to)]),
-        ),
+        proxies && Object.fromEntries(this.others(name).map((to) => [this.peer(to), proxies.address(name, to)])),
     });
   }
 }
 
 /** Runs a test on a cluster of three serving nodes, and cleans up after it. */
-export function withCluster<T>(
-  options: ClusterOptions,
-  body: (cluster: Cluster) => Promise<T>,
-): Promise<T> {
+export function withCluster<T>(options: ClusterOptions, body: (cluster: Cluster) => Promise<T>): Promise<T> {
   return withServers(new Cluster(options), async (cluster) => {
     if (options.proxied === true) {
       await cluster.network.open((name) => ({ host: cluster.host, port: cluster.base(name) + 1 }));

@@ -134,10 +134,7 @@ export class Hosts {
 
   /** Limits the rate at which each host receives from the others; `{}` removes the limit. Packets queue for up to `delayMs`. */
   throttle({ bitsPerSecond, delayMs = 100 }: Speed): void {
-    const queue =
-      bitsPerSecond === undefined
-        ? "pfifo"
-        : `tbf rate ${bitsPerSecond}bit burst 64k latency ${delayMs}ms`;
+    const queue = bitsPerSecond === undefined ? "pfifo" : `tbf rate ${bitsPerSecond}bit burst 64k latency ${delayMs}ms`;
     for (const host of this.numbers.keys()) {
       execFileSync("tc", `qdisc replace dev ${host}-peers root ${queue}`.split(" "));
     }

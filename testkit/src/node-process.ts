@@ -61,23 +61,17 @@ export class NodeProcess extends Program {
     redirects,
     runner = [],
   }: NodeProcessOptions) {
-    const preload = [
-      clockFile && "wrong-clock.js",
-      redirects && "redirect.js",
-      namesFile && "table-lookup.js",
-    ].flatMap((file) => {
-      return file ? ["--import", new URL(file, import.meta.url).href] : [];
-    });
+    const preload = [clockFile && "wrong-clock.js", redirects && "redirect.js", namesFile && "table-lookup.js"].flatMap(
+      (file) => {
+        return file ? ["--import", new URL(file, import.meta.url).href] : [];
+      },
+    );
     const command = [...runner, process.execPath, ...preload, program, "serve", ...args];
     // The node stops when the IPC channel closes, so it does not outlive a test that is killed.
     super(
       command[0]!,
       command.slice(1),
-      {
-        WRONG_CLOCK_FILE: clockFile,
-        NAME_TABLE_FILE: namesFile,
-        REDIRECTS: JSON.stringify(redirects),
-      },
+      { WRONG_CLOCK_FILE: clockFile, NAME_TABLE_FILE: namesFile, REDIRECTS: JSON.stringify(redirects) },
       { stdio: ["ignore", "ignore", "pipe", "ipc"] },
     );
     this.child.on("message", ({ type, addresses }: Message) => {

@@ -13,9 +13,7 @@ export const NEEDS_SIGNALS: Needs = {
   skip: IS_WINDOWS && "Windows can only kill another process, not send it a signal",
 };
 export const NEEDS_SHELL: Needs = { skip: IS_WINDOWS && "Windows has no POSIX shell" };
-export const NEEDS_SOCKET_FILES: Needs = {
-  skip: IS_WINDOWS && "Windows uses named pipes, which are not files",
-};
+export const NEEDS_SOCKET_FILES: Needs = { skip: IS_WINDOWS && "Windows uses named pipes, which are not files" };
 export const NEEDS_OWN_ADDRESS: Needs = {
   skip: process.platform === "darwin" && "macOS has no loopback address but 127.0.0.1",
 };

@@ -38,12 +38,7 @@ export class Program {
   /** The exit status, or null after a signal. Rejects if the program is not installed. */
   readonly exited: Promise<number | null>;
 
-  constructor(
-    program: string,
-    args: readonly string[],
-    variables: Variables = {},
-    options: ProgramOptions = {},
-  ) {
+  constructor(program: string, args: readonly string[], variables: Variables = {}, options: ProgramOptions = {}) {
     const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
     const env = { ...Object.fromEntries(inherited), ETCDCTL_API: "3", ...variables };
     const child = spawn(program, args, { ...options, env });

@@ -35,11 +35,7 @@ export class TcpProxy {
    *
    * @param there - The simulated link that carries the requests. `back` carries the replies.
    */
-  static async open(
-    target: Address,
-    there: Wire = new Wire(),
-    back: Wire = new Wire(),
-  ): Promise<TcpProxy> {
+  static async open(target: Address, there: Wire = new Wire(), back: Wire = new Wire()): Promise<TcpProxy> {
     const proxy = new TcpProxy(target, there, back);
     await once(proxy.listener.listen(0, "127.0.0.1"), "listening");
     return proxy;
@@ -139,12 +135,7 @@ export class TcpProxy {
   }
 
   /** Forwards bytes with back-pressure, and then the end of the connection. */
-  private forward(
-    from: Socket,
-    to: Socket,
-    wire: Wire,
-    intercepts: (bytes: Buffer) => boolean,
-  ): void {
+  private forward(from: Socket, to: Socket, wire: Wire, intercepts: (bytes: Buffer) => boolean): void {
     this.sockets.add(from);
     /** The deferred close of the connection, which has to wait until its last bytes have been forwarded. */
     let end: (() => void) | undefined;

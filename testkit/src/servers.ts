@@ -88,10 +88,7 @@ export class Servers<Name extends string | number, Process extends Program = Pro
     const log = fs.openSync(this.logFile(name), "a");
     try {
       const [program, ...args] = command;
-      return new Program(program!, args, variables, {
-        cwd: this.directory,
-        stdio: ["ignore", log, log],
-      });
+      return new Program(program!, args, variables, { cwd: this.directory, stdio: ["ignore", log, log] });
     } finally {
       fs.closeSync(log);
     }

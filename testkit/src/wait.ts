@@ -55,11 +55,7 @@ export async function until<T>(
 }
 
 /** Waits for a promise, and throws an error that names `what` if it has not settled by the deadline. */
-export async function within<T>(
-  what: string,
-  promise: Promise<T>,
-  deadlineMs: number = DEADLINE_MS,
-): Promise<T> {
+export async function within<T>(what: string, promise: Promise<T>, deadlineMs: number = DEADLINE_MS): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`not within ${deadlineMs} ms: ${what}`)), deadlineMs);

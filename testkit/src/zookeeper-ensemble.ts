@@ -221,14 +221,9 @@ export class Ensemble extends Servers<number> {
 }
 
 /** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
-function commandOf(
-  apache: EnsembleOptions["apache"],
-  quorate: string,
-  jvmFlags: readonly string[],
-): readonly string[] {
+function commandOf(apache: EnsembleOptions["apache"], quorate: string, jvmFlags: readonly string[]): readonly string[] {
   if (apache === undefined) return [process.execPath, quorate, "zookeeper"];
-  const jars =
-    apache === "3.8" ? [`${DEBIAN_JARS}/*`] : [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS];
+  const jars = apache === "3.8" ? [`${DEBIAN_JARS}/*`] : [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS];
   return ["java", ...jvmFlags, "-cp", jars.join(":"), APACHE_MAIN];
 }
 

@@ -23,7 +23,5 @@ module.exports = {
   solidity: "0.8.30",
   // Blocks of some chains take long.
   mocha: { timeout: 200_000 },
-  networks: {
-    quorate: { url: process.env.QUORATE_URL ?? "", ...(keys && { accounts: keys }) },
-  },
+  networks: { quorate: { url: process.env.QUORATE_URL ?? "", ...(keys && { accounts: keys }) } },
 };

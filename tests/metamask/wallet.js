@@ -29,10 +29,7 @@ for (const [namespace, state] of Object.entries(states)) {
   messenger.registerActionHandler(`${namespace}:getState`, () => state);
 }
 
-const keyrings = new KeyringController({
-  messenger: root.buildChild({ namespace: "KeyringController" }),
-  encryptor,
-});
+const keyrings = new KeyringController({ messenger: root.buildChild({ namespace: "KeyringController" }), encryptor });
 
 const networks = new NetworkController({
   messenger: root.buildChild({
@@ -126,10 +123,7 @@ export function balanceOf(address) {
 export async function send(from, to, value) {
   const { selectedNetworkClientId: networkClientId } = networks.state;
   const options = { networkClientId, origin: "metamask" };
-  const { result, transactionMeta } = await transactions.addTransaction(
-    { from, to, value },
-    options,
-  );
+  const { result, transactionMeta } = await transactions.addTransaction({ from, to, value }, options);
   await Promise.all([result, approvals.acceptRequest(transactionMeta.id)]);
 }
 

@@ -4,11 +4,8 @@ import { registerHooks } from "node:module";
 
 registerHooks({
   resolve(specifier, context, next) {
-    if (specifier.startsWith("quorate/"))
-      return next(specifier, { ...context, parentURL: process.env.QUORATE_CLONE });
-    const isOurs =
-      context.parentURL?.startsWith(process.env.QUORATE_CLONE) &&
-      /^(pg|mysql2)(\/|$)/.test(specifier);
+    if (specifier.startsWith("quorate/")) return next(specifier, { ...context, parentURL: process.env.QUORATE_CLONE });
+    const isOurs = context.parentURL?.startsWith(process.env.QUORATE_CLONE) && /^(pg|mysql2)(\/|$)/.test(specifier);
     return next(specifier, isOurs ? { ...context, parentURL: import.meta.url } : context);
   },
 });

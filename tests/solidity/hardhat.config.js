@@ -6,7 +6,5 @@ import ignition from "@nomicfoundation/hardhat-ignition";
 export default {
   plugins: [ignition],
   ignition: { strategyConfig: { create2: { salt: `0x${"07".repeat(32)}` } } },
-  networks: {
-    quorate: { type: "http", url: process.env.QUORATE_URL, accounts: [process.env.QUORATE_KEY] },
-  },
+  networks: { quorate: { type: "http", url: process.env.QUORATE_URL, accounts: [process.env.QUORATE_KEY] } },
 };

@@ -5,6 +5,5 @@ import { text } from "node:stream/consumers";
 
 import solc from "solc";
 
-if (process.argv.includes("--version"))
-  console.log(`Version: ${solc.version().split(".Emscripten")[0]}`);
+if (process.argv.includes("--version")) console.log(`Version: ${solc.version().split(".Emscripten")[0]}`);
 else console.log(solc.compile(await text(process.stdin)));

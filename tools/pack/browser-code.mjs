@@ -14,9 +14,7 @@ import { replaced, statementsOf } from "./syntax.mjs";
 /** Writes the browser code into `directory`, and returns the source files that went into it. */
 export async function writeBrowserCode(directory, entries) {
   const portable = entries.filter(({ isPortable }) => isPortable);
-  const libraries = Object.fromEntries(
-    portable.map((each) => [`quorate-${each.name}`, each.source]),
-  );
+  const libraries = Object.fromEntries(portable.map((each) => [`quorate-${each.name}`, each.source]));
   const { metafile, outputFiles } = await build({
     ...SITE_BUILD,
     absWorkingDir: process.cwd(),

@@ -3,16 +3,7 @@
  * seconds on packing the same build again. `npm run pack` and `npm run release` never use this cache.
  */
 import { createHash } from "node:crypto";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 
 import { workspaces } from "../workspaces.mjs";
@@ -21,8 +12,7 @@ const CACHE = "node_modules/.cache/quorate-pack";
 /** What the package is made from, besides the workspaces. The lock file stands for all third-party code. */
 const OTHER_INPUTS = ["tools", "deploy", "docs", "examples", "package-lock.json", "LICENSE"];
 /** Files that never go into the package, so that work on a test does not invalidate the cache. */
-const IGNORED =
-  /^(tests|bench|testkit)$|\bnode_modules$|\.(test|fixture)\.|\.tsbuildinfo$|\bdist[\\/](bundle|site)/;
+const IGNORED = /^(tests|bench|testkit)$|\bnode_modules$|\.(test|fixture)\.|\.tsbuildinfo$|\bdist[\\/](bundle|site)/;
 
 /**
  * Returns the path of a tarball of the current build. The working directory must be the root.
@@ -38,8 +28,7 @@ export async function cachedTarball(pack, settings) {
     const draft = mkdtempSync(`${entry}-`);
     try {
       await pack(draft);
-      if (hashOfInputs(settings) !== key)
-        throw new Error("files changed during packing: try again");
+      if (hashOfInputs(settings) !== key) throw new Error("files changed during packing: try again");
       // The entry appears in one step, so that a test that runs at the same time never sees half a tarball.
       renameSync(draft, entry);
     } catch (error) {

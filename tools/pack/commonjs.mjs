@@ -82,8 +82,7 @@ function declaredIn(statements) {
 function importText({ source, specifiers }, shared) {
   const loaded = load(source.value);
   const names = shared.get(path.basename(source.value));
-  const pair = ({ imported, local }) =>
-    `${names?.indexOf(imported.name) ?? imported.name}:${local.name}`;
+  const pair = ({ imported, local }) => `${names?.indexOf(imported.name) ?? imported.name}:${local.name}`;
   const named = specifiers.filter(({ imported }) => imported !== undefined);
   const patterns = [
     // The default export of a CommonJS module is the whole module.

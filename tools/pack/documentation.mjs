@@ -2,14 +2,7 @@
  * Copies the guides and the examples into the package, so that a user needs nothing but the package itself. The files
  * keep their places relative to each other, so most links work as they are.
  */
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 /** Pages outside `docs/` that the guides rely on, with their places in the package. */
@@ -28,8 +21,7 @@ const OTHER_PAGES = {
 const SKIPPED = /^(\..*|node_modules|dist|data|package-lock\.json)$/;
 const SHIPPED = /\.(md|png|svg|m?js|ts|json|html|css|sql)$/;
 /** Matches a block or span of code, which is left alone, or else a link or an image. */
-const CODE_OR_LINK =
-  /^```[^]*?^```|`[^`\n]*`|!?\[((?:`[^`\n]*`|[^\]`])*)\]\(([^)\s#]+)(#[^)\s]*)?\)/gm;
+const CODE_OR_LINK = /^```[^]*?^```|`[^`\n]*`|!?\[((?:`[^`\n]*`|[^\]`])*)\]\(([^)\s#]+)(#[^)\s]*)?\)/gm;
 
 /**
  * Writes the documentation into the package's directory, which must already have `deploy/`.
@@ -47,8 +39,7 @@ export function writeDocumentation(stage, sourceUrl) {
     copyFileSync(file, `${stage}/${place}`);
   }
   const placeOf = (file) =>
-    places.get(file) ??
-    (/^(docs|examples|deploy)\b/.test(file) && existsSync(`${stage}/${file}`) ? file : undefined);
+    places.get(file) ?? (/^(docs|examples|deploy)\b/.test(file) && existsSync(`${stage}/${file}`) ? file : undefined);
   for (const [file, place] of places) {
     if (!file.endsWith(".md")) continue;
     const relink = (link, text, target, anchor = "") => {

@@ -9,13 +9,9 @@ const OWN_LINES = /^[ \t#(]*((The )?(MIT|ISC) Licen[cs]e.*|Copyright (\(c\)|©|\
  * @throws if a package declares no licence.
  */
 export function licences(inputs) {
-  const packages = inputs.flatMap(
-    (file) => /^[^:]*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
-  );
+  const packages = inputs.flatMap((file) => /^[^:]*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   const groups = new Map();
-  for (const { head, terms } of [...new Set(packages)]
-    .toSorted((a, b) => a.localeCompare(b))
-    .map(noticeOf)) {
+  for (const { head, terms } of [...new Set(packages)].toSorted((a, b) => a.localeCompare(b)).map(noticeOf)) {
     const words = terms.replaceAll(/\W+/g, " ");
     if (!groups.has(words)) groups.set(words, { heads: new Set(), terms });
     groups.get(words).heads.add(head);

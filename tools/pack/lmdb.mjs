@@ -25,9 +25,7 @@ export async function writeLmdb(directory) {
     target: "node20.19",
     minifySyntax: true,
     legalComments: "none",
-    banner: {
-      js: '"use strict";\nconst ownUrl = require("node:url").pathToFileURL(__filename).href;',
-    },
+    banner: { js: '"use strict";\nconst ownUrl = require("node:url").pathToFileURL(__filename).href;' },
     define: {
       "import.meta.url": "ownUrl",
       // We store only bytes, so MessagePack never needs its native accelerator.

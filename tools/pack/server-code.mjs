@@ -120,8 +120,7 @@ function threads() {
 function flatten({ onLoad }, programs, version) {
   onLoad({ filter: /\.m?js$/ }, ({ path: file }) => {
     // Leave out OpenTelemetry, which prom-client uses only for exemplars. We do not enable those.
-    if (file.includes(path.normalize("@opentelemetry/api")))
-      return { contents: "module.exports={};" };
+    if (file.includes(path.normalize("@opentelemetry/api"))) return { contents: "module.exports={};" };
     if (file.includes("node_modules")) return undefined;
     if (file.endsWith(path.normalize("server/dist/version.js"))) {
       return { contents: `export const version = () => ${JSON.stringify(version)};` };

@@ -80,18 +80,12 @@ class TypeFiles {
   }
 
   textOf(file, { text, from }) {
-    const relative = text.replaceAll(
-      /(\bfrom |\bimport\()"([^"]+)"(?=;$|\)\.)/g,
-      (all, before, name) => {
-        const target = this.resolve(file, name);
-        if (target === undefined) return all;
-        const place = path.posix.relative(
-          path.posix.dirname(this.placeOf(file)),
-          this.placeOf(target),
-        );
-        return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
-      },
-    );
+    const relative = text.replaceAll(/(\bfrom |\bimport\()"([^"]+)"(?=;$|\)\.)/g, (all, before, name) => {
+      const target = this.resolve(file, name);
+      if (target === undefined) return all;
+      const place = path.posix.relative(path.posix.dirname(this.placeOf(file)), this.placeOf(target));
+      return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
+    });
     // If the user has not installed the optional peer, the error is suppressed and its types become `any`.
     return this.isPeer(from) ? `// @ts-ignore: optional\n${relative}` : relative;
   }

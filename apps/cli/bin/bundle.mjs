@@ -58,8 +58,7 @@ export function cacheOf(name) {
   if (text === undefined) return undefined;
   const { id, builds } = JSON.parse(text.toString());
   const bundledMs = statSync(manifest).mtimeMs;
-  const builtMs = (build) =>
-    statSync(path.resolve(directory, build), { throwIfNoEntry: false })?.mtimeMs;
+  const builtMs = (build) => statSync(path.resolve(directory, build), { throwIfNoEntry: false })?.mtimeMs;
   const isCurrent = builds.every((build) => builtMs(build) < bundledMs);
   return isCurrent ? path.join(directory, `${name}.${id}.${process.version}.cache`) : undefined;
 }

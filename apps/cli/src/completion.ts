@@ -48,9 +48,7 @@ function placesOf(command: Command, path: readonly string[]): readonly Completio
   const below = help.visibleCommands(command);
   const commands = below.map((each) => ({ text: each.name(), description: each.description() }));
   const shells = path[0] === "completion" ? SHELLS.map((text) => ({ text, description: "" })) : [];
-  const files = options
-    .filter(({ flags }) => /<(file|dir)>/.test(flags))
-    .map(({ long }) => long ?? "");
+  const files = options.filter(({ flags }) => /<(file|dir)>/.test(flags)).map(({ long }) => long ?? "");
   const here: CompletionContext = { path, words: [...commands, ...shells, ...flags], files };
   const deeper = below
     .filter((each) => each.name() !== "help")
@@ -65,8 +63,7 @@ function placesOf(command: Command, path: readonly string[]): readonly Completio
 function bash(places: readonly CompletionContext[]): string {
   const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
   const cases = places.map(
-    ({ path, words }) =>
-      `    "${path.join(" ")}") choices="${words.map(({ text }) => text).join(" ")}" ;;`,
+    ({ path, words }) => `    "${path.join(" ")}") choices="${words.map(({ text }) => text).join(" ")}" ;;`,
   );
   const files = [...new Set(places.flatMap((place) => place.files))];
   return `# quorate completion for bash: source <(quorate completion bash)

@@ -4,15 +4,7 @@
  * The command's exit statuses. `bug` is an internal error, and `passing` is a temporary failure that is worth a retry.
  * `noProgram` and `lockLost` mean that a program run under a lock could not be started, or lost its lock.
  */
-export const EXIT = {
-  fine: 0,
-  failed: 1,
-  usage: 2,
-  noProgram: 69,
-  bug: 70,
-  passing: 75,
-  lockLost: 76,
-} as const;
+export const EXIT = { fine: 0, failed: 1, usage: 2, noProgram: 69, bug: 70, passing: 75, lockLost: 76 } as const;
 
 export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 

@@ -20,10 +20,7 @@ test("invalid usage gives status 2 and one line with a suggestion", async () => 
     assert.deepEqual([status, out], [2, ""]);
     return err;
   };
-  assert.equal(
-    await wrong("statsu"),
-    "quorate: unknown command 'statsu' (did you mean status?); see --help\n",
-  );
+  assert.equal(await wrong("statsu"), "quorate: unknown command 'statsu' (did you mean status?); see --help\n");
   assert.match(await wrong("up", "--jsn"), /unknown option '--jsn' \(did you mean --json\?\)/);
   assert.match(await wrong("kv", "put", "key"), /missing required argument 'value'/);
   assert.match(await wrong("kv", "get", "a", "--limit", "x"), /must be a whole number above 0/);
@@ -46,10 +43,7 @@ test("a misspelled subcommand is an unknown command, also if there is a default 
   assert.match(await wrong("chain validatosr"), /^unknown command .* mean validators\?/);
   assert.match(await wrong("zookeeper improt d --auth a:b"), /^unknown command .* mean import\?/);
   assert.match(await wrong("zookeeper export d --auth a:b --admin h:8080"), /use http:\/\/HOST/);
-  assert.match(
-    await wrong("members xyzzy"),
-    /^unknown command 'xyzzy' \(the commands are list, add, /,
-  );
+  assert.match(await wrong("members xyzzy"), /^unknown command 'xyzzy' \(the commands are list, add, /);
   assert.match(await wrong("members list n4"), /^too many arguments for 'list'/);
   assert.match(await wrong("members --jsn"), /^unknown option '--jsn'/);
   assert.match(await wrong("zookeeper zoo.cfg --auth"), /^unknown option '--auth'/);
@@ -100,7 +94,6 @@ test("completion scripts contain every command and flag", async () => {
   for (const shell of ["bash", "zsh", "fish"]) {
     const { status, stdout: out } = await ask("completion", shell);
     assert.equal(status, 0);
-    for (const word of ["members", "serializable", "data-dir", "watch"])
-      assert.ok(out.includes(word));
+    for (const word of ["members", "serializable", "data-dir", "watch"]) assert.ok(out.includes(word));
   }
 });

@@ -17,19 +17,10 @@ import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
  * Error classes whose messages are meant for the user. We match them by name, because importing their packages would
  * slow down startup.
  */
-const EXPECTED = new Set([
-  "ForeignChain",
-  "HostError",
-  "ListenError",
-  "ServerError",
-  "StorageError",
-]);
+const EXPECTED = new Set(["ForeignChain", "HostError", "ListenError", "ServerError", "StorageError"]);
 
 /** Runs a command and resolves to the process's exit status. */
-export async function main(
-  argv: readonly string[],
-  terminal: Terminal = systemTerminal(),
-): Promise<number> {
+export async function main(argv: readonly string[], terminal: Terminal = systemTerminal()): Promise<number> {
   let root: Command | undefined;
   try {
     let status: ExitStatus = EXIT.fine;

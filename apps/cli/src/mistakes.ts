@@ -45,9 +45,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 
 /** Describes an error of the parser in one line, with the likely correction in parentheses. */
 export function explain(error: CommanderError, root: Command): string {
-  const [, problem = "", guess] = /^(?:error: )?(.*?)\.?(?: \([Dd]id you mean (.*)\?\))?$/.exec(
-    reasonOf(error),
-  )!;
+  const [, problem = "", guess] = /^(?:error: )?(.*?)\.?(?: \([Dd]id you mean (.*)\?\))?$/.exec(reasonOf(error))!;
   const command = lastCommand(root);
   const word = /'(.*)'/.exec(problem)?.[1] ?? "";
   const advice = adviceFor(error.code, word, command, guess && `did you mean ${guess}?`);
@@ -55,12 +53,7 @@ export function explain(error: CommanderError, root: Command): string {
 }
 
 /** @param similar - The parser's own suggestion. */
-function adviceFor(
-  code: string,
-  word: string,
-  command: Command,
-  similar: string | undefined,
-): string | undefined {
+function adviceFor(code: string, word: string, command: Command, similar: string | undefined): string | undefined {
   const known = ADVICE.get([...namesOf(command).slice(1), word].join(" "));
   switch (code) {
     case "commander.unknownCommand": {
@@ -69,9 +62,7 @@ function adviceFor(
         .visibleCommands(command)
         .map((each) => each.name())
         .filter((name) => name !== "help");
-      const meant = SYNONYMS.find((words) => words.includes(word))?.find((each) =>
-        names.includes(each),
-      );
+      const meant = SYNONYMS.find((words) => words.includes(word))?.find((each) => names.includes(each));
       if (meant !== undefined) return `did you mean ${meant}?`;
       return known ?? similar ?? `the commands are ${names.join(", ")}`;
     }
@@ -86,21 +77,14 @@ function adviceFor(
   }
 }
 
-function aboutOption(
-  flag: string,
-  command: Command,
-  similar: string | undefined,
-): string | undefined {
+function aboutOption(flag: string, command: Command, similar: string | undefined): string | undefined {
   if (command.commands.length > 0 && hasOption(command, flag)) {
     return `options come last: put ${flag} after the name of the command`;
   }
   const longer = command.options.find(({ long }) => long?.startsWith(`${flag}-`) === true);
   if (longer !== undefined) return `did you mean ${longer.long}?`;
   const runsProgram = command.registeredArguments.at(-1)?.name() === "command";
-  return (
-    similar ??
-    (runsProgram ? "if it is meant for your program, put -- before the program" : undefined)
-  );
+  return similar ?? (runsProgram ? "if it is meant for your program, put -- before the program" : undefined);
 }
 
 function aboutExcess(command: Command): string {

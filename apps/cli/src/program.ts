@@ -78,19 +78,14 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addDocuments(root, terminal, onEnd);
   addLab(root, terminal, onEnd);
   addCompletion(root, terminal);
-  root.addHelpText(
-    "after",
-    examples("quorate up", "quorate status", "quorate kv put greeting hello"),
-  );
+  root.addHelpText("after", examples("quorate up", "quorate status", "quorate kv put greeting hello"));
 }
 
 function addEtcd(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("etcd [flags...]")
     .description("run one member with etcd's own flags, ETCD_* variables or configuration file")
-    .action(async (args: readonly string[]) =>
-      onEnd(await (await import("./etcd/run.ts")).etcd(args, terminal)),
-    );
+    .action(async (args: readonly string[]) => onEnd(await (await import("./etcd/run.ts")).etcd(args, terminal)));
 }
 
 function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {
@@ -104,10 +99,7 @@ function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addSettings(up, ({ isPerNode }) => isPerNode !== true, { dataDir: ".quorate" })
     .option("--json", "print events as JSON lines")
     .option("--no-restart", "do not restart nodes that exit")
-    .addHelpText(
-      "after",
-      examples("quorate up", "quorate up --nodes 5 --port-base 8000", "quorate up --json"),
-    )
+    .addHelpText("after", examples("quorate up", "quorate up --nodes 5 --port-base 8000", "quorate up --json"))
     .action(async (flags) => onEnd(await (await import("./up/up.ts")).up(flags, terminal)));
 }
 
@@ -127,9 +119,7 @@ function addServe(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 }
 
 function addAgent(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  addAgentFlags(
-    root.command("agent").description("run a membership agent that is compatible with serf agent"),
-  )
+  addAgentFlags(root.command("agent").description("run a membership agent that is compatible with serf agent"))
     .addHelpText(
       "after",
       `${examples(
@@ -166,21 +156,13 @@ function addStatus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   overHttp(root.command("status").description("show the nodes and the health of the cluster"))
     .option("--watch", "repeat every second")
     .addHelpText("after", examples("quorate status", "quorate status --port-base 8000 --watch"))
-    .action(async (flags) =>
-      onEnd(await (await import("./status/status.ts")).status(flags, terminal)),
-    );
+    .action(async (flags) => onEnd(await (await import("./status/status.ts")).status(flags, terminal)));
 }
 
 function addDoctor(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  overHttp(
-    root
-      .command("doctor")
-      .description("find problems that could cause an outage, and suggest fixes"),
-  )
+  overHttp(root.command("doctor").description("find problems that could cause an outage, and suggest fixes"))
     .addHelpText("after", examples("quorate doctor", "quorate doctor --endpoints 10.0.0.1:7500"))
-    .action(async (flags) =>
-      onEnd(await (await import("./doctor/doctor.ts")).doctor(flags, terminal)),
-    );
+    .action(async (flags) => onEnd(await (await import("./doctor/doctor.ts")).doctor(flags, terminal)));
 }
 
 function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
@@ -189,20 +171,12 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .description("list and change the members of the cluster")
     .addHelpText(
       "after",
-      examples(
-        "quorate members",
-        "quorate members add n4 --address 127.0.0.1:7561",
-        "quorate members remove n1",
-      ),
+      examples("quorate members", "quorate members add n4 --address 127.0.0.1:7561", "quorate members remove n1"),
     );
   const load = () => import("./members/commands.ts");
-  overHttp(
-    addDefault(members, "list").description("list the members with their roles and addresses"),
-  )
+  overHttp(addDefault(members, "list").description("list the members with their roles and addresses"))
     .addHelpText("after", examples("quorate members", "quorate members list --json"))
-    .action(async (flags) =>
-      onEnd(await (await import("./status/members.ts")).members(flags, terminal)),
-    );
+    .action(async (flags) => onEnd(await (await import("./status/members.ts")).members(flags, terminal)));
   overHttp(members.command("add <name>").description("add a node with a name that was never used"))
     .requiredOption("--address <address>", "the node's peer address: HOST:PEERPORT")
     .option("--learner", "add it as a learner, without a vote until it is promoted")
@@ -224,17 +198,9 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   )
     .addHelpText("after", examples("quorate members step-down n1"))
     .action(async (name, flags) => onEnd(await (await load()).stepDown(name, flags, terminal)));
-  overHttp(
-    members.command("remove <name>").description("remove a member; its name cannot be reused"),
-  )
-    .option(
-      "--dry-run",
-      "only check that the cluster and the chain would work without it, and show what would be lost",
-    )
-    .addHelpText(
-      "after",
-      examples("quorate members remove n1 --dry-run", "quorate members remove n1"),
-    )
+  overHttp(members.command("remove <name>").description("remove a member; its name cannot be reused"))
+    .option("--dry-run", "only check that the cluster and the chain would work without it, and show what would be lost")
+    .addHelpText("after", examples("quorate members remove n1 --dry-run", "quorate members remove n1"))
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
   overHttp(members.command("update <name>").description("change the address of a member"))
     .requiredOption("--address <address>", "the node's peer address: HOST:PEERPORT")
@@ -246,23 +212,14 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const consensus = root
     .command("consensus")
     .description("show and change the consensus protocol of a group")
-    .addHelpText(
-      "after",
-      examples("quorate consensus status", "quorate consensus move etcd --to paxos"),
-    );
+    .addHelpText("after", examples("quorate consensus status", "quorate consensus move etcd --to paxos"));
   const load = () => import("./consensus/commands.ts");
   overHttp(
-    consensus
-      .command("status")
-      .description("show the protocol of each group, and members that have not switched yet"),
+    consensus.command("status").description("show the protocol of each group, and members that have not switched yet"),
   )
     .addHelpText("after", examples("quorate consensus status", "quorate consensus status --json"))
     .action(async (flags) => onEnd(await (await load()).status(flags, terminal)));
-  overHttp(
-    consensus
-      .command("move <group>")
-      .description("switch a group to another protocol without downtime"),
-  )
+  overHttp(consensus.command("move <group>").description("switch a group to another protocol without downtime"))
     .requiredOption("--to <protocol>", `the new protocol: ${engineChoices()}`)
     .option("--wait <seconds>", "time to wait for members that have not switched yet", natural, 30)
     .addHelpText(
@@ -302,17 +259,10 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .option("--keys-only", "print keys without values")
     .addHelpText("after", examples("quorate kv get greeting", "quorate kv get jobs/ --prefix"))
     .action(async (key, flags) => onEnd(await (await load()).get(key, flags, terminal)));
-  overClient(
-    kv.command("put <key> <value>").description('set a key; "-" reads the value from stdin'),
-  )
+  overClient(kv.command("put <key> <value>").description('set a key; "-" reads the value from stdin'))
     .option("--lease <id>", "attach the key to this lease (hexadecimal)", leaseId)
-    .addHelpText(
-      "after",
-      examples("quorate kv put greeting hello", "quorate kv put cert - < x.pem"),
-    )
-    .action(async (key, value, flags) =>
-      onEnd(await (await load()).put(key, value, flags, terminal)),
-    );
+    .addHelpText("after", examples("quorate kv put greeting hello", "quorate kv put cert - < x.pem"))
+    .action(async (key, value, flags) => onEnd(await (await load()).put(key, value, flags, terminal)));
   overClient(kv.command("del <key>").description("delete a key"))
     .option("--prefix", "all keys with the prefix KEY")
     .addHelpText("after", examples("quorate kv del greeting", "quorate kv del jobs/ --prefix"))
@@ -332,10 +282,7 @@ function addCompletion(root: Command, terminal: Terminal): void {
   root
     .command("completion <shell>")
     .description("print a completion script for bash, zsh or fish")
-    .addHelpText(
-      "after",
-      examples("source <(quorate completion bash)", "quorate completion fish | source"),
-    )
+    .addHelpText("after", examples("source <(quorate completion bash)", "quorate completion fish | source"))
     .action(async (shell: string) => {
       terminal.write((await import("./completion.ts")).completion(shell, root));
     });

@@ -57,17 +57,12 @@ test("a single node", async (t) => {
 
   await t.test("answers health, metrics, status and the status page", async () => {
     assert.deepEqual(await (await fetch(at("/health"))).json(), { health: "true", reason: "" });
-    assert.match(
-      await (await fetch(at("/metrics"))).text(),
-      /quorate_group_is_leader\{group="etcd"\} 1/,
-    );
+    assert.match(await (await fetch(at("/metrics"))).text(), /quorate_group_is_leader\{group="etcd"\} 1/);
     const status = (await (await fetch(at("/status"))).json()) as Record<string, unknown>;
     assert.deepEqual([status["name"], status["healthy"]], ["n1", true]);
     const cluster = (await (await fetch(at("/cluster"))).json()) as Record<string, unknown>;
     assert.equal(cluster["answeredBy"], "n1");
-    const histories = (await (await fetch(at("/cluster/history"))).json()) as {
-      events: { text: string }[];
-    }[];
+    const histories = (await (await fetch(at("/cluster/history"))).json()) as { events: { text: string }[] }[];
     assert.ok(histories[0]!.events.some(({ text }) => text === "started"));
     const types = {
       "/": "html",
@@ -151,9 +146,7 @@ test("a node with the chain of other settings says what to do", async (t) => {
   });
   node.child.kill("SIGTERM");
   await node.exited;
-  const { status, stderr } = await run(
-    argumentsFor(dir, ...chain, "--chain-id", "5", "--log-level", "silent"),
-  );
+  const { status, stderr } = await run(argumentsFor(dir, ...chain, "--chain-id", "5", "--log-level", "silent"));
   assert.match(stderr, /^quorate: [^\n]+ other settings: [^\n]+ an empty directory\n$/);
   assert.equal(status, 1);
 });
@@ -180,9 +173,7 @@ test("each port can be set, and the error names one that is in use", async (t) =
     assert.equal(status, EXIT.passing);
     assert.match(
       stderr,
-      new RegExp(
-        `^quorate: cannot listen on 127.0.0.1:${port}: the port is in use: .*--port-base\n$`,
-      ),
+      new RegExp(`^quorate: cannot listen on 127.0.0.1:${port}: the port is in use: .*--port-base\n$`),
     );
   }
 });

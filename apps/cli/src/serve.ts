@@ -3,13 +3,7 @@
 import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
-import {
-  type CompleteSettings,
-  findPlace,
-  nodeSettings,
-  RunningNode,
-  withoutLostData,
-} from "@quorate/server";
+import { type CompleteSettings, findPlace, nodeSettings, RunningNode, withoutLostData } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
 
@@ -40,10 +34,7 @@ type End = { readonly graceMs: number } | { readonly error: unknown };
  * Runs a node until it is asked to stop.
  * @throws ServerError or CliError if it could not start or stopped by itself.
  */
-export function serve(
-  { config: file, ...flags }: ServeFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export function serve({ config: file, ...flags }: ServeFlags, terminal: Terminal): Promise<ExitStatus> {
   return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal, {
     portAdvice:
       "stop the program that uses it, such as a cluster that is already running, or choose other ports with --port-base",
@@ -72,9 +63,7 @@ export async function serveWith(
     const reason = reasonOf(error) + (isInUse && hooks.portAdvice ? `: ${hooks.portAdvice}` : "");
     const isRemoved = error instanceof ServerError && error.data.code === "removed";
     const recoverable = isRecoverable(error);
-    await parent.send(
-      isRemoved ? { type: "removed", reason } : { type: "failed", reason, recoverable },
-    );
+    await parent.send(isRemoved ? { type: "removed", reason } : { type: "failed", reason, recoverable });
     throw recoverable ? new CliError({ code: "passing", reason }) : error;
   } finally {
     parent.close();
@@ -170,11 +159,7 @@ export async function runNode(
 }
 
 /** Reloads the certificates. If the files are invalid, the node prints a warning and keeps the old certificates. */
-function renewCertificates(
-  node: RunningNode | undefined,
-  read: () => CompleteSettings,
-  terminal: Terminal,
-): void {
+function renewCertificates(node: RunningNode | undefined, read: () => CompleteSettings, terminal: Terminal): void {
   try {
     node?.renewCertificates(read());
   } catch (error) {

@@ -26,8 +26,7 @@ const ANCHORS = new Set(
 );
 
 /** Matches the places at which the code joins two strings in the middle of a phrase. */
-const JOINTS =
-  /(?<=is waiting for|this node has|in memory, since|has failed and|leader has replaced) /;
+const JOINTS = /(?<=is waiting for|this node has|in memory, since|has failed and|leader has replaced) /;
 
 /** Returns the string literals of the declaration that begins with `start`. A type has no values to import. */
 function literalsOf(file: string, start: string): readonly string[] {
@@ -74,9 +73,7 @@ test("the source contains each message that the page quotes", () => {
   const messages = Array.from(PAGE.matchAll(/^```text\n(.*?)\n```/gms), ([, lines]) => lines!);
   assert.ok(messages.length > 0);
   // The code assembles a message from several strings, so look for the phrases between placeholders and punctuation.
-  const phrases = messages
-    .flatMap((lines) => lines.split(/<\w+>|[…\n:;()]/))
-    .flatMap((phrase) => phrase.split(JOINTS));
+  const phrases = messages.flatMap((lines) => lines.split(/<\w+>|[…\n:;()]/)).flatMap((phrase) => phrase.split(JOINTS));
   assert.deepEqual(
     phrases.filter((phrase) => !source.includes(phrase.trim())),
     [],

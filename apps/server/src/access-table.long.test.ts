@@ -14,14 +14,7 @@ import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
 import { parseAddress } from "@quorate/net";
-import {
-  type AccessTable,
-  byStatus,
-  OPERATOR_TOKEN,
-  pathsAt,
-  ROLES,
-  type RouteSet,
-} from "@quorate/testkit/access";
+import { type AccessTable, byStatus, OPERATOR_TOKEN, pathsAt, ROLES, type RouteSet } from "@quorate/testkit/access";
 import { Authority } from "@quorate/testkit/authority";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
@@ -61,9 +54,7 @@ function start(
   further: ReadonlyMap<string, object | undefined> = new Map(),
 ): Promise<Addresses> {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0 };
-  const settings = nodeSettings({
-    flags: { ...place, services: "all", logLevel: "fatal", ...flags },
-  });
+  const settings = nodeSettings({ flags: { ...place, services: "all", logLevel: "fatal", ...flags } });
   const ofService = new Map(settings.ofService);
   for (const [name, more] of further) ofService.set(name, { ...ofService.get(name), ...more });
   const node = new RunningNode({ settings: { ...settings, ofService }, onFatal: assert.ifError });
@@ -96,9 +87,7 @@ async function ownRoutes(address: string): Promise<readonly RouteSet[]> {
   const upgrades = (await text(refusal as http.IncomingMessage)).match(/(?<= )\/\S*/g) ?? [];
   const admits = byStatus(address);
   // A node that runs no replicated service offers no built-in operations.
-  const { groups } = (await (await fetch(`http://${address}/status`)).json()) as {
-    groups: unknown[];
-  };
+  const { groups } = (await (await fetch(`http://${address}/status`)).json()) as { groups: unknown[] };
   const rules = groups.length > 0 ? NODE_RULES : { anonymous: NODE_RULES.anonymous };
   return [
     { port: "http", routes: await pathsAt(address), rules, admits },
@@ -147,19 +136,13 @@ async function walk(t: TestContext, running: string, declared: readonly Declared
 
   await t.test("each port and route has a rule, and each rule a route", () => {
     const ports = new Set([...WITHOUT_ROUTES, ...sets.map(({ port }) => port.split(" ")[0])]);
-    const served = sets.flatMap(({ port, routes = [] }) =>
-      Array.from(routes, (route) => `${port} ${route}`),
-    );
+    const served = sets.flatMap(({ port, routes = [] }) => Array.from(routes, (route) => `${port} ${route}`));
     const ruled = sets.flatMap((set) => rulesOf(set).map(([route]) => `${set.port} ${route}`));
     const missing = [
       ...Object.keys(addresses).filter((port) => !ports.has(port)),
       ...served.filter((route) => !ruled.includes(route)),
     ];
-    assert.equal(
-      missing.length,
-      0,
-      `no rule in a service's src/access.fixture.ts for:\n${missing.join("\n")}`,
-    );
+    assert.equal(missing.length, 0, `no rule in a service's src/access.fixture.ts for:\n${missing.join("\n")}`);
     assert.deepEqual(
       ruled.filter((route) => !served.includes(route)),
       [],
@@ -174,8 +157,7 @@ async function walk(t: TestContext, running: string, declared: readonly Declared
 const all = (await Promise.all(Object.values(services).map(({ name }) => tablesOf(name)))).flat();
 const common = all.filter(({ name }) => name === "access");
 
-test("each route of each port admits the roles that its rule names, and no others", (t) =>
-  walk(t, "all", common));
+test("each route of each port admits the roles that its rule names, and no others", (t) => walk(t, "all", common));
 
 for (const variant of all.filter((each) => !common.includes(each))) {
   test(`the routes of ${variant.service} follow their rules in the variant ${variant.name}`, (t) =>
@@ -186,18 +168,9 @@ test("with certificates for peers only, a stranger cannot name a member that was
   const file = filesOf(t);
   const authority = new Authority("authority");
   const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
-  const files = {
-    peerCertFile: file(cert),
-    peerKeyFile: file(key),
-    peerTrustedCaFile: file(authority.pem),
-  };
+  const files = { peerCertFile: file(cert), peerKeyFile: file(key), peerTrustedCaFile: file(authority.pem) };
   const operatorTokenFile = file(OPERATOR_TOKEN);
-  const addresses = await start(t, {
-    ...files,
-    operatorTokenFile,
-    services: "etcd",
-    insecure: true,
-  });
+  const addresses = await start(t, { ...files, operatorTokenFile, services: "etcd", insecure: true });
   const admits = byStatus(addresses["http"]!);
   assert.equal(await admits("/members/claim", "anonymous"), false);
   assert.equal(await admits("/members/claim", "operator"), true);

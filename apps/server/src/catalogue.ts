@@ -16,9 +16,7 @@ export const catalogue: readonly Service[] = [
 ];
 
 /** Services that a node runs by default. */
-export const USUAL_SERVICES: readonly string[] = catalogue
-  .filter(({ isDefault }) => isDefault)
-  .map(({ name }) => name);
+export const USUAL_SERVICES: readonly string[] = catalogue.filter(({ isDefault }) => isDefault).map(({ name }) => name);
 
 /** Returns the service that owns a group, or undefined if the group belongs to an application. */
 export function serviceOfGroup(group: string): Service | undefined {
@@ -54,10 +52,7 @@ export function needMajority(names: readonly string[]): boolean {
 }
 
 /** Returns the consensus protocol that replicates a service, or "" if the service is not replicated. */
-export function engineOf(
-  { name, engines }: Service,
-  chosen: ReadonlyMap<string, EngineName>,
-): EngineName | "" {
+export function engineOf({ name, engines }: Service, chosen: ReadonlyMap<string, EngineName>): EngineName | "" {
   return chosen.get(name) ?? engines[0] ?? "";
 }
 

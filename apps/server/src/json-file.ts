@@ -13,11 +13,7 @@ import { readText } from "./settings/resolve.ts";
  * Reads and validates a JSON file. Returns undefined if the file does not exist.
  * @throws ServerError if the file is damaged. The message ends with `remedy`.
  */
-export function readJsonFile<T>(
-  file: string,
-  schema: v.GenericSchema<unknown, T>,
-  remedy: string,
-): T | undefined {
+export function readJsonFile<T>(file: string, schema: v.GenericSchema<unknown, T>, remedy: string): T | undefined {
   if (!fs.existsSync(file)) return undefined;
   const result = v.safeParse(schema, parseJson(readText(file, file)));
   if (result.success) return result.output;

@@ -28,9 +28,7 @@ test("a key space has the limits of etcd, but neither its key for tokens nor its
   atEnd(t, () => node.stop());
   const url = `http://${(await node.start())["keyspace-a"]}`;
   const call = async (method: string, body: object): Promise<string> => {
-    return (
-      await fetch(`${url}/v3/${method}`, { method: "POST", body: JSON.stringify(body) })
-    ).text();
+    return (await fetch(`${url}/v3/${method}`, { method: "POST", body: JSON.stringify(body) })).text();
   };
   const read = { request_range: { key: "YQ==" } };
   assert.match(await call("kv/txn", { success: [read, read] }), /too many operations/);

@@ -37,16 +37,12 @@ interface OperatorSettings {
  *   no operators.
  * @throws ServerError if the file given by `--operator-token-file` is unusable.
  */
-export function operatorRules(
-  settings: OperatorSettings,
-  warn: (text: string) => void,
-): OperatorRules {
+export function operatorRules(settings: OperatorSettings, warn: (text: string) => void): OperatorRules {
   const { clientTls, operatorTokenFile: named } = settings;
   const checksCertificates = clientTls?.ca !== undefined;
   const operators = checksCertificates ? settings.operators : [];
   const hasHttpPort = settings.listeners?.http.length !== 0;
-  if ((checksCertificates || !hasHttpPort) && named === "")
-    return { operators, tokenFile: undefined };
+  if ((checksCertificates || !hasHttpPort) && named === "") return { operators, tokenFile: undefined };
   try {
     const tokenFile = named || defaultTokenFile();
     createOperatorToken(tokenFile);

@@ -7,11 +7,7 @@
 import { type NamedPort } from "@quorate/service";
 
 /** The HTTP port, which serves status, metrics and operations. */
-export const HTTP = {
-  name: "http",
-  offset: 0,
-  description: "status, metrics, operations",
-} as const;
+export const HTTP = { name: "http", offset: 0, description: "status, metrics, operations" } as const;
 export const PEER = { name: "peer", offset: 1, description: "the other nodes" } as const;
 /** The ports of every node. Services add theirs. */
 export const NODE_PORTS: readonly NamedPort[] = [HTTP, PEER];

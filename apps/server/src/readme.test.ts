@@ -17,10 +17,7 @@ test("the example of the README runs", async (t) => {
   fs.writeFileSync(file, example);
   t.after(() => fs.rmSync(file));
   const child = spawn(process.execPath, [file], { cwd: directory });
-  const [out, status] = await Promise.all([
-    text(child.stdout),
-    new Promise((resolve) => child.on("close", resolve)),
-  ]);
+  const [out, status] = await Promise.all([text(child.stdout), new Promise((resolve) => child.on("close", resolve))]);
   assert.match(out, /^etcd clients connect to 127\.0\.0\.1:\d+\n$/);
   assert.equal(status, 0);
 });

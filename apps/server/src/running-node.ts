@@ -37,13 +37,7 @@ import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { prepareThread } from "./threads/service-thread.ts";
-import {
-  type Certificates,
-  clientCertificates,
-  type ClientPortTls,
-  memberRequestTls,
-  portTls,
-} from "./tls.ts";
+import { type Certificates, clientCertificates, type ClientPortTls, memberRequestTls, portTls } from "./tls.ts";
 import { version } from "./version.ts";
 
 /** The `host:port` of each port by its name: `http`, `peer` and the services' ports. */
@@ -120,11 +114,7 @@ export class RunningNode {
     const { settings } = options;
     const { name, cluster } = settings;
     if (settings.membership === "joining") {
-      throw new ServerError({
-        code: "node",
-        node: name,
-        reason: "has not joined its cluster: call findPlace first",
-      });
+      throw new ServerError({ code: "node", node: name, reason: "has not joined its cluster: call findPlace first" });
     }
     this.options = options;
     this.clientTls = settings.clientTls;
@@ -160,13 +150,7 @@ export class RunningNode {
       sharesPeerPort: settings.listeners?.sharesPeerPort,
       checksRemovals: settings.checksRemovals,
     });
-    this.reporter = new Reporter(
-      this.node,
-      settings,
-      this.members,
-      this.definitions,
-      this.supervisor,
-    );
+    this.reporter = new Reporter(this.node, settings, this.members, this.definitions, this.supervisor);
     this.http = this.createHttp();
   }
 
@@ -251,9 +235,7 @@ export class RunningNode {
   renewCertificates(renewed: Certificates): void {
     const { clientTls, peerTls, hostTls, listeners } = renewed;
     if ((clientTls ?? peerTls ?? hostTls ?? listeners?.peerTls) === undefined) {
-      return this.logger.info(
-        "no certificates were reloaded from --cert-file or --peer-cert-file: neither is set",
-      );
+      return this.logger.info("no certificates were reloaded from --cert-file or --peer-cert-file: neither is set");
     }
     if (this.clientTls !== undefined && clientTls !== undefined) {
       this.clientTls = clientTls;
@@ -368,9 +350,7 @@ export class RunningNode {
       listen: {
         listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],
         tls: listeners?.peerTls,
-        onHttp: listeners?.sharesPeerPort
-          ? (...args) => this.http.acceptMember(...args)
-          : undefined,
+        onHttp: listeners?.sharesPeerPort ? (...args) => this.http.acceptMember(...args) : undefined,
       },
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
@@ -398,9 +378,7 @@ export class RunningNode {
     const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
     const prepare =
       this.options.ownServices?.[name] ??
-      (definition.hasThread === true
-        ? prepareThread.bind(undefined, definition)
-        : (await load(definition)).prepare);
+      (definition.hasThread === true ? prepareThread.bind(undefined, definition) : (await load(definition)).prepare);
     return prepare(
       {
         ...supervision,
@@ -408,10 +386,7 @@ export class RunningNode {
         logger: this.logger.child({ service: name }),
         // When a service restarts after a failure, reuse the port numbers that the operating system assigned at its
         // first start.
-        listenAt: (port) => ({
-          host,
-          port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0),
-        }),
+        listenAt: (port) => ({ host, port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0) }),
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
@@ -450,8 +425,7 @@ export class RunningNode {
     const { node, members, reporter, history, supervisor } = this;
     const { settings } = this.options;
     const { host, hostNames, name } = settings;
-    const checksCertificates =
-      (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
+    const checksCertificates = (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
     const shared = [
       ...memberOperations(members, settings.insecure && !checksCertificates),
       ...consensusOperations(node),

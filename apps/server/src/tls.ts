@@ -37,9 +37,7 @@ export function portTls(tls: ClientPortTls): RenewableOptions {
   return { ...tls.rules, cert, key, revoked, ...trust, rejectUnauthorized };
 }
 
-export function clientCertificates(
-  tls: ClientPortTls | undefined,
-): ServiceHost["clientCertificates"] {
+export function clientCertificates(tls: ClientPortTls | undefined): ServiceHost["clientCertificates"] {
   if (tls?.ca === undefined) return "ignored";
   return tls.requireClientCertificate ? "required" : "optional";
 }

@@ -94,11 +94,7 @@ export async function grantLease(port: number): Promise<bigint> {
 }
 
 /** Measures ZooKeeper's lock recipe, in which a client creates an ephemeral sequential node and lists its siblings. */
-export async function zooKeeperPairs(
-  { host, ports }: ZooKeeperServers,
-  clients: number,
-  ms: number,
-): Promise<number> {
+export async function zooKeeperPairs({ host, ports }: ZooKeeperServers, clients: number, ms: number): Promise<number> {
   const run = Math.round(performance.now());
   const pairs = Array.from({ length: clients }, async (_, index): Promise<Pair> => {
     const session = await ZooKeeperSession.open(host, ports[index % ports.length]!);

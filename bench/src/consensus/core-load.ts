@@ -31,11 +31,7 @@ export interface Counted {
 }
 
 /** @param counted - Whether to count traffic, which slows the run down. */
-export function loadCore(
-  engine: (typeof engines)[EngineName],
-  perMs: number,
-  counted?: Counted,
-): Measured {
+export function loadCore(engine: (typeof engines)[EngineName], perMs: number, counted?: Counted): Measured {
   const writer = new Writer();
   let counting = false;
   const observer = {

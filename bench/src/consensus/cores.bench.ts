@@ -36,11 +36,7 @@ class Echo implements Process<EchoVocabulary> {
 }
 
 function floor(events: number): number {
-  const simulation = new Simulation<EchoVocabulary, Echo>({
-    seed: 1,
-    nodes: ["a", "b"],
-    create: () => new Echo(),
-  });
+  const simulation = new Simulation<EchoVocabulary, Echo>({ seed: 1, nodes: ["a", "b"], create: () => new Echo() });
   const started = process.cpuUsage();
   while (simulation.steps < events) simulation.step();
   return secondsSince(started);

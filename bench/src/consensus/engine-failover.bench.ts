@@ -68,7 +68,7 @@ async function handedOver(cluster: Cluster): Promise<number> {
   let longest = 0;
   const end = performance.now() + BEFORE_MS + AFTER_MS;
   // The last write is always completed, however long it takes.
-  for (let at = performance.now(); at < end; ) {
+  for (let at = performance.now(); at < end;) {
     const next = await firstWrite(survivor);
     longest = Math.max(longest, next - at);
     at = next;

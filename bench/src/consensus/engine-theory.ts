@@ -31,11 +31,5 @@ const MESSAGE_BYTES = 16;
 export function theoryOf({ engine, nodes, outstanding, pace }: Load): Cost {
   const messages = MESSAGES[engine][pace] * (nodes - 1);
   const commands = outstanding * (COMMAND_BYTES + ENTRY_BYTES) * (nodes - 1);
-  return {
-    messages,
-    bytes: commands + messages * MESSAGE_BYTES,
-    syncs: nodes,
-    roundTrips: 1,
-    syncsInLine: 1,
-  };
+  return { messages, bytes: commands + messages * MESSAGE_BYTES, syncs: nodes, roundTrips: 1, syncsInLine: 1 };
 }

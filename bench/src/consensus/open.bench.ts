@@ -58,7 +58,9 @@ async function run(members: readonly Program[], callers: number, commands: numbe
 async function measure([program, ...first]: readonly string[], last: readonly string[] = []) {
   const [directory, host] = [fs.mkdtempSync(path.join(os.tmpdir(), "quorate-")), ownAddress()];
   const addresses = JSON.stringify(Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`])));
-  const members = NAMES.map((name) => new Program(program!, [...first, name, path.join(directory, name), addresses, ...last]));
+  const members = NAMES.map(
+    (name) => new Program(program!, [...first, name, path.join(directory, name), addresses, ...last]),
+  );
   try {
     await Promise.all(members.map((member) => member.prints(/ready\n/)));
     const results = [];

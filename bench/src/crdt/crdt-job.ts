@@ -36,4 +36,3 @@ export interface Result {
   readonly touchMs?: number;
   readonly chars?: number;
 }
-

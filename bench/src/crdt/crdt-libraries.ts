@@ -25,10 +25,7 @@ export interface Library {
   /** Decodes a document and reads its text. */
   load(bytes: Uint8Array): { text(): string };
   /** The library's own storage format, if it differs from updates. */
-  readonly stored?: {
-    save(bytes: Uint8Array): Uint8Array;
-    load(bytes: Uint8Array): { text(): string; touch(): void };
-  };
+  readonly stored?: { save(bytes: Uint8Array): Uint8Array; load(bytes: Uint8Array): { text(): string; touch(): void } };
 }
 
 class OurReplica implements Replica {

@@ -36,7 +36,7 @@ function row(work: string, ours: number, floor: number, each: number): Row {
     work,
     "ours, ns each": Math.round((ours / each) * 1e9),
     "floor, ns each": Math.round((floor / each) * 1e9),
-    "ratio": (ours / floor).toFixed(1),
+    ratio: (ours / floor).toFixed(1),
   };
 }
 
@@ -82,7 +82,12 @@ function local(): readonly Row[] {
       }),
       COUNT,
     ),
-    row("set, add", cpu(() => filledSet("a")), cpu(() => new Set(KEYS)), COUNT),
+    row(
+      "set, add",
+      cpu(() => filledSet("a")),
+      cpu(() => new Set(KEYS)),
+      COUNT,
+    ),
     row("map of lww, set", cpu(filledMap), cpu(plainMap), COUNT),
   ];
 }
@@ -152,14 +157,24 @@ function whole(): readonly Row[] {
   const mapBytes = map.encode();
   const mapJson = JSON.stringify([...plainMap()]);
   return [
-    row("set, encode", cpu(() => ours.encode()), cpu(() => JSON.stringify(plain)), COUNT),
+    row(
+      "set, encode",
+      cpu(() => ours.encode()),
+      cpu(() => JSON.stringify(plain)),
+      COUNT,
+    ),
     row(
       "set, decode",
       cpu(() => Replica.decode(set.string, "b", bytes)),
       cpu(() => new Set(JSON.parse(json) as string[])),
       COUNT,
     ),
-    row("map of lww, encode", cpu(() => map.encode()), cpu(() => JSON.stringify([...plainMap()])), COUNT),
+    row(
+      "map of lww, encode",
+      cpu(() => map.encode()),
+      cpu(() => JSON.stringify([...plainMap()])),
+      COUNT,
+    ),
     row(
       "map of lww, decode",
       cpu(() => Replica.decode(registers, "b", mapBytes)),
@@ -203,7 +218,7 @@ function besideYjs(): readonly Row[] {
     work,
     "ours, ns each": Math.round((mine / COUNT) * 1e9),
     "yjs, ns each": Math.round((yjs / COUNT) * 1e9),
-    "ratio": (mine / yjs).toFixed(2),
+    ratio: (mine / yjs).toFixed(2),
   });
   return [
     peer("map, set in one change", cpu(filledMap), cpu(filledYjs)),
@@ -224,13 +239,22 @@ function besideYjs(): readonly Row[] {
         return there;
       }),
     ),
-    peer("map, encode", cpu(() => ours.encode()), cpu(() => Y.encodeStateAsUpdate(theirs))),
+    peer(
+      "map, encode",
+      cpu(() => ours.encode()),
+      cpu(() => Y.encodeStateAsUpdate(theirs)),
+    ),
     peer(
       "map, decode",
       cpu(() => Replica.decode(registers, "b", bytes)),
       cpu(() => Y.applyUpdate(new Y.Doc(), update)),
     ),
-    { work: "map, bytes", "ours, ns each": bytes.length, "yjs, ns each": update.length, "ratio": (bytes.length / update.length).toFixed(2) },
+    {
+      work: "map, bytes",
+      "ours, ns each": bytes.length,
+      "yjs, ns each": update.length,
+      ratio: (bytes.length / update.length).toFixed(2),
+    },
   ];
 }
 
@@ -248,7 +272,7 @@ function sizes(): readonly Row[] {
     what,
     "ours, bytes": ours,
     "JSON, bytes": floor,
-    "ratio": (ours / floor).toFixed(2),
+    ratio: (ours / floor).toFixed(2),
   });
   return [
     size(`set of ${COUNT}`, bytes, JSON.stringify([...new Set(KEYS)]).length),

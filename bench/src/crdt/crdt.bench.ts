@@ -86,21 +86,21 @@ function better(a: Result, b: Result): Result {
 }
 
 const TARGETS: Readonly<Record<string, string>> = {
-  "local": "0.35",
+  local: "0.35",
   "local, update each": "0.5",
   "remote, singly": "0.4",
   "remote, batch": "0.3",
   "remote, batch, concurrent": "0.7",
-  "encode": "1.0",
+  encode: "1.0",
   "load Yjs bytes": "0.9",
   "load stored form": "0.2",
   "open stored form, edit": "",
-  "heap": "0.5",
+  heap: "0.5",
   "size, update": "1.02",
   "size, stored form": "0.65",
   "3,000 past clients": "0.1",
   "typing in formatted text": "0.1",
-  "formatting": "0.1",
+  formatting: "0.1",
   "formatting, remote": "",
 };
 
@@ -129,20 +129,13 @@ function peer(library: string, measure: Measure, trace: string, yjs: number | un
   return ms === undefined ? "-" : (isCut ? ">=" : "") + ratio(ms, yjs);
 }
 
-function row(
-  trace: string,
-  name: string,
-  yjs: string,
-  ours: string,
-  peers: readonly string[],
-  first = "",
-): Row {
+function row(trace: string, name: string, yjs: string, ours: string, peers: readonly string[], first = ""): Row {
   const key = name === "remote, batch" && trace === "friendsforever" ? `${name}, concurrent` : name;
   return {
-    "figure": `${trace}: ${name}`,
-    "Yjs": yjs,
+    figure: `${trace}: ${name}`,
+    Yjs: yjs,
     "ours/Yjs": ours,
-    "target": TARGETS[key] ?? "",
+    target: TARGETS[key] ?? "",
     "first run": first,
     "Loro/Yjs": peers[0] ?? "",
     "Automerge/Yjs": peers[1] ?? "",
@@ -222,7 +215,10 @@ try {
     }
   } else {
     if (!isFormattingOnly) {
-      rows.push(...traces.flatMap((trace) => servicesNamed(trace)), timed(traces[0]!, "3,000 past clients", "pastClients"));
+      rows.push(
+        ...traces.flatMap((trace) => servicesNamed(trace)),
+        timed(traces[0]!, "3,000 past clients", "pastClients"),
+      );
     }
     rows.push(...formattingRows());
   }

@@ -63,14 +63,14 @@ function clockRows(actors: number): readonly Row[] {
   };
   return [
     row(`compare, ${actors} actors`, count, {
-      "ours": repeated(() => Number(ourOld!.compare(ourRight!) === "before")),
+      ours: repeated(() => Number(ourOld!.compare(ourRight!) === "before")),
       "@thi.ng/vclock": repeated(() => -thing.compare(old, right)),
-      "vectorclock": repeated(() => -vectorclock.compare(old, right)),
+      vectorclock: repeated(() => -vectorclock.compare(old, right)),
     }),
     row(`merge, ${actors} actors`, count, {
-      "ours": repeated(() => ourLeft!.merge(ourRight!).counters[0]!),
+      ours: repeated(() => ourLeft!.merge(ourRight!).counters[0]!),
       "@thi.ng/vclock": repeated(() => thing.merge(left, right)["node-0"]),
-      "vectorclock": repeated(() => vectorclock.merge(left, right)["node-0"]),
+      vectorclock: repeated(() => vectorclock.merge(left, right)["node-0"]),
     }),
   ];
 }
@@ -136,6 +136,6 @@ function plainSets(): Contestant {
 }
 
 report("Vector clocks, for each operation", [3, 10, 100].flatMap(clockRows));
-const sets = { "ours": ourSets(), "delta-crdts": deltaSets(), "collabs": collabsSets() };
+const sets = { ours: ourSets(), "delta-crdts": deltaSets(), collabs: collabsSets() };
 report("Sets, for each element", [row(`merge ${ELEMENTS} into as many`, ELEMENTS, sets)]);
 report("Sets beside a plain Set and JSON", [row("the same", ELEMENTS, { ours: ourSets(), plain: plainSets() })]);

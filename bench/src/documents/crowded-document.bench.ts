@@ -25,7 +25,11 @@ async function measure(settings: LoadSettings, checkout?: string) {
     const [messages, cpu] = [load.messages, cpuSeconds(pids)];
     const { letters, delays } = await load.type(ROUND_MS);
     const seconds = letters / PEOPLE;
-    return { rate: (load.messages - messages) / seconds, cpu: (cpuSeconds(pids) - cpu) / seconds, p50: percentile(delays, 0.5) };
+    return {
+      rate: (load.messages - messages) / seconds,
+      cpu: (cpuSeconds(pids) - cpu) / seconds,
+      p50: percentile(delays, 0.5),
+    };
   } finally {
     load?.close();
     await stop();
@@ -33,7 +37,11 @@ async function measure(settings: LoadSettings, checkout?: string) {
 }
 
 const rows: Row[] = [];
-for (const [provider, hasCursors] of [["y-websocket", false], ["hocuspocus", false], ["hocuspocus", true]] as const) {
+for (const [provider, hasCursors] of [
+  ["y-websocket", false],
+  ["hocuspocus", false],
+  ["hocuspocus", true],
+] as const) {
   const settings = { ...SETTINGS, provider, hasCursors };
   const own = await measure(settings);
   const other = OTHER_CHECKOUT === undefined ? undefined : await measure(settings, OTHER_CHECKOUT);
@@ -41,7 +49,11 @@ for (const [provider, hasCursors] of [["y-websocket", false], ["hocuspocus", fal
     clients: hasCursors ? `${provider}, with cursors` : provider,
     "messages a second": own.rate.toFixed(1),
     "p50 ms": own.p50.toFixed(0),
-    ...(other && { beside: other.rate.toFixed(1), ratio: (own.rate / other.rate).toFixed(3), "CPU ratio": (own.cpu / other.cpu).toFixed(2) }),
+    ...(other && {
+      beside: other.rate.toFixed(1),
+      ratio: (own.rate / other.rate).toFixed(3),
+      "CPU ratio": (own.cpu / other.cpu).toFixed(2),
+    }),
   });
 }
 report("messages to each client while 200 people type into one document", rows);

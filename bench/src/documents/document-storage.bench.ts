@@ -94,7 +94,10 @@ async function measure(source: string, ...flags: string[]): Promise<readonly [op
     (await db.query<{ xmin: string }>("SELECT xmin::text FROM documents WHERE name = 'bench-0'")).rows[0]!.xmin;
   try {
     await server.prints(/listens/);
-    await db.query("INSERT INTO documents SELECT 'bench-' || n, $1 FROM generate_series(1, $2) AS n", [small.update, DOCUMENTS]);
+    await db.query("INSERT INTO documents SELECT 'bench-' || n, $1 FROM generate_series(1, $2) AS n", [
+      small.update,
+      DOCUMENTS,
+    ]);
     await db.query("INSERT INTO documents VALUES ('bench-0', $1)", [large.update]);
     const load = await DocumentLoad.open([url], settingsOf(large));
     const storing = await timed(async () => {
@@ -124,7 +127,11 @@ const dataDir = mkdtempSync(path.join(tmpdir(), "documents-"));
 try {
   const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
   const peer = await measure(HOCUSPOCUS);
-  const results = { Hocuspocus: peer, "with dataDir": await measure(QUORATE, entry, dataDir), "without a disk": await measure(QUORATE, entry, "") };
+  const results = {
+    Hocuspocus: peer,
+    "with dataDir": await measure(QUORATE, entry, dataDir),
+    "without a disk": await measure(QUORATE, entry, ""),
+  };
   report(
     `opening ${DOCUMENTS} documents of ${small.update.length} bytes; storing ${BURSTS} edits of one with ${large.update.length} bytes`,
     Object.entries(results).map(([server, [opening, storing]]) => ({

@@ -62,7 +62,13 @@ class Person {
   private readonly address: Uint8Array;
   private clock = 0;
 
-  constructor(url: string, document: number, client: number, { provider }: LoadSettings, onUpdate: (key: number) => void) {
+  constructor(
+    url: string,
+    document: number,
+    client: number,
+    { provider }: LoadSettings,
+    onUpdate: (key: number) => void,
+  ) {
     const name = `bench-${document}`;
     const isHocuspocus = provider === "hocuspocus";
     this.client = client;

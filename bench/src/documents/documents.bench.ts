@@ -62,6 +62,12 @@ if (peer === undefined) console.error("without --peer DIR there is no comparison
 const beside = peer === undefined ? [] : [() => startPeer(peer)];
 const measured = await measure([() => startNodes(1), ...beside]);
 const floor = measured.at(-1)!;
-report("1,000 people type into 100 documents, 10 in each", measured.map((each) => rowOf(each, floor)));
+report(
+  "1,000 people type into 100 documents, 10 in each",
+  measured.map((each) => rowOf(each, floor)),
+);
 // The three-node cluster is measured separately, because a small machine cannot run all servers at once.
-report("the same on three nodes", (await measure([() => startNodes(3)])).map((each) => rowOf(each, floor)));
+report(
+  "the same on three nodes",
+  (await measure([() => startNodes(3)])).map((each) => rowOf(each, floor)),
+);

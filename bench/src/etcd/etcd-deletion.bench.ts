@@ -20,7 +20,10 @@ const ALL = { key: Buffer.from("/registry/"), rangeEnd: Buffer.from("/registry0"
 const OPTIONS = { timeoutMs: 120_000 };
 const RENEW_EVERY_MS = 10;
 /** The watch method without response decoding. Decoding the events in this process would delay the lease renewals. */
-const UNDECODED_WATCH = { ...METHODS.watch, response: { ...METHODS.watch.response, decode: () => ({}) as WatchResponse } };
+const UNDECODED_WATCH = {
+  ...METHODS.watch,
+  response: { ...METHODS.watch.response, decode: () => ({}) as WatchResponse },
+};
 
 async function measure(cluster: Cluster): Promise<Row> {
   const leader = await cluster.leader();

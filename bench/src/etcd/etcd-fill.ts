@@ -20,7 +20,11 @@ export function keyOf(number: number): Buffer {
 }
 
 /** Writes each key once, in transactions at the leader. */
-export async function fill(cluster: Pick<Cluster, "name" | "ports" | "leader">, keys: number, valueBytes: number): Promise<void> {
+export async function fill(
+  cluster: Pick<Cluster, "name" | "ports" | "leader">,
+  keys: number,
+  valueBytes: number,
+): Promise<void> {
   const connection = await connect(cluster, await cluster.leader());
   const content = Buffer.alloc(valueBytes, "x");
   let next = 0;

@@ -118,7 +118,12 @@ function smallCalls(command: string): Promise<Results> {
 }
 
 const { values: flags } = parseArgs({
-  options: { peer: { type: "string" }, only: { type: "string" }, quick: { type: "boolean" }, json: { type: "boolean" } },
+  options: {
+    peer: { type: "string" },
+    only: { type: "string" },
+    quick: { type: "boolean" },
+    json: { type: "boolean" },
+  },
 });
 // Resolve from where the user ran npm (INIT_CWD), because npm runs scripts in the package's folder.
 const peer = flags.peer === undefined ? [] : [commandIn(path.resolve(process.env["INIT_CWD"] ?? ".", flags.peer))];
@@ -135,7 +140,11 @@ for (const { measure, rounds } of parts) {
   for (let round = 0; round < (flags.quick === true ? 1 : rounds); round++) {
     for (const [index, command] of commands.entries()) {
       for (const [row, value] of Object.entries(await measure(command))) {
-        if (!samples.has(row)) samples.set(row, Array.from(commands, () => []));
+        if (!samples.has(row))
+          samples.set(
+            row,
+            Array.from(commands, () => []),
+          );
         samples.get(row)![index]!.push(value);
       }
     }

@@ -30,12 +30,13 @@ async function measure(cluster: Cluster): Promise<Row> {
     return response;
   };
   const { revision } = (await read({ key: keyOf(0), limit: 1 })).header!;
-  const put = (i: number) => connection.unary(METHODS.put, METHODS.put.request.create({ key: keyOf(KEYS + i) }), OPTIONS);
+  const put = (i: number) =>
+    connection.unary(METHODS.put, METHODS.put.request.create({ key: keyOf(KEYS + i) }), OPTIONS);
   await Promise.all(Array.from({ length: LATER_PUTS }, (_, i) => put(i)));
   const listMs = async (limit: number): Promise<number> => {
     const before = cpuSeconds(pids);
     let keys = 0;
-    for (let key: Buffer | undefined = keyOf(0); key !== undefined; ) {
+    for (let key: Buffer | undefined = keyOf(0); key !== undefined;) {
       const { kvs, more } = await read({ key, limit, revision });
       keys += kvs.length;
       key = more ? Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]) : undefined;

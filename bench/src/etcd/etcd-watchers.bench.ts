@@ -33,14 +33,21 @@ class Watchers {
   private onLast = (): void => {};
 
   /** Opens the watchers, and resolves when the server has created all of them. */
-  async open(cluster: Cluster, connections: number, targetOf: (i: number) => Partial<WatchCreateRequest>): Promise<this> {
+  async open(
+    cluster: Cluster,
+    connections: number,
+    targetOf: (i: number) => Partial<WatchCreateRequest>,
+  ): Promise<this> {
     const leader = await cluster.leader();
     const each = WATCHERS / connections;
     let next = 0;
     const work = async (): Promise<void> => {
       while (next < connections) {
         const first = each * next++;
-        await this.watch(await connect(cluster, leader), Array.from({ length: each }, (_, i) => targetOf(first + i)));
+        await this.watch(
+          await connect(cluster, leader),
+          Array.from({ length: each }, (_, i) => targetOf(first + i)),
+        );
       }
     };
     await Promise.all(Array.from({ length: CONNECTING_AT_ONCE }, work));
@@ -60,7 +67,8 @@ class Watchers {
   private watch(connection: GrpcConnection, targets: readonly Partial<WatchCreateRequest>[]): Promise<void> {
     this.connections.push(connection);
     const { send, responses } = connection.stream(METHODS.watch);
-    for (const target of targets) send({ requestUnion: { type: "createRequest", value: watchCreateRequest.create(target) } });
+    for (const target of targets)
+      send({ requestUnion: { type: "createRequest", value: watchCreateRequest.create(target) } });
     let created = 0;
     return new Promise<void>((resolve) => {
       void (async () => {
@@ -84,7 +92,13 @@ async function putCost(cluster: Cluster): Promise<number> {
   const pids = [cluster.pids()[leader]!];
   const call = { path: METHODS.put.path, request: putRequest("/nodes/5000-other", 100) };
   const before = cpuSeconds(pids);
-  const { calls, errors } = await runLoad({ host: HOST, port: cluster.ports[leader]!, ...call, clients: 64, durationMs: LOAD_MS });
+  const { calls, errors } = await runLoad({
+    host: HOST,
+    port: cluster.ports[leader]!,
+    ...call,
+    clients: 64,
+    durationMs: LOAD_MS,
+  });
   return (1e6 * (cpuSeconds(pids) - before)) / (calls - errors);
 }
 
@@ -118,7 +132,9 @@ async function seenByAll(cluster: Cluster): Promise<Row> {
   for (let round = 0; round < EVENT_ROUNDS; round++) {
     const last = watchers.expect();
     const began = performance.now();
-    await writer.unary(METHODS.put, METHODS.put.request.create({ key: KEY, value: Buffer.alloc(1000, round) }), { timeoutMs: CALL_MS });
+    await writer.unary(METHODS.put, METHODS.put.request.create({ key: KEY, value: Buffer.alloc(1000, round) }), {
+      timeoutMs: CALL_MS,
+    });
     await last;
     times.push(performance.now() - began);
   }

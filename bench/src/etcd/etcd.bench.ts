@@ -50,13 +50,7 @@ async function compare(clusters: readonly Cluster[]): Promise<readonly Row[]> {
   return rows;
 }
 
-function row(
-  cluster: Cluster,
-  operation: Operation,
-  clients: number,
-  measured: Measured,
-  peer: Measured,
-): Row {
+function row(cluster: Cluster, operation: Operation, clients: number, measured: Measured, peer: Measured): Row {
   return {
     operation,
     clients,

@@ -41,11 +41,7 @@ function median(values: readonly number[]): number {
 
 const servers = [["quorate", startQuorate] as const];
 if (hasEtcd()) servers.push(["etcd", startEtcd] as never);
-const all = servers.map(([name, start]) => ({
-  name,
-  start,
-  times: { coldStart: [], failover: [] } as Times,
-}));
+const all = servers.map(([name, start]) => ({ name, start, times: { coldStart: [], failover: [] } as Times }));
 for (let i = 0; i < ROUNDS; i++) for (const { start, times } of all) await round(start, times);
 const peer = all.at(-1)!.times;
 report(

@@ -139,11 +139,7 @@ class Connection {
   /** The arrival time of the latest chunk. It also serves as the start time of the calls that are sent in response. */
   private nowMs = 0;
 
-  static async open(
-    options: LoadOptions,
-    clients: readonly number[],
-    run: Run,
-  ): Promise<Connection> {
+  static async open(options: LoadOptions, clients: readonly number[], run: Run): Promise<Connection> {
     const socket = net.connect(options.port, options.host);
     socket.setNoDelay(true);
     await new Promise<void>((resolve, reject) => {
@@ -253,8 +249,7 @@ function framesOf({ path, request }: Call): Buffer {
  */
 function withFirstHeaders(frames: Buffer, authority: string): Buffer {
   const end = HEADER_BYTES + lengthAt(frames, 0);
-  const field = (name: string, value: string): Buffer =>
-    Buffer.concat([LITERAL_TO_INDEX, text(name), text(value)]);
+  const field = (name: string, value: string): Buffer => Buffer.concat([LITERAL_TO_INDEX, text(name), text(value)]);
   const headers = Buffer.concat([
     frames.subarray(HEADER_BYTES, end - INDEXED_FIELDS.length),
     field(":authority", authority),

@@ -39,10 +39,26 @@ function compare<T extends object>(codec: MessageCodec<T>, values: Partial<T>, c
     return { message: schema.name, work, ours: a.toFixed(2), library: b.toFixed(2), ratio: (b / a).toFixed(1) };
   };
   return [
-    row("decode", () => codec.decode(bytes), () => library.fromBinary(schema, bytes)),
-    row("encode", () => codec.toBytes(ours), () => library.toBinary(schema, theirs)),
-    row("bytes to JSON", () => JSON.stringify(toJson(codec, codec.decode(bytes), names)), () => library.toJsonString(schema, library.fromBinary(schema, bytes))),
-    row("JSON to bytes", () => codec.toBytes(fromJson(codec, json, names)), () => library.toBinary(schema, library.fromJson(schema, json))),
+    row(
+      "decode",
+      () => codec.decode(bytes),
+      () => library.fromBinary(schema, bytes),
+    ),
+    row(
+      "encode",
+      () => codec.toBytes(ours),
+      () => library.toBinary(schema, theirs),
+    ),
+    row(
+      "bytes to JSON",
+      () => JSON.stringify(toJson(codec, codec.decode(bytes), names)),
+      () => library.toJsonString(schema, library.fromBinary(schema, bytes)),
+    ),
+    row(
+      "JSON to bytes",
+      () => codec.toBytes(fromJson(codec, json, names)),
+      () => library.toBinary(schema, library.fromJson(schema, json)),
+    ),
   ];
 }
 

@@ -54,7 +54,12 @@ try {
       }
     }
     for (const [server, seconds] of best) {
-      rows.push({ work, server, "CPU s": seconds.toFixed(2), "to quorate": (seconds / best.get("quorate")!).toFixed(2) });
+      rows.push({
+        work,
+        server,
+        "CPU s": seconds.toFixed(2),
+        "to quorate": (seconds / best.get("quorate")!).toFixed(2),
+      });
     }
   }
 } finally {

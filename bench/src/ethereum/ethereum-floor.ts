@@ -22,7 +22,10 @@ export async function bareLibrary(): Promise<(calls: readonly Call[]) => Promise
   return async (calls) => {
     const transactions = calls.map(({ from, to, data }) => {
       const fields = { data: hexToBytes(`0x${data.slice(2)}`), gasLimit: 2_000_000, gasPrice: 7 };
-      const tx = createLegacyTx({ ...fields, ...(to && { to: createAddressFromString(to) }) }, { common, freeze: false });
+      const tx = createLegacyTx(
+        { ...fields, ...(to && { to: createAddressFromString(to) }) },
+        { common, freeze: false },
+      );
       const sender = createAddressFromString(from);
       tx.getSenderAddress = () => sender;
       return tx;
@@ -30,7 +33,8 @@ export async function bareLibrary(): Promise<(calls: readonly Call[]) => Promise
     const before = process.cpuUsage();
     for (const tx of transactions) {
       const { execResult } = await runTx(vm, { tx, skipNonce: true, skipBalance: true });
-      if (execResult.exceptionError !== undefined) throw new Error(`the floor has failed: ${execResult.exceptionError.error}`);
+      if (execResult.exceptionError !== undefined)
+        throw new Error(`the floor has failed: ${execResult.exceptionError.error}`);
     }
     const { user, system } = process.cpuUsage(before);
     return (user + system) / 1e6;

@@ -41,7 +41,10 @@ interface Head {
 }
 
 /** Starts validators, and runs `work` with a function that reads the first one's head. */
-async function withChain<T>(options: ClusterOptions, work: (cluster: Cluster, head: () => Promise<Head>) => Promise<T>): Promise<T> {
+async function withChain<T>(
+  options: ClusterOptions,
+  work: (cluster: Cluster, head: () => Promise<Head>) => Promise<T>,
+): Promise<T> {
   const cluster = new Cluster({ ...options, services: "ethereum", host: HOST, portBase: nextPortBase() });
   try {
     cluster.setClock("n1", 0);
@@ -99,7 +102,12 @@ async function measure(name: string, kind: string, checkout?: string): Promise<R
   const periodS = await idlePeriodS({ ...program, flags });
   const bytes = await blockBytes({ ...program, flags: periodS < 2 ? flags : [...flags, "--empty-block-period", "1"] });
   const blocks = Math.round(DAY_S / periodS);
-  return { chain: name, "bytes per empty block": Math.round(bytes), "blocks per day": blocks, "MB per day": ((bytes * blocks) / 1e6).toFixed(1) };
+  return {
+    chain: name,
+    "bytes per empty block": Math.round(bytes),
+    "blocks per day": blocks,
+    "MB per day": ((bytes * blocks) / 1e6).toFixed(1),
+  };
 }
 
 const rows = await Promise.all([

@@ -67,7 +67,10 @@ async function load(nodes: readonly EthereumNode[], onSecond: (second: number) =
       await pause(Math.max(0, due - performance.now()));
       const own = transfers.slice(batch * perBatch, (batch + 1) * perBatch);
       times.fill(performance.now(), sent, (sent += perBatch));
-      await nodes[batch % nodes.length]!.callAll("eth_sendRawTransaction", own.map(({ raw }) => [raw]));
+      await nodes[batch % nodes.length]!.callAll(
+        "eth_sendRawTransaction",
+        own.map(({ raw }) => [raw]),
+      );
       // Sign only a few transfers at a time, so that this process can keep observing the chain in between.
       next.push(...(await signTransfers(perBatch, (second + 1) * RATE + batch * perBatch)));
     }
@@ -99,7 +102,9 @@ async function furtherRounds(port: number): Promise<number> {
 const cluster = launchNodes({ names: VALIDATORS, services: "ethereum", flags: FLAGS });
 try {
   const nodes = VALIDATORS.map((name) => {
-    return new EthereumNode(name, `http://${HOST}:${cluster.base(name) + 7}`, cluster.process(name).pid, () => Promise.resolve());
+    return new EthereumNode(name, `http://${HOST}:${cluster.base(name) + 7}`, cluster.process(name).pid, () =>
+      Promise.resolve(),
+    );
   });
   await Promise.all(nodes.map((node) => serves(node, 2)));
   const memory: number[] = [];

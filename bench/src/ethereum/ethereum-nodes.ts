@@ -52,7 +52,9 @@ export class EthereumNode {
 export async function startNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
   const nodes = [...(await startQuorateNodes(intervalMs))];
   if (hasPeer("hardhat")) {
-    const peer = await EthereumPeer.hardhat(intervalMs === undefined ? {} : { mining: { auto: false, interval: intervalMs } });
+    const peer = await EthereumPeer.hardhat(
+      intervalMs === undefined ? {} : { mining: { auto: false, interval: intervalMs } },
+    );
     nodes.push(new EthereumNode("hardhat", peer.url, peer.pids[0]!, () => peer.stop()));
   }
   return nodes;

@@ -53,14 +53,29 @@ async function inBatches(node: EthereumNode, method: string, calls: readonly (re
 }
 
 function queries(name: string, method: string, calls: readonly Call[], operations: number = calls.length): Work {
-  return { name, operations, calls, run: (node) => inBatches(node, method, calls.map((call) => [call, "latest"])) };
+  return {
+    name,
+    operations,
+    calls,
+    run: (node) =>
+      inBatches(
+        node,
+        method,
+        calls.map((call) => [call, "latest"]),
+      ),
+  };
 }
 
 async function workOf(round: number): Promise<readonly Work[]> {
   const indexes = Array.from({ length: COUNT }, (_, i) => round * COUNT + i);
   const signed: (readonly [string])[] = [];
   for (const index of indexes) {
-    const [tx] = await signTransfers(1, index + 1, { ...tokenDeployment(), to, data: transfer(index).data, gasLimit: 100_000 });
+    const [tx] = await signTransfers(1, index + 1, {
+      ...tokenDeployment(),
+      to,
+      data: transfer(index).data,
+      gasLimit: 100_000,
+    });
     signed.push([tx!.raw]);
   }
   const run = async (node: EthereumNode): Promise<void> => {
@@ -85,7 +100,8 @@ const nodes = [...(await startQuorateNodes())];
 /** The microseconds per operation, by workload and server. */
 const best = new Map<string, Map<string, number>>();
 try {
-  const add = (name: string, peer: EthereumPeer) => nodes.push(new EthereumNode(name, peer.url, peer.pids[0]!, () => peer.stop()));
+  const add = (name: string, peer: EthereumPeer) =>
+    nodes.push(new EthereumNode(name, peer.url, peer.pids[0]!, () => peer.stop()));
   if (hasPeer("solidity")) add("hardhat 3", await EthereumPeer.hardhat3());
   if (hasPeer("anvil")) add("anvil", await EthereumPeer.anvil(["--silent"]));
   for (const node of nodes) {

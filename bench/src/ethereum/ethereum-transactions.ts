@@ -25,11 +25,7 @@ const TRANSFER = "0xa9059cbb";
 const TOKEN = new URL("../../../services/ethereum/dist/clients/token.fixture.js", import.meta.url);
 
 /** Transactions with consecutive nonces: transfers of 1 wei, unless `fields` say otherwise. */
-export async function signTransfers(
-  count: number,
-  nonce: number,
-  fields: Fields = {},
-): Promise<readonly Signed[]> {
+export async function signTransfers(count: number, nonce: number, fields: Fields = {}): Promise<readonly Signed[]> {
   const fees = { type: 2, maxFeePerGas: 10n ** 11n, maxPriorityFeePerGas: 1n, chainId: CHAIN_ID };
   const common = { to: RECIPIENT, value: 1n, gasLimit: 21_000, ...fees, ...fields };
   const signed: Signed[] = [];

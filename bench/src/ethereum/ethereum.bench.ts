@@ -29,7 +29,10 @@ async function measure(node: EthereumNode, transactions: readonly Signed[]): Pro
   const before = cpuSeconds([node.pid]);
   for (let at = 0; at < transactions.length; at += BATCH) {
     const raw = transactions.slice(at, at + BATCH).map((each) => each.raw);
-    await node.callAll("eth_sendRawTransaction", raw.map((each) => [each]));
+    await node.callAll(
+      "eth_sendRawTransaction",
+      raw.map((each) => [each]),
+    );
   }
   for (const { from, nonce } of lastOfEach(transactions)) {
     while (Number(await node.call("eth_getTransactionCount", from, "latest")) <= nonce) {

@@ -21,10 +21,7 @@ import { SYSTEMS } from "./systems.ts";
 
 const TTL_MS = 30_000;
 
-const options = {
-  clients: { type: "string", default: "10000" },
-  only: { type: "string", default: "" },
-} as const;
+const options = { clients: { type: "string", default: "10000" }, only: { type: "string", default: "" } } as const;
 const { values } = parseArgs({ options, strict: false });
 const clients = Number(values.clients);
 if (!Number.isInteger(clients) || clients < 1) throw new Error("--clients needs a whole number");

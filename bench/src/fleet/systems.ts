@@ -27,10 +27,7 @@ export const SYSTEMS: Readonly<
   Record<"etcd" | "zookeeper", Readonly<Record<"quorate" | "original", () => Promise<System>>>>
 > = {
   etcd: { quorate: ourEtcd, original: originalEtcd },
-  zookeeper: {
-    quorate: () => ensemble(new Ensemble()),
-    original: () => ensemble(new Ensemble({ apache: "3.9" })),
-  },
+  zookeeper: { quorate: () => ensemble(new Ensemble()), original: () => ensemble(new Ensemble({ apache: "3.9" })) },
 };
 
 async function ourEtcd(): Promise<System> {
@@ -58,10 +55,7 @@ async function ensemble(servers: Ensemble): Promise<System> {
 }
 
 function numbered<Name>(
-  servers: Pick<System, "keepLogs" | "stop"> & {
-    process(name: Name): Program;
-    leader(): Promise<Name>;
-  },
+  servers: Pick<System, "keepLogs" | "stop"> & { process(name: Name): Program; leader(): Promise<Name> },
   names: readonly Name[],
   start: (name: Name) => Promise<void>,
 ): Omit<System, "protocol" | "endpoints"> {

@@ -123,19 +123,16 @@ const integers = measured(overIntegers);
 const rows = [
   ["two-phase commit over integers, by hand", integers],
   ["two-phase commit over objects, by hand", measured(overObjects)],
-  [
-    "two-phase commit, checked",
-    measured(() => check(twoPhaseCommit(RESOURCES), { reduce: false }).states),
-  ],
+  ["two-phase commit, checked", measured(() => check(twoPhaseCommit(RESOURCES), { reduce: false }).states)],
   ["single-decree Paxos, 3 clients, checked", measured(() => check(paxos(3)).states)],
 ] as const;
 
 report(
   "model checker",
   rows.map(([search, { states, perSecond }]) => ({
-      search,
-      states,
-      "states/s": perSecond,
-      "of integers": (perSecond / integers.perSecond).toFixed(2),
+    search,
+    states,
+    "states/s": perSecond,
+    "of integers": (perSecond / integers.perSecond).toFixed(2),
   })),
 );

@@ -83,11 +83,7 @@ function playSubject(
   if (served * 1_000 < steps) throw new Error(`only ${served} operations served`);
 }
 
-function runOn(
-  simulation: { readonly steps: number; step(): boolean },
-  last: number,
-  samples: Samples,
-): void {
+function runOn(simulation: { readonly steps: number; step(): boolean }, last: number, samples: Samples): void {
   while (simulation.steps < last) {
     simulation.step();
     samples.after(simulation.steps);

@@ -55,12 +55,7 @@ export function everyWorkload(): readonly Workload[] {
       settings: SETTINGS[subject] ?? { nodes: 5 },
     })),
   );
-  return [
-    ...subjects,
-    { type: "crowd", nodes: 1_000 },
-    { type: "crowd", nodes: 10_000 },
-    { type: "crdt" },
-  ];
+  return [...subjects, { type: "crowd", nodes: 1_000 }, { type: "crowd", nodes: 10_000 }, { type: "crdt" }];
 }
 
 export function workloadText(workload: Workload): string {

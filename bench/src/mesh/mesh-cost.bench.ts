@@ -65,7 +65,14 @@ class Member {
 async function redisBytes(type: "counters" | "registers"): Promise<number> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "redis-"));
   const socket = path.join(directory, "socket");
-  const server = new Program(peerFile("redis", "env/bin/redis-server"), ["--port", "0", "--save", "", "--unixsocket", socket]);
+  const server = new Program(peerFile("redis", "env/bin/redis-server"), [
+    "--port",
+    "0",
+    "--save",
+    "",
+    "--unixsocket",
+    socket,
+  ]);
   await until("Redis listens", () => fs.existsSync(socket));
   const cli = (args: string[], input = ""): string =>
     execFileSync(peerFile("redis", "env/bin/redis-cli"), ["-s", socket, ...args], { input, encoding: "utf8" });
@@ -98,7 +105,9 @@ async function incrementCost(module: string): Promise<{ cpuMs: number; latencies
   const all = <T>(call: (member: Member) => Promise<T>): Promise<T[]> => Promise.all(members.map(call));
   const { address } = await members[0]!.call("join", []);
   await Promise.all(members.slice(1).map((member) => member.call("join", [address])));
-  await until("all have joined", async () => (await all((member) => member.call("members"))).every((n) => n === MEMBERS));
+  await until("all have joined", async () =>
+    (await all((member) => member.call("members"))).every((n) => n === MEMBERS),
+  );
   await all((member) => member.call("write", WARM_UP));
   const usedMs = await all((member) => member.call("write", MEASURED));
   // Latency is measured afterwards under the same load, so that its listeners add nothing to the processor time.
@@ -119,7 +128,14 @@ if (flags.only !== "cpu") {
     for (const [mesh, module] of modules) {
       const { bytes, pauseMs } = await meshMemory(module, type);
       const [MB, redisMB] = [(bytes / 1e6).toFixed(1), (redis / 1e6).toFixed(1)];
-      rows.push({ mesh, type, MB, "Redis MB": redisMB, ratio: (bytes / redis).toFixed(1), "pause at join, ms": Math.round(pauseMs) });
+      rows.push({
+        mesh,
+        type,
+        MB,
+        "Redis MB": redisMB,
+        ratio: (bytes / redis).toFixed(1),
+        "pause at join, ms": Math.round(pauseMs),
+      });
     }
   }
   report(`Memory of a member with ${KEYS} keys (target: at most 3 times Redis's)`, rows);

@@ -71,4 +71,9 @@ function compare(title: string, column: string, sizes: readonly number[], measur
 
 const large = process.argv.includes("--quick") ? 200 : 1000;
 compare("Bytes per member for one change (target: a ratio of at most 2)", "members", [30, large], perChange);
-compare("Bytes per idle member and second, of 30 members (target: a ratio of 1)", "elements", [30, 30_000], perIdleSecond);
+compare(
+  "Bytes per idle member and second, of 30 members (target: a ratio of 1)",
+  "elements",
+  [30, 30_000],
+  perIdleSecond,
+);

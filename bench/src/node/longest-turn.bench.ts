@@ -79,7 +79,10 @@ async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
     const end = new AbortController();
     const turns = Promise.all(NAMES.map((name) => longestTurnMs(cluster, name, end.signal)));
     // The work may fail on a busy machine, but the time for which it blocked the event loop still counts.
-    const outcome = await run(cluster).then(() => "done", () => "failed");
+    const outcome = await run(cluster).then(
+      () => "done",
+      () => "failed",
+    );
     await pause(SETTLE_MS);
     end.abort();
     const longestMs = Math.round(Math.max(...(await turns)));

@@ -49,7 +49,11 @@ async function fillKeys(cluster: Cluster, size: number): Promise<void> {
   await connection.unary(METHODS.leaseGrant, { id: LEASE, ttl: 3600 }, OPTIONS);
   await inParts(size / 10, async (numbers) => {
     const success = numbers.map((i) => {
-      const value = METHODS.put.request.create({ key: Buffer.from(`locks/${i}/${LEASE}`), value: Buffer.from("web-1"), lease: LEASE });
+      const value = METHODS.put.request.create({
+        key: Buffer.from(`locks/${i}/${LEASE}`),
+        value: Buffer.from("web-1"),
+        lease: LEASE,
+      });
       return { request: { type: "requestPut", value } } as const;
     });
     const { response, message } = await connection.unary(METHODS.txn, METHODS.txn.request.create({ success }), OPTIONS);
@@ -67,7 +71,10 @@ async function fillZnodes(cluster: Cluster, size: number): Promise<ClientConnect
   };
   await write([create("/items"), create("/locks")]);
   await inParts(0.8 * size, (numbers) => write(numbers.map((i) => create(`/items/${i}`, { data: "x".repeat(20) }))));
-  const lock = (i: number) => [create(`/locks/${i}`), create(`/locks/${i}/lock-0000000000`, { data: "web-1", flags: EPHEMERAL })];
+  const lock = (i: number) => [
+    create(`/locks/${i}`),
+    create(`/locks/${i}/lock-0000000000`, { data: "web-1", flags: EPHEMERAL }),
+  ];
   await inParts(size / 10, (numbers) => write(numbers.flatMap(lock)));
   return connection;
 }
@@ -94,7 +101,8 @@ for (const size of SIZES) {
     const owner = await fillZnodes(cluster, size);
     const status = await (await fetch(`http://${HOST}:${cluster.ports[0]! - 2}/status`)).text();
     console.log(status.match(/"(keys|nodes)":\d+/g)!.join(" "));
-    for (const [at, [, view, body]] of VIEWS.entries()) rows[at]![`ms with ${size}`] = await medianMs(cluster, view, body);
+    for (const [at, [, view, body]] of VIEWS.entries())
+      rows[at]![`ms with ${size}`] = await medianMs(cluster, view, body);
     owner.close();
   } finally {
     await cluster.stop();

@@ -45,7 +45,12 @@ interface Library {
 }
 
 /** Creates a sample record of about 100 bytes as JSON. */
-const recordOf = (id: number) => ({ id, name: `customer number ${id}`, tags: ["new", "europe"], note: "pays by invoice" });
+const recordOf = (id: number) => ({
+  id,
+  name: `customer number ${id}`,
+  tags: ["new", "europe"],
+  note: "pays by invoice",
+});
 
 function apply(state: State, command: Command): void {
   if (command.type === "count") state.count++;
@@ -91,7 +96,11 @@ const node = new Node({ name, dataDir, cluster: members, flags });
 const initial: State = { count: 0, queue: [], byKey: {}, list: [], scribble: "" };
 const machine = node.replicate("bench", { initial, apply });
 const started = node.start();
-const succeeds = (command: Command): Promise<boolean> => machine.execute(command).then(() => true, () => false);
+const succeeds = (command: Command): Promise<boolean> =>
+  machine.execute(command).then(
+    () => true,
+    () => false,
+  );
 
 async function obey(order: Order): Promise<number> {
   await started;

@@ -118,13 +118,18 @@ async function measureQueue(instances: Instances): Promise<Row> {
     return 1000 / (await instances.rate([leader], 1, { type: "rotate" }));
   };
   await commandMs(10);
-  const [short = 0, long = 0] = await medians(() => commandMs(10), () => commandMs(10_000));
+  const [short = 0, long = 0] = await medians(
+    () => commandMs(10),
+    () => commandMs(10_000),
+  );
   return { "10 items, ms": short.toFixed(2), "10,000 items, ms": long.toFixed(2), ratio: (long / short).toFixed(2) };
 }
 
 async function measurePause(instances: Instances): Promise<Row> {
   const longestMs = async (by: "processor" | "clock"): Promise<number> => {
-    return Math.round(Math.max(...(await Promise.all(NAMES.map((name) => instances.ask(name, { type: "pause", by }))))));
+    return Math.round(
+      Math.max(...(await Promise.all(NAMES.map((name) => instances.ask(name, { type: "pause", by }))))),
+    );
   };
   const [leader = "", , last = ""] = await instances.byRole();
   for (let part = 0; part < STATE_MB * 10; part++) {
@@ -154,7 +159,10 @@ const PARTS = {
 } as const;
 
 const only = process.argv.includes("--only") ? process.argv[process.argv.indexOf("--only") + 1] : undefined;
-const checkouts = { this: fileURLToPath(new URL("../../..", import.meta.url)), ...(OTHER_CHECKOUT && { other: OTHER_CHECKOUT }) };
+const checkouts = {
+  this: fileURLToPath(new URL("../../..", import.meta.url)),
+  ...(OTHER_CHECKOUT && { other: OTHER_CHECKOUT }),
+};
 for (const [part, [title, measure]] of Object.entries(PARTS)) {
   if (only !== undefined && only !== part) continue;
   const rows: Row[] = [];

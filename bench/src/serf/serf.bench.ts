@@ -26,7 +26,13 @@ async function startCluster(program: string, ...args: readonly string[]): Promis
   const hosts = Array.from({ length: AGENTS }, () => ownAddress());
   for (const [i, host] of hosts.entries()) {
     const join = i === 0 ? [] : [`-join=${hosts[0]}:7946`];
-    const agent = new Program(program, [...args, `-node=a${i}`, `-bind=${host}:7946`, `-rpc-addr=${host}:7373`, ...join]);
+    const agent = new Program(program, [
+      ...args,
+      `-node=a${i}`,
+      `-bind=${host}:7946`,
+      `-rpc-addr=${host}:7373`,
+      ...join,
+    ]);
     agents.push(agent);
     await agent.prints(i === 0 ? /Serf agent running!/ : /Join completed/);
   }

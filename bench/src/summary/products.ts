@@ -53,7 +53,10 @@ function zooKeeper(): readonly Comparison[] {
 
 function serf(): readonly Comparison[] {
   const cell = runBenchmark(["serf"], { MS: 12_000 });
-  const both = (column: string) => ({ ours: cell(column, { agent: "quorate" }), theirs: cell(column, { agent: "serf" }) });
+  const both = (column: string) => ({
+    ours: cell(column, { agent: "quorate" }),
+    theirs: cell(column, { agent: "serf" }),
+  });
   return [
     { what: "memory of an idle agent", ...MEMORY, ...both("MB") },
     { what: "CPU use of an idle agent", unit: "%", better: "lower", ...both("% of a core") },
@@ -64,7 +67,9 @@ function chubby(): readonly Comparison[] {
   const cell = runBenchmark(["chubby", "--quick"], { MS: 2000 });
   // The slower of Quorate's two rows is the one that an application gets from `cell.lock`.
   const ours = cell("pairs per s", { system: "quorate, opened each time" });
-  return [{ what: "locks taken and released, 64 clients", ...RATE, ours, theirs: cell("pairs per s", { system: "etcd" }) }];
+  return [
+    { what: "locks taken and released, 64 clients", ...RATE, ours, theirs: cell("pairs per s", { system: "etcd" }) },
+  ];
 }
 
 function raft(): readonly Comparison[] {
@@ -85,19 +90,35 @@ function documents(): readonly Comparison[] {
   const [ours, theirs] = [{ server: "one node" }, { server: "Hocuspocus" }];
   const perEdit = (server: typeof ours): number => 1e6 / cell("edits per CPU s", server);
   return [
-    { what: "CPU time per edit, 900 editors", ...CPU_TIME, ours: perEdit(ours), theirs: perEdit(theirs), isFeatured: true },
-    { what: "memory, 300 open documents", ...MEMORY, ours: cell("MB per process", ours), theirs: cell("MB per process", theirs) },
+    {
+      what: "CPU time per edit, 900 editors",
+      ...CPU_TIME,
+      ours: perEdit(ours),
+      theirs: perEdit(theirs),
+      isFeatured: true,
+    },
+    {
+      what: "memory, 300 open documents",
+      ...MEMORY,
+      ours: cell("MB per process", ours),
+      theirs: cell("MB per process", theirs),
+    },
   ];
 }
 
 function transactions(): readonly Comparison[] {
   const cell = runBenchmark(["run-cost"], { MS: 700, ONLY: "one update" });
   const times = (benchmark: string, baseline: string) => {
-    const total = (what: string): number => 1000 * (cell("client ms", { benchmark, what }) + cell("servers ms", { benchmark, what }));
+    const total = (what: string): number =>
+      1000 * (cell("client ms", { benchmark, what }) + cell("servers ms", { benchmark, what }));
     return { ...CPU_TIME, ours: total("run"), theirs: total(baseline) };
   };
   return [
-    { what: "CPU time, two databases (prepare and commit)", ...times("one update in each (target 1.3)", "bare prepares and commits"), isFeatured: true },
+    {
+      what: "CPU time, two databases (prepare and commit)",
+      ...times("one update in each (target 1.3)", "bare prepares and commits"),
+      isFeatured: true,
+    },
     { what: "CPU time, one database (commit)", ...times("one update in PostgreSQL (target 1.5)", "local transaction") },
   ];
 }
@@ -117,8 +138,20 @@ function crdts(): readonly Comparison[] {
   const yjsMs = text("Yjs", {});
   const missed = { work: "bytes: one title changed (target: 3)" };
   return [
-    { what: "CPU time to merge 20,000 text edits", unit: "ms", better: "lower", ours: yjsMs * text("ours/Yjs", {}), theirs: yjsMs },
-    { what: "download after one missed edit", unit: "bytes", better: "lower", ours: list("Quorate", missed), theirs: list("Yjs", missed) },
+    {
+      what: "CPU time to merge 20,000 text edits",
+      unit: "ms",
+      better: "lower",
+      ours: yjsMs * text("ours/Yjs", {}),
+      theirs: yjsMs,
+    },
+    {
+      what: "download after one missed edit",
+      unit: "bytes",
+      better: "lower",
+      ours: list("Quorate", missed),
+      theirs: list("Yjs", missed),
+    },
   ];
 }
 
@@ -145,7 +178,8 @@ function npmVersion(manifest: string): string {
 }
 
 const debianVersion = (name: string): string => versionFrom("dpkg-query", "--show", name);
-const peerVersion = (peer: string, name: string): string => npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
+const peerVersion = (peer: string, name: string): string =>
+  npmVersion(peerFile(peer, `node_modules/${name}/package.json`));
 const etcdPeer = (): string => `etcd ${versionFrom(etcdProgram("etcd"), "--version")}`;
 
 /** All products, in the order of the table's rows. Each key is the name that `--only` accepts. */
@@ -156,9 +190,21 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   chubby: { name: "Chubby locks", peer: etcdPeer, measure: chubby },
   // tools/peers.sh builds this peer from Debian 12's sources, which have this version.
   raft: { name: "Raft library", peer: () => "hashicorp/raft 1.1.2", measure: raft },
-  documents: { name: "Documents", peer: () => `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}`, measure: documents },
+  documents: {
+    name: "Documents",
+    peer: () => `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}`,
+    measure: documents,
+  },
   transactions: { name: "Transactions", peer: () => "plain SQL, without recovery", measure: transactions },
-  mesh: { name: "Mesh", peer: () => `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}`, measure: mesh },
-  crdts: { name: "CRDTs", peer: () => `Yjs ${npmVersion(fileURLToPath(import.meta.resolve("yjs/package.json")))}`, measure: crdts },
+  mesh: {
+    name: "Mesh",
+    peer: () => `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}`,
+    measure: mesh,
+  },
+  crdts: {
+    name: "CRDTs",
+    peer: () => `Yjs ${npmVersion(fileURLToPath(import.meta.resolve("yjs/package.json")))}`,
+    measure: crdts,
+  },
   ethereum: { name: "Ethereum node", peer: () => `Hardhat ${peerVersion("solidity", "hardhat")}`, measure: ethereum },
 };

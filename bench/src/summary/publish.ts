@@ -17,7 +17,9 @@ const PLOT_LINK = "![The same results as bars: wins point to the right, and loss
 /** Replaces one product's result, keeps those of the others, and updates both READMEs and the plot. */
 export function publish(result: Result): void {
   const kept = existsSync(KEPT) ? (JSON.parse(readFileSync(KEPT, "utf8")) as readonly Result[]) : [];
-  const results = Object.values(PRODUCTS).flatMap(({ name }) => [result, ...kept].find(({ product }) => product === name) ?? []);
+  const results = Object.values(PRODUCTS).flatMap(
+    ({ name }) => [result, ...kept].find(({ product }) => product === name) ?? [],
+  );
   writeFileSync(KEPT, `${JSON.stringify(results, undefined, 2)}\n`);
   writeFileSync(path.join(ROOT, "bench/summary.svg"), plot(results));
   update("bench/README.md", `${table(results)}\n\n${PLOT_LINK}`);

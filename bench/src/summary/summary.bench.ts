@@ -25,7 +25,10 @@ const SAMPLE_MS = 500;
 /** Number of samples to wait for an idle machine, because the previous benchmark's servers take a moment to exit. */
 const SAMPLES = 10;
 
-const { values: flags } = parseArgs({ strict: false, options: { only: { type: "string" }, write: { type: "boolean" } } });
+const { values: flags } = parseArgs({
+  strict: false,
+  options: { only: { type: "string" }, write: { type: "boolean" } },
+});
 const names = typeof flags.only === "string" ? flags.only.split(",") : Object.keys(PRODUCTS);
 
 function fail(message: string): never {
@@ -43,7 +46,9 @@ async function requireIdleMachine(remaining: readonly string[]): Promise<void> {
     cores = (busyMs() - before) / SAMPLE_MS;
     if (cores < IDLE_CORES) return;
   }
-  fail(`Other work keeps ${cores.toFixed(1)} cores busy, which would distort the results. Stop it, and continue with --write --only ${remaining.join(",")}`);
+  fail(
+    `Other work keeps ${cores.toFixed(1)} cores busy, which would distort the results. Stop it, and continue with --write --only ${remaining.join(",")}`,
+  );
 }
 
 function measure(name: string): Result {
@@ -63,7 +68,8 @@ function measure(name: string): Result {
 }
 
 for (const name of names) {
-  if (!Object.hasOwn(PRODUCTS, name)) fail(`--only: there is no product ${name}, only ${Object.keys(PRODUCTS).join(", ")}`);
+  if (!Object.hasOwn(PRODUCTS, name))
+    fail(`--only: there is no product ${name}, only ${Object.keys(PRODUCTS).join(", ")}`);
 }
 if (flags.write) await requireIdleMachine(names);
 const failed: string[] = [];

@@ -10,7 +10,13 @@ import { selection, table, withSummary } from "./tables.ts";
 const WIN: Comparison = { what: "writes", unit: "/s", better: "higher", ours: 400, theirs: 100, isFeatured: true };
 const LOSS: Comparison = { what: "latency", unit: "ms", better: "lower", ours: 3, theirs: 2 };
 const WORST: Comparison = { what: "memory", unit: "MB", better: "lower", ours: 400, theirs: 100 };
-const RESULT: Result = { product: "store", peer: "other 1.0", date: "2026-01-01", machine: "2 cores", comparisons: [WIN, LOSS, WORST] };
+const RESULT: Result = {
+  product: "store",
+  peer: "other 1.0",
+  date: "2026-01-01",
+  machine: "2 cores",
+  comparisons: [WIN, LOSS, WORST],
+};
 
 test("a higher rate is a win, and a higher cost is a loss", () => {
   const verdicts = [WIN, LOSS, WORST, { ...LOSS, ours: 2.1 }].map((each) => verdict(advantage(each)));
@@ -22,9 +28,12 @@ test("the front page shows the worst loss even if it is not featured", () => {
 });
 
 test("a win and a loss by the same factor are bars of the same length on opposite sides", () => {
-  const [win, , loss] = Array.from(plot([RESULT]).matchAll(/<rect class="look.*? x="(\d+)".*? width="(\d+)"/g), ([, x, width]) => {
-    return { x: Number(x), width: Number(width) };
-  });
+  const [win, , loss] = Array.from(
+    plot([RESULT]).matchAll(/<rect class="look.*? x="(\d+)".*? width="(\d+)"/g),
+    ([, x, width]) => {
+      return { x: Number(x), width: Number(width) };
+    },
+  );
   assert.deepEqual(loss, { x: win!.x - win!.width, width: win!.width });
 });
 
@@ -40,5 +49,6 @@ test("both READMEs take a summary, and a second one replaces the first", () => {
 test("a missing, ambiguous or empty cell is an error instead of a number", () => {
   const cell = lookupIn('{"server":"a","ms":"1.5 ms"}\n{"server":"b","ms":"-"}\n');
   assert.equal(cell("ms", { server: "a" }), 1.5);
-  for (const where of [{ server: "b" }, { server: "c" }, {}]) assert.throws(() => cell("ms", where), /expected one row/);
+  for (const where of [{ server: "b" }, { server: "c" }, {}])
+    assert.throws(() => cell("ms", where), /expected one row/);
 });

@@ -54,7 +54,7 @@ async function measure(
   const clients = [0, 1].map(() => new Transactions({ participants, ...(endpoints && { endpoints }) }));
   // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
-  const counts = Object.keys(loads).map(() => ({ "rejected": 0, "longest ms": 0 }));
+  const counts = Object.keys(loads).map(() => ({ rejected: 0, "longest ms": 0 }));
   const rounds = Object.entries(loads).map(([what, { callers, work, options }], i) => {
     const count = counts[i]!;
     const round = async (ms: number): Promise<number> => {
@@ -62,7 +62,10 @@ async function measure(
       let commits = 0;
       const call = async (caller: number): Promise<void> => {
         const callMs = performance.now();
-        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(() => commits++, () => count.rejected++);
+        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(
+          () => commits++,
+          () => count.rejected++,
+        );
         count["longest ms"] = Math.max(count["longest ms"], Math.round(performance.now() - callMs));
       };
       await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(1, ms, () => call(caller))));
@@ -74,7 +77,7 @@ async function measure(
   await Promise.all(clients.map((client) => client.close()));
   const floor = [...best.values()].at(-1)!;
   return Array.from(best, ([what, rate], i) => {
-    return { what, "per s": Math.round(rate), "ratio": (rate / floor).toFixed(2), ...counts[i] };
+    return { what, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2), ...counts[i] };
   });
 }
 
@@ -93,7 +96,7 @@ async function measureAll(title: string, endpoints?: readonly string[]): Promise
       "12 callers behind PgBouncer": { callers: 12, work: sameRows, options },
     })),
     ...(await measure(postgres.url, endpoints, {
-      "serializable": { callers: 8, work: update, options: { isolation: "serializable" } },
+      serializable: { callers: 8, work: update, options: { isolation: "serializable" } },
       "default isolation": { callers: 8, work: update },
     })),
   ]);
@@ -114,7 +117,10 @@ try {
   const cluster = startQuorate({ services: "transactions" });
   try {
     await cluster.ready;
-    await measureAll("with three nodes", cluster.ports.map((port) => `${HOST}:${port - 2}`));
+    await measureAll(
+      "with three nodes",
+      cluster.ports.map((port) => `${HOST}:${port - 2}`),
+    );
   } finally {
     await cluster.stop();
   }

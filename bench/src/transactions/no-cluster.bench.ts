@@ -26,7 +26,9 @@ const nextUpdate = (): string => `UPDATE items SET amount = amount + 1 WHERE id 
 
 function withQuorate(): Promise<unknown> {
   const update = nextUpdate();
-  return transactions.run((tx) => Promise.all([tx.postgres("orders").query(update), tx.mariadb("stock").query(update)]));
+  return transactions.run((tx) =>
+    Promise.all([tx.postgres("orders").query(update), tx.mariadb("stock").query(update)]),
+  );
 }
 
 async function bare(): Promise<void> {

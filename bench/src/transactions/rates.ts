@@ -7,7 +7,9 @@ const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
 const WARM_UP_MS = 1500;
 
 /** Runs the loads in turns and returns the best rate of each. */
-export async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>): Promise<ReadonlyMap<string, number>> {
+export async function compare(
+  loads: Readonly<Record<string, (ms: number) => Promise<number>>>,
+): Promise<ReadonlyMap<string, number>> {
   const best = new Map<string, number>();
   for (const load of Object.values(loads)) await load(WARM_UP_MS);
   for (let round = 0; round < ROUNDS; round++) {
@@ -39,4 +41,3 @@ export async function repeat(clients: number, ms: number, work: () => Promise<un
   await Promise.all(Array.from({ length: clients }, client));
   return (done / (performance.now() - startedAt)) * 1000;
 }
-

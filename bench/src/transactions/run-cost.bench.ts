@@ -36,7 +36,10 @@ const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
 const [orders, stock] = [postgres, mariadb].map(({ url, password }) => url.replace("@", `:${password}@`));
 await Promise.all([postgres.start(), mariadb.start()]);
 const transactions = new Transactions({ participants: { orders, stock } });
-const plain = { p: new pg.Pool({ connectionString: orders, max: CALLERS }), m: mysql.createPool({ uri: stock!, connectionLimit: CALLERS }) };
+const plain = {
+  p: new pg.Pool({ connectionString: orders, max: CALLERS }),
+  m: mysql.createPool({ uri: stock!, connectionLimit: CALLERS }),
+};
 const ours = { p: pgPool(transactions, "orders"), m: mysqlPool(transactions, "stock").promise() };
 let count = 0;
 const nextUpdate = (): string => `UPDATE items SET amount = amount + 1 WHERE id = ${count++ % ROWS}`;
@@ -107,7 +110,12 @@ async function compare(loads: Readonly<Record<string, Load>>): Promise<readonly 
   }
   const floor = [...best.values()][0]!.total;
   return Array.from(best, ([what, { client, servers, total }]) => {
-    return { what, "client ms": client.toFixed(3), "servers ms": servers.toFixed(3), ratio: (total / floor).toFixed(2) };
+    return {
+      what,
+      "client ms": client.toFixed(3),
+      "servers ms": servers.toFixed(3),
+      ratio: (total / floor).toFixed(2),
+    };
   });
 }
 

@@ -81,7 +81,7 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
       await Promise.all(branches.map((branch) => branch.settle("committed")));
     };
     const best = await compare({
-      "transactions": (ms) => repeat(clients, ms, () => transactions.run(work)),
+      transactions: (ms) => repeat(clients, ms, () => transactions.run(work)),
       "transactions that PostgreSQL decides": (ms) =>
         repeat(clients, ms, () => transactions.run(work, { decidedBy: "orders" })),
       "the same with the decision in a relay": (ms) =>
@@ -102,9 +102,7 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
  * Finds the ledger's leader, to which clients send their requests. It retries, because a new cluster needs a moment to
  * elect one.
  */
-async function leaderOf(
-  cluster: Cluster,
-): Promise<{ readonly port: number; readonly ledger: string }> {
+async function leaderOf(cluster: Cluster): Promise<{ readonly port: number; readonly ledger: string }> {
   for (;;) {
     for (const port of cluster.ports.map((each) => each - 2)) {
       const response = await fetch(`http://${HOST}:${port}/transactions`);
@@ -115,11 +113,7 @@ async function leaderOf(
   }
 }
 
-async function keyspaces(
-  cluster: Cluster,
-  peers: readonly Cluster[],
-  clients: number,
-): Promise<readonly Row[]> {
+async function keyspaces(cluster: Cluster, peers: readonly Cluster[], clients: number): Promise<readonly Row[]> {
   const { port, ledger } = await leaderOf(cluster);
   const bytes = Buffer.alloc(256, "x");
   const value = bytes.toString("base64");

@@ -18,19 +18,14 @@ const PATH = "/watched";
 async function openAll({ host, ports }: ZooKeeperServers): Promise<readonly ZooKeeperSession[]> {
   const sessions: ZooKeeperSession[] = [];
   while (sessions.length < WATCHERS) {
-    const opening = Array.from({ length: AT_ONCE }, (_, i) =>
-      ZooKeeperSession.open(host, ports[i % ports.length]!),
-    );
+    const opening = Array.from({ length: AT_ONCE }, (_, i) => ZooKeeperSession.open(host, ports[i % ports.length]!));
     sessions.push(...(await Promise.all(opening)));
   }
   return sessions;
 }
 
 /** Changes the watched znode, and returns the milliseconds until all sessions have received the event. */
-async function change(
-  writer: ZooKeeperSession,
-  watchers: readonly ZooKeeperSession[],
-): Promise<number> {
+async function change(writer: ZooKeeperSession, watchers: readonly ZooKeeperSession[]): Promise<number> {
   await Promise.all(watchers.map((watcher) => watcher.call(getData(PATH, true))));
   const began = performance.now();
   let left = watchers.length;

@@ -3,13 +3,7 @@
 import { QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 
-import {
-  afterPart,
-  type Commit,
-  type Committed,
-  type Condition,
-  type KeyChange,
-} from "../service.ts";
+import { afterPart, type Commit, type Committed, type Condition, type KeyChange } from "../service.ts";
 import { contentsOf, pathOf, readState } from "./files.ts";
 import { withoutLocks } from "./locks.ts";
 
@@ -24,10 +18,7 @@ interface FileChange {
 }
 
 /** Applies changes to a single key, or deletes the keys with a prefix one at a time. */
-export async function commit(
-  cell: Chubby,
-  { changes, conditions = [], place }: Commit,
-): Promise<Committed> {
+export async function commit(cell: Chubby, { changes, conditions = [], place }: Commit): Promise<Committed> {
   const changed = changes.map((each) => (each.type === "put" ? each.key : each.keys));
   if (new Set([...changed, ...conditions.map(({ key }) => key)]).size > 1) {
     const advice = "change them one by one under a lock, or use a cluster with etcd";
@@ -62,10 +53,7 @@ async function holds(cell: Chubby, { key, revision }: Condition): Promise<boolea
   return (entries[0]?.revision ?? 0) === revision;
 }
 
-async function filesOf(
-  cell: Chubby,
-  change: KeyChange,
-): Promise<readonly Pick<FileChange, "path" | "contents">[]> {
+async function filesOf(cell: Chubby, change: KeyChange): Promise<readonly Pick<FileChange, "path" | "contents">[]> {
   if (change.type === "put") {
     return [{ path: pathOf(change.key), contents: contentsOf(change.value) }];
   }
@@ -109,10 +97,7 @@ async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> 
   }
 }
 
-async function changeOpened(
-  file: OpenFile,
-  { contents, revision }: FileChange,
-): Promise<Committed> {
+async function changeOpened(file: OpenFile, { contents, revision }: FileChange): Promise<Committed> {
   if (contents !== undefined && revision === undefined) {
     return { type: "committed", revision: await file.write(contents), deleted: 0 };
   }

@@ -4,16 +4,7 @@ import { type ClientTls, pause, QuorateError } from "@quorate/calls";
 import { Chubby, type ChubbyOptions, type OpenFile } from "@quorate/chubby/client";
 
 import type { Keys } from "../keys.ts";
-import type {
-  Batch,
-  ClusterMember,
-  Commit,
-  Committed,
-  LockStatus,
-  Service,
-  Session,
-  State,
-} from "../service.ts";
+import type { Batch, ClusterMember, Commit, Committed, LockStatus, Service, Session, State } from "../service.ts";
 import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";
 import { readState } from "./files.ts";

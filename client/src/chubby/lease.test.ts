@@ -11,12 +11,7 @@ async function setUp(t: TestContext) {
   const { address, client } = await startLockNode(t);
   const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
   await cell.connect();
-  return {
-    address,
-    cell,
-    lease: new ChubbyLease(cell, new AbortController()),
-    other: client(),
-  };
+  return { address, cell, lease: new ChubbyLease(cell, new AbortController()), other: client() };
 }
 
 test("a lease can put a key again after a put with an unknown outcome has created it", async (t) => {
@@ -61,13 +56,6 @@ test("a lock that is broken while its value is written is lost, also before the 
     return call(name, ...rest);
   };
   t.mock.method(cell, "call", breaking);
-  const request = {
-    name: "jobs",
-    value: "me",
-    isShared: false,
-    ifFree: false,
-    delay: 0,
-    signal: t.signal,
-  };
+  const request = { name: "jobs", value: "me", isShared: false, ifFree: false, delay: 0, signal: t.signal };
   await assert.rejects(lease.acquire(request), { code: "lost", outcome: "never" });
 });

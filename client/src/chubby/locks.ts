@@ -29,10 +29,7 @@ export async function withoutLocks(cell: Chubby, state: State): Promise<State> {
     const path = `/${entry.key}`;
     return path.startsWith(LOCKS) && (await cell.lockStatus(path)).generation > 0 ? [] : [entry];
   });
-  return {
-    ...state,
-    entries: (await Promise.all(entries.map((each) => each.catch(ifMissing)))).flat(),
-  };
+  return { ...state, entries: (await Promise.all(entries.map((each) => each.catch(ifMissing)))).flat() };
 }
 
 /** Lists the lock names with a prefix. Directories are included, because they can be locked too. */
@@ -56,11 +53,7 @@ async function readLock(cell: Chubby, name: string): Promise<readonly LockStatus
   // file, so a crashed reader would hold up the lock holder's next write.
   const file = await cell.call("get", { path });
   const value = file.type === "file" ? textOf(Buffer.from(file.contents, "base64")) : "";
-  const holders = sessions.map((session) => ({
-    id: `session ${session}`,
-    token: generation,
-    value,
-  }));
+  const holders = sessions.map((session) => ({ id: `session ${session}`, token: generation, value }));
   return [{ name, isShared: mode === "shared", holders, waiting }];
 }
 

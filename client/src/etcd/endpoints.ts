@@ -121,10 +121,7 @@ export class Endpoints {
     const deadline = performance.now() + timeoutMs;
     const effect = method.isRead ? "none" : mayRepeat ? "idempotent" : "once";
     let isUnknown = false;
-    const attempt = async (
-      { endpoint, connection, metadata }: Route,
-      leftMs: number,
-    ): Promise<Response> => {
+    const attempt = async ({ endpoint, connection, metadata }: Route, leftMs: number): Promise<Response> => {
       const { response, ...status } = await connection.unary(method, message, {
         timeoutMs: mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
         isOfAnySize: method.path === METHODS.range.path,
@@ -133,8 +130,7 @@ export class Endpoints {
       });
       if (response !== undefined) return response;
       const reason = `${endpoint}: ${status.message}`;
-      if (!this.isPassing(status))
-        throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
+      if (!this.isPassing(status)) throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
       const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";
       isUnknown ||= type === "unknown";
       throw new NodeFailure(type, reason);
@@ -151,11 +147,7 @@ export class Endpoints {
     { timeoutMs = this.options.timeoutMs, ...options }: PauseOptions & { timeoutMs?: number } = {},
   ): Promise<OpenStream<Request, Response>> {
     const deadline = performance.now() + timeoutMs;
-    const route = await this.connections.run(async (open) => open, {
-      ...options,
-      effect: "none",
-      deadline,
-    });
+    const route = await this.connections.run(async (open) => open, { ...options, effect: "none", deadline });
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
     if (++route.streams === STREAMS) this.connections.replace(route);
@@ -215,8 +207,6 @@ export class Endpoints {
     if (response !== undefined) return { token: response.token };
     if (status.message.includes("authentication is not enabled")) return {};
     connection.close();
-    throw this.isPassing(status)
-      ? new NodeFailure("rejected", status.message)
-      : this.failure(status, false);
+    throw this.isPassing(status) ? new NodeFailure("rejected", status.message) : this.failure(status, false);
   }
 }

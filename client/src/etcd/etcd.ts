@@ -61,10 +61,7 @@ export class Etcd implements Service {
     return follow(this.endpoints, keys, options);
   }
 
-  async *follow(
-    prefix: string,
-    signal: AbortSignal,
-  ): AsyncGenerator<State | Batch, void, undefined> {
+  async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined> {
     let state: State | undefined = await this.read({ prefix });
     while (!signal.aborted) {
       try {

@@ -47,16 +47,11 @@ export async function enterQueue(
 
 /** Returns the status of the named locks. It reads all keys in their range, but fetches only the holders' values. */
 export async function readLocks(endpoints: Endpoints, names: Keys): Promise<readonly LockStatus[]> {
-  const { header, kvs } = await endpoints.call(METHODS.range, {
-    ...rangeOf(queuesOf(names)),
-    keysOnly: true,
-  });
+  const { header, kvs } = await endpoints.call(METHODS.range, { ...rangeOf(queuesOf(names)), keysOnly: true });
   const contenders = kvs
     .filter(({ key, lease }) => lease !== "" && textOf(key).endsWith(lease))
     .map(({ key, createRevision }) => ({ key: textOf(key), token: createRevision, value: "" }));
-  const holders = new Set(
-    statusOf(names, contenders).flatMap((lock) => lock.holders.map(({ id }) => id)),
-  );
+  const holders = new Set(statusOf(names, contenders).flatMap((lock) => lock.holders.map(({ id }) => id)));
   for (const contender of contenders.filter(({ key }) => holders.has(key))) {
     const range = { ...rangeOf(contender.key), revision: header?.revision ?? 0 };
     contender.value = textOf((await endpoints.call(METHODS.range, range)).kvs[0]!.value);
@@ -90,8 +85,7 @@ class LockQueue {
     const { header, succeeded, responses } = await this.endpoints
       .call(METHODS.txn, request, options)
       .catch((error: unknown): never => {
-        const isExpired =
-          error instanceof QuorateError && error.message.includes("lease not found");
+        const isExpired = error instanceof QuorateError && error.message.includes("lease not found");
         throw isExpired ? lostLock(this.name) : error;
       });
     if (succeeded) return header?.revision ?? 0;
@@ -124,10 +118,7 @@ class LockQueue {
       );
       if (rangeIn(responses[1]).kvs[0]?.createRevision !== token) throw lostLock(this.name);
       const [previous] = rangeIn(responses[0]).kvs;
-      if (
-        previous === undefined ||
-        (this.isInQueue(previous) && waitsFor(isShared, textOf(previous.key)))
-      ) {
+      if (previous === undefined || (this.isInQueue(previous) && waitsFor(isShared, textOf(previous.key)))) {
         return { revision: header?.revision ?? 0, previous: previous && textOf(previous.key) };
       }
       maxCreateRevision = previous.createRevision - 1;
@@ -153,11 +144,7 @@ class LockQueue {
     for (let after = revision; ;) {
       try {
         if ((await this.deletionOf(this.key, { ...options, after })) || signal.aborted) return;
-        const { header, kvs } = await this.endpoints.call(
-          METHODS.range,
-          rangeOf(this.key),
-          options,
-        );
+        const { header, kvs } = await this.endpoints.call(METHODS.range, rangeOf(this.key), options);
         if (kvs[0]?.createRevision !== token) return;
         after = header?.revision ?? after;
       } catch (error) {

@@ -45,19 +45,13 @@ export function entryOf({ key, value, modRevision }: KeyValueMessage): Entry {
   return { key: textOf(key), value: textOf(value), bytes: value, revision: modRevision };
 }
 
-export function putOf(
-  key: string,
-  value: string | Uint8Array,
-  lease: string = "",
-): RequestOpMessage {
+export function putOf(key: string, value: string | Uint8Array, lease: string = ""): RequestOpMessage {
   const put = putRequestMessage.create({ key: keyOf(key), value: bytesOfValue(value), lease });
   return { request: { type: "requestPut", value: put } };
 }
 
 export function deleteOf(range: KeyRange): RequestOpMessage {
-  return {
-    request: { type: "requestDeleteRange", value: deleteRangeRequestMessage.create(range) },
-  };
+  return { request: { type: "requestDeleteRange", value: deleteRangeRequestMessage.create(range) } };
 }
 
 export function operationOf(change: KeyChange): RequestOpMessage {
@@ -79,11 +73,7 @@ export function rangeIn(operation: ResponseOpMessage | undefined): RangeResponse
  * Builds the condition that a key was created, or last changed, at a revision. Revision 0 means that the key must not
  * exist.
  */
-export function isAt(
-  type: "createRevision" | "modRevision",
-  key: string,
-  revision: number,
-): CompareMessage {
+export function isAt(type: "createRevision" | "modRevision", key: string, revision: number): CompareMessage {
   return compareMessage.create({
     result: COMPARE_RESULT.equal,
     target: type === "createRevision" ? COMPARE_TARGET.create : COMPARE_TARGET.mod,

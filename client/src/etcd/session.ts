@@ -15,19 +15,11 @@ import { putOf } from "./messages.ts";
 const RENEWALS = 3;
 const REVOKE_MS = 2000;
 
-export async function openSession(
-  endpoints: Endpoints,
-  ttlSeconds: number,
-  graceSeconds: number,
-): Promise<Session> {
+export async function openSession(endpoints: Endpoints, ttlSeconds: number, graceSeconds: number): Promise<Session> {
   const askedAt = performance.now();
   // Let the server choose the lease's id. A retry may then create a second lease, but the unused one is empty and
   // simply expires. If all attempts shared one id, a delayed attempt could revive the lease after it had ended.
-  const { id } = await endpoints.call(
-    METHODS.leaseGrant,
-    { ttl: ttlSeconds + graceSeconds },
-    { mayRepeat: true },
-  );
+  const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds + graceSeconds }, { mayRepeat: true });
   return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt);
 }
 
@@ -76,9 +68,7 @@ class EtcdSession implements Session {
   end(): Promise<void> {
     this.validity.end();
     const options = { mayRepeat: true, timeoutMs: REVOKE_MS };
-    this.revoked ??= this.endpoints.finish(
-      this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options),
-    );
+    this.revoked ??= this.endpoints.finish(this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options));
     return this.revoked;
   }
 

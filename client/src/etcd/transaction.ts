@@ -26,7 +26,6 @@ export async function transact(
     const sum = deleted.reduce((all, each) => all + each, 0);
     return { type: "committed", revision: header?.revision ?? 0, deleted: sum };
   }
-  const isHeld =
-    place === undefined || rangeIn(responses[0]).kvs[0]?.createRevision === place.token;
+  const isHeld = place === undefined || rangeIn(responses[0]).kvs[0]?.createRevision === place.token;
   return { type: isHeld ? "conflict" : "lost" };
 }

@@ -179,12 +179,7 @@ class Position {
       return;
     }
     if (revision < 1) return;
-    const found = await readWitness(
-      this.endpoints,
-      witness?.range ?? this.range,
-      revision,
-      options,
-    );
+    const found = await readWitness(this.endpoints, witness?.range ?? this.range, revision, options);
     // The revision at which we remembered a key has been compacted, so we cannot read that key again to check for a
     // restore. If the compaction also removed changes that we need, the stream itself will fail.
     if (found === "compacted") return;
@@ -194,11 +189,7 @@ class Position {
   }
 }
 
-function create(
-  stream: OpenStream<WatchRequest, WatchResponse>,
-  range: KeyRange,
-  startRevision: number,
-): void {
+function create(stream: OpenStream<WatchRequest, WatchResponse>, range: KeyRange, startRevision: number): void {
   const value = watchCreateRequest.create({ ...range, startRevision, progressNotify: true });
   stream.send({ requestUnion: { type: "createRequest", value } });
 }
@@ -222,10 +213,5 @@ function canceled(endpoints: Endpoints, response: WatchResponse): QuorateError {
 function changeOf({ type, kv }: EventMessage): Change {
   const { key, value, modRevision: revision } = kv!;
   const isPut = type === PUT;
-  return {
-    key: textOf(key),
-    value: isPut ? textOf(value) : undefined,
-    bytes: isPut ? value : undefined,
-    revision,
-  };
+  return { key: textOf(key), value: isPut ? textOf(value) : undefined, bytes: isPut ? value : undefined, revision };
 }

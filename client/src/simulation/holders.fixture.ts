@@ -28,10 +28,7 @@ export class Holders {
   /** Call this when work begins. One holder may begin several times, as the leader of a schedule does. */
   begin({ name, token }: Lock): void {
     const latest = this.latest.get(name) ?? 0;
-    assert.ok(
-      token >= latest,
-      `work began under ${name} with token ${token}, after token ${latest}`,
-    );
+    assert.ok(token >= latest, `work began under ${name} with token ${token}, after token ${latest}`);
     this.latest.set(name, token);
   }
 
@@ -64,11 +61,9 @@ export class Holders {
         Object.assign(work, { hasRun: true, wasAlone: this.isLatest(lock) });
       });
     } catch (error) {
-      if (error instanceof DOMException && error.name === "TimeoutError" && !work.hasRun)
-        return false;
+      if (error instanceof DOMException && error.name === "TimeoutError" && !work.hasRun) return false;
       tolerate(error);
-      const isHonest =
-        hasCode(error, "lost") && error instanceof QuorateError && error.outcome === "unknown";
+      const isHonest = hasCode(error, "lost") && error instanceof QuorateError && error.outcome === "unknown";
       assert.ok(!work.hasRun || isHonest, `the work has run, but the call says: ${String(error)}`);
       return false;
     }

@@ -20,10 +20,7 @@ import {
   TTL,
 } from "./scenario.fixture.ts";
 
-export const RECIPES = { lock, semaphore, lead, every, register, live } satisfies Record<
-  string,
-  Scenario
->;
+export const RECIPES = { lock, semaphore, lead, every, register, live } satisfies Record<string, Scenario>;
 
 /** Hosts number their orders under a lock. They read the counter without a transaction, so only fencing protects it. */
 async function lock(context: TestContext): Promise<void> {

@@ -65,10 +65,7 @@ export async function endure({ calm }: TestContext): Promise<void> {
 }
 
 /** Waits until a claim holds, and fails if that takes longer than a recovery may. */
-export async function eventually(
-  claim: string,
-  holds: () => boolean | Promise<boolean>,
-): Promise<void> {
+export async function eventually(claim: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + RECOVERY_MS;
   while (!(await Promise.resolve(holds()).catch(tolerate))) {
     assert.ok(performance.now() < deadline, `after the faults, it never became true that ${claim}`);

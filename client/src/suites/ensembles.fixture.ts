@@ -61,29 +61,23 @@ export function testEnsemble(server: string, start: StartServer): void {
       assert.deepEqual(values, ["same", "foreign"]);
     });
 
-    await t.test(
-      "a session that lives on keeps no node of a request that was given up",
-      async (t) => {
-        const proxy = await startProxy(t, address);
-        const options = { ttl: 20 };
-        await other.lock("abandoned", () => {});
-        const work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
-          const stop = new AbortController();
-          proxy.loseReplies("abandoned/quorate-lock-");
-          const call = proxy.client.lock("abandoned", () => {}, {
-            ...options,
-            signal: stop.signal,
-          });
-          await until(async () => (await other.locks("abandoned")).length === 1);
-          stop.abort();
-          // The call stops waiting for the release, which continues in the background once the connection is back.
-          await assert.rejects(call, { name: "AbortError" });
-          proxy.disconnect();
-          await until(async () => (await other.locks("abandoned")).length === 0);
-          assert.ok(!signal.aborted);
-        };
-        await proxy.client.lock("kept", work, options);
-      },
-    );
+    await t.test("a session that lives on keeps no node of a request that was given up", async (t) => {
+      const proxy = await startProxy(t, address);
+      const options = { ttl: 20 };
+      await other.lock("abandoned", () => {});
+      const work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
+        const stop = new AbortController();
+        proxy.loseReplies("abandoned/quorate-lock-");
+        const call = proxy.client.lock("abandoned", () => {}, { ...options, signal: stop.signal });
+        await until(async () => (await other.locks("abandoned")).length === 1);
+        stop.abort();
+        // The call stops waiting for the release, which continues in the background once the connection is back.
+        await assert.rejects(call, { name: "AbortError" });
+        proxy.disconnect();
+        await until(async () => (await other.locks("abandoned")).length === 0);
+        assert.ok(!signal.aborted);
+      };
+      await proxy.client.lock("kept", work, options);
+    });
   });
 }

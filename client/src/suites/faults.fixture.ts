@@ -98,10 +98,7 @@ export function testFaults(
     // Wait for a first write, because the very first Paxos leader may be replaced right away.
     await client().put("ready", "yes");
     const node = await cluster.leader();
-    const [first, second] = [
-      client(node),
-      client(...cluster.nodes.filter((each) => each !== node)),
-    ];
+    const [first, second] = [client(node), client(...cluster.nodes.filter((each) => each !== node))];
     const events: string[] = [];
     let onElected = (): void => {};
     const elected = new Promise<void>((resolve) => (onElected = resolve));

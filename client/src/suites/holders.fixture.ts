@@ -58,10 +58,7 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
     let onPut = (): void => {};
     const live = await q.live("", (name) => name === "orders/1" && onPut());
     const work = async ({ token }: Lock): Promise<void> => {
-      await Promise.all([
-        new Promise<void>((resolve) => (onPut = resolve)),
-        q.put("orders/1", "tea"),
-      ]);
+      await Promise.all([new Promise<void>((resolve) => (onPut = resolve)), q.put("orders/1", "tea")]);
       assert.deepEqual([...live.keys()], ["orders/1"]);
       assert.deepEqual(
         (await q.list({ prefix: "" })).map(({ key }) => key),

@@ -21,8 +21,7 @@ export function testLiveMaps(server: string, start: StartServer): void {
     let onEnd = (): void => {};
     const ended = new Promise<void>((resolve) => (onEnd = resolve));
     const limits = await b.live("limits/", () => {
-      const isSame =
-        limits.size === 2 && [...wanted].every(([key, value]) => limits.get(key) === value);
+      const isSame = limits.size === 2 && [...wanted].every(([key, value]) => limits.get(key) === value);
       if (isSame) onEnd();
     });
     assert.deepEqual([...limits], [["rate", "10"]]);

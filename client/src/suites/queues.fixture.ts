@@ -40,10 +40,7 @@ export const CELL_QUEUES: Queues = {
   },
   async revoke(address, name) {
     const body = JSON.stringify({ path: `/locks/${name}` });
-    const headers = {
-      "Content-Type": "application/json",
-      ...operatorHeaders(new URL(address).host),
-    };
+    const headers = { "Content-Type": "application/json", ...operatorHeaders(new URL(address).host) };
     const url = `${address.replace("chubby", "http")}/chubby/break`;
     assert.ok((await fetch(url, { method: "POST", headers, body })).ok);
   },

@@ -20,9 +20,7 @@ const ONE_PERIOD_MS = 2 ** 50;
 
 /** The test cases. They share one server, so each uses its own key and lock names. */
 const CASES: Readonly<Record<string, Case>> = {
-  async "tryLock runs its work only if the lock is free, and leaves no trace otherwise"({
-    client,
-  }) {
+  async "tryLock runs its work only if the lock is free, and leaves no trace otherwise"({ client }) {
     const [a, b] = [client(), client()];
     const outer = await a.tryLock("try", async () => {
       const inner = await b.tryLock("try", () => assert.fail("the lock is held"));
@@ -71,16 +69,11 @@ const CASES: Readonly<Record<string, Case>> = {
     );
   },
 
-  async "a client can stop waiting for a permit, and a lost permit fences its holder"(
-    server,
-    queues,
-  ) {
+  async "a client can stop waiting for a permit, and a lost permit fences its holder"(server, queues) {
     const q = server.client();
     const work = async ({ name, put }: Lock): Promise<void> => {
       const stop = new AbortController();
-      const waiting = q.semaphore("seats", 1, () => assert.fail("no permit"), {
-        signal: stop.signal,
-      });
+      const waiting = q.semaphore("seats", 1, () => assert.fail("no permit"), { signal: stop.signal });
       await until(async () => (await q.locks(name))[0]?.waiting === 1);
       stop.abort();
       await assert.rejects(waiting, { name: "AbortError" });
@@ -92,9 +85,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal(await q.get("seat"), "next");
   },
 
-  async "a job runs once per period while its copies shut down, and skipped periods are counted"({
-    client,
-  }) {
+  async "a job runs once per period while its copies shut down, and skipped periods are counted"({ client }) {
     const periodMs = 30;
     const runs: Run[] = [];
     const copies = [client(), client(), client()].map((q) => {
@@ -111,10 +102,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.ok(runs[2]!.missed > 0);
   },
 
-  async "an interrupted run is repeated only on request, and one that has ended never"(
-    server,
-    queues,
-  ) {
+  async "an interrupted run is repeated only on request, and one that has ended never"(server, queues) {
     /** Counts how often the job runs when its first leader loses the lock during the run. */
     const count = async (name: string, options: EveryOptions): Promise<number> => {
       const q = server.client();
@@ -163,10 +151,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.ok(dues[1]! > dues[0]!);
     await assert.rejects(q.every("print", 0.5, work), RangeError);
     await q.put("print.schedule/last-run", "yesterday");
-    await assert.rejects(
-      q.every("print", 20, work),
-      /does not contain the record of a scheduled run/,
-    );
+    await assert.rejects(q.every("print", 20, work), /does not contain the record of a scheduled run/);
   },
 
   async "discover follows registrations, with each address once"({ client }) {
@@ -205,10 +190,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.deepEqual(states, ["connected", "closed"]);
     const writer = client();
     await Promise.all([writer.put("last-write", "kept"), writer.close()]);
-    assert.deepEqual(
-      [await other.get("last-request"), await other.get("last-write")],
-      ["served", "kept"],
-    );
+    assert.deepEqual([await other.get("last-request"), await other.get("last-write")], ["served", "kept"]);
   },
 
   async "a deletion by prefix neither removes nor counts locks"({ client }) {
@@ -230,8 +212,7 @@ const CASES: Readonly<Record<string, Case>> = {
 export function testRecipes(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
   test(`${server}: recipes`, async (t) => {
     const started = await start(t);
-    for (const [title, run] of Object.entries(CASES))
-      await t.test(title, () => run(started, queues));
+    for (const [title, run] of Object.entries(CASES)) await t.test(title, () => run(started, queues));
   });
 }
 

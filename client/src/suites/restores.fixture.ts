@@ -136,10 +136,7 @@ export function testRestores(server: string, start: Start): void {
       await restart(change);
       await until(() => !limits.has("lost"));
       assert.deepEqual([...limits], expected);
-      await until(
-        "the leader is deposed and elected again",
-        () => term.aborted && terms.at(-1) !== term,
-      );
+      await until("the leader is deposed and elected again", () => term.aborted && terms.at(-1) !== term);
       await q.put("limits/rate", "new");
       await until(() => limits.get("rate") === "new");
       await until(async () => (await q.locks("once")).length === 1);
@@ -192,18 +189,10 @@ export function testEtcdRestores(server: string, start: Start): void {
     await post("user/grant", { user: "root", role: "root" });
     const login = { user: "root", password: "secret" };
     // Use three clients, so that each one discovers through a different kind of request that a login is now required.
-    const [q, watcher, writer] = [1, 2, 3].map(() => clientOf(t, address, login)) as [
-      Quorate,
-      Quorate,
-      Quorate,
-    ];
+    const [q, watcher, writer] = [1, 2, 3].map(() => clientOf(t, address, login)) as [Quorate, Quorate, Quorate];
     const anonymous = clientOf(t, address);
     await Promise.all([watcher, writer, anonymous].map((client) => client.get("a")));
-    const [recipesWork, live, early] = [
-      await startRecipes(q),
-      await q.live("a"),
-      await q.watch("a"),
-    ];
+    const [recipesWork, live, early] = [await startRecipes(q), await q.live("a"), await q.watch("a")];
     const allWork = async (value: string): Promise<void> => {
       const late = await watcher.watch("a");
       await writer.put("a", value);

@@ -44,15 +44,10 @@ export const startZooKeeperNode: StartServer = (t) => startService(t, "zookeeper
 /** Starts a Quorate node with the Chubby service, which uses the HTTP port. */
 export const startLockNode: StartServer = (t) => startService(t, "chubby");
 
-async function startService(
-  t: TestContext,
-  service: "etcd" | "zookeeper" | "chubby",
-): Promise<Server> {
+async function startService(t: TestContext, service: "etcd" | "zookeeper" | "chubby"): Promise<Server> {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-client-"));
   const node = new RunningNode({
-    settings: nodeSettings({
-      flags: { name: "n1", dataDir, services: service, portBase: 0, logLevel: "fatal" },
-    }),
+    settings: nodeSettings({ flags: { name: "n1", dataDir, services: service, portBase: 0, logLevel: "fatal" } }),
     onFatal: (error) => {
       throw error;
     },
@@ -167,10 +162,7 @@ export async function startZooKeeperEnsemble(): Promise<FaultyCluster> {
 }
 
 /** A proxy in front of a server, and a client that uses it. Both are closed after the test. */
-export async function startProxy(
-  t: TestContext,
-  address: string,
-): Promise<TcpProxy & { client: Quorate }> {
+export async function startProxy(t: TestContext, address: string): Promise<TcpProxy & { client: Quorate }> {
   const [host, port] = address.replace(/^\w+:\/\//, "").split(/[:/]/);
   const proxy = await TcpProxy.open({ host: host!, port: Number(port) });
   const client = connect(address.replace(`${host}:${port}`, proxy.address));

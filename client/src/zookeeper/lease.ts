@@ -6,15 +6,7 @@
 import { randomUUID } from "node:crypto";
 
 import { pause, QuorateError } from "@quorate/calls";
-import {
-  childOf,
-  read,
-  readChildren,
-  readEphemerals,
-  readStat,
-  remove,
-  sync,
-} from "@quorate/zookeeper/client";
+import { childOf, read, readChildren, readEphemerals, readStat, remove, sync } from "@quorate/zookeeper/client";
 
 import { isData, lockKeyName } from "../queue.ts";
 import type { LockRequest, HeldLock, Session } from "../service.ts";
@@ -68,9 +60,7 @@ export class ZooKeeperLease implements Session {
     const name = `${lockKeyName(randomUUID(), request.isShared)}-lock-`;
     const start = childOf(pathOf(this.session, request.name), name);
     const { signal } = anyOf(request.signal, this.signal);
-    const entering = this.create(start, () =>
-      enterQueue(this.session, { ...request, signal }, start),
-    );
+    const entering = this.create(start, () => enterQueue(this.session, { ...request, signal }, start));
     const place = await entering.catch((error: unknown): never => {
       throw this.isCertain ? error : lostLock(request.name);
     });
@@ -136,8 +126,7 @@ export class ZooKeeperLease implements Session {
   private async deleteUnique(start: string): Promise<void> {
     const [, own] = await this.session.callAll([sync(start), readEphemerals(start)], READ);
     expectOk(own);
-    for (const path of readChildren(own.body))
-      isMissing(await this.session.call(remove(path), READ));
+    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ));
   }
 
   /**

@@ -59,11 +59,7 @@ export async function enterQueue(
 }
 
 /** Resolves when the node is gone, or the signal aborts. */
-export async function deletionOf(
-  session: EnsembleSession,
-  path: string,
-  signal: AbortSignal,
-): Promise<void> {
+export async function deletionOf(session: EnsembleSession, path: string, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     try {
       if (!(await changeOf(session, path, signal, true))) return;
@@ -74,10 +70,7 @@ export async function deletionOf(
   }
 }
 
-export async function readLocks(
-  session: EnsembleSession,
-  names: Keys,
-): Promise<readonly LockStatus[]> {
+export async function readLocks(session: EnsembleSession, names: Keys): Promise<readonly LockStatus[]> {
   const { nodes } = await readNodes(session, queuesOf(names));
   const contenders = nodes
     .filter(({ path }) => IN_QUEUE.test(path))

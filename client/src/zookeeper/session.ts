@@ -1,23 +1,8 @@
 /** A ZooKeeper session, which survives broken connections by reconnecting to any server of the ensemble. */
 
-import {
-  type ClientTls,
-  closed,
-  Connections,
-  Failover,
-  NodeFailure,
-  pause,
-  QuorateError,
-} from "@quorate/calls";
+import { type ClientTls, closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
-import {
-  ClientConnection,
-  type Operation,
-  type Reply,
-  ROOT,
-  type SessionKey,
-  sync,
-} from "@quorate/zookeeper/client";
+import { ClientConnection, type Operation, type Reply, ROOT, type SessionKey, sync } from "@quorate/zookeeper/client";
 
 export interface EnsembleOptions {
   /** The servers' addresses, as `host:port`. */
@@ -90,12 +75,7 @@ export class EnsembleSession {
   private isKept = false;
   private readonly waiting = new Set<Waiting>();
 
-  constructor(
-    options: EnsembleOptions,
-    sessionMs: number,
-    listener: SessionListener = {},
-    graceMs = 0,
-  ) {
+  constructor(options: EnsembleOptions, sessionMs: number, listener: SessionListener = {}, graceMs = 0) {
     this.graceMs = graceMs;
     this.options = options;
     this.sessionMs = sessionMs;
@@ -174,8 +154,7 @@ export class EnsembleSession {
     this.closing.abort();
     if (this.key !== undefined) {
       const options = { effect: "idempotent", deadline: performance.now() + CONNECT_MS } as const;
-      const attempt = ({ connection }: Route) =>
-        replyWithin(CONNECT_MS, connection, connection.endSession());
+      const attempt = ({ connection }: Route) => replyWithin(CONNECT_MS, connection, connection.endSession());
       // Ignore a failure, which means that no server answers or that the session has already expired.
       await this.connections.run(attempt, options).catch(() => {});
     }
@@ -206,10 +185,7 @@ export class EnsembleSession {
     this.key = session;
     if (sessionMs <= this.graceMs) {
       connection.close();
-      throw new QuorateError(
-        "refused",
-        `the servers limit sessions to ${sessionMs} ms: choose a shorter lock-delay`,
-      );
+      throw new QuorateError("refused", `the servers limit sessions to ${sessionMs} ms: choose a shorter lock-delay`);
     }
     this.sessionMs = sessionMs - this.graceMs;
     this.listener.onRenewed?.(askedAt, this.sessionMs);
@@ -290,11 +266,7 @@ export class EnsembleSession {
  * Waits for a reply, and closes the connection if it takes longer than `ms`.
  * @throws NodeFailure if there is no reply.
  */
-async function replyWithin<T>(
-  ms: number,
-  connection: ClientConnection,
-  reply: Promise<T>,
-): Promise<T> {
+async function replyWithin<T>(ms: number, connection: ClientConnection, reply: Promise<T>): Promise<T> {
   const timer = setTimeout(() => connection.close(), ms).unref();
   try {
     return await reply;

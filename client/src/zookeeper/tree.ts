@@ -51,9 +51,7 @@ export function directoryOf(session: EnsembleSession, prefix: string): string {
 
 export async function readState(session: EnsembleSession, keys: Keys): Promise<State> {
   const { revision, nodes } = await readNodes(session, keys);
-  const entries = nodes
-    .map((node) => entryOf(session, node))
-    .toSorted((a, b) => (a.key < b.key ? -1 : 1));
+  const entries = nodes.map((node) => entryOf(session, node)).toSorted((a, b) => (a.key < b.key ? -1 : 1));
   return { revision, entries };
 }
 
@@ -78,10 +76,7 @@ export async function readNodes(
 }
 
 /** Reads the node at a path, if there is one. There is no `sync`, so the result may be stale. */
-export async function readOne(
-  session: EnsembleSession,
-  path: string,
-): Promise<TreeNode | undefined> {
+export async function readOne(session: EnsembleSession, path: string): Promise<TreeNode | undefined> {
   return nodeIn(path, await session.call(read("getData", path), READ));
 }
 
@@ -90,11 +85,7 @@ function nodeIn(path: string, reply: Reply): TreeNode | undefined {
 }
 
 /** All nodes below a directory with paths that begin with `prefix`. */
-async function readBelow(
-  session: EnsembleSession,
-  directory: string,
-  prefix: string,
-): Promise<readonly TreeNode[]> {
+async function readBelow(session: EnsembleSession, directory: string, prefix: string): Promise<readonly TreeNode[]> {
   const reply = await session.call(read("getChildren2", directory), READ);
   if (isMissing(reply)) return [];
   const children = readChildren(reply.body).map((name) => childOf(directory, name));
@@ -104,11 +95,7 @@ async function readBelow(
 }
 
 /** A node and all below it. */
-async function readTree(
-  session: EnsembleSession,
-  path: string,
-  prefix: string,
-): Promise<readonly TreeNode[]> {
+async function readTree(session: EnsembleSession, path: string, prefix: string): Promise<readonly TreeNode[]> {
   const node = await readOne(session, path);
   if (node === undefined) return [];
   return node.stat.numChildren === 0 ? [node] : [node, ...(await readBelow(session, path, prefix))];

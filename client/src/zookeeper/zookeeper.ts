@@ -7,16 +7,7 @@ import { pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeeper/client";
 
 import type { Keys } from "../keys.ts";
-import type {
-  Batch,
-  ClusterMember,
-  Commit,
-  Committed,
-  LockStatus,
-  Service,
-  Session,
-  State,
-} from "../service.ts";
+import type { Batch, ClusterMember, Commit, Committed, LockStatus, Service, Session, State } from "../service.ts";
 import { commit } from "./changes.ts";
 import { ZooKeeperLease } from "./lease.ts";
 import { readLocks } from "./lock-queue.ts";

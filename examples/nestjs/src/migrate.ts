@@ -9,19 +9,14 @@ async function migrate(type: "postgres" | "mysql", url: string, own: readonly st
   class CreateShop1767225600000 implements MigrationInterface {
     async up(runner: QueryRunner) {
       // Quorate's tables have a schema of their own, so `migration:generate` will never propose to drop them.
-      for (const sql of [...own, ...schemaStatements(url, { grant: APP_ROLE })])
-        await runner.query(sql);
+      for (const sql of [...own, ...schemaStatements(url, { grant: APP_ROLE })]) await runner.query(sql);
     }
 
     async down() {
       throw new Error("the first migration cannot be reverted");
     }
   }
-  const database = await new DataSource({
-    type,
-    url,
-    migrations: [CreateShop1767225600000],
-  }).initialize();
+  const database = await new DataSource({ type, url, migrations: [CreateShop1767225600000] }).initialize();
   await database.runMigrations();
   await database.destroy();
 }

@@ -55,10 +55,7 @@ export const diskScenarios: readonly Scenario[] = [
           if (note.type === "persisted") persisted = note.position;
           if (note.type !== "durable") continue;
           cluster.check(note.position >= last, "reported positions never decrease");
-          cluster.check(
-            note.position <= persisted,
-            "only persisted records are reported as durable",
-          );
+          cluster.check(note.position <= persisted, "only persisted records are reported as durable");
           last = note.position;
         }
         cluster.check(last === persisted, "the last record is reported");
@@ -77,10 +74,7 @@ export const diskScenarios: readonly Scenario[] = [
       cluster.perform("a", persist("r1"), whenDurable(outputEagerly("durable")));
       cluster.perform("a", persist("r2"));
       await cluster.while("a");
-      cluster.check(
-        cluster.reports("a", "durable").length === before,
-        "a held disk reports nothing",
-      );
+      cluster.check(cluster.reports("a", "durable").length === before, "a held disk reports nothing");
       cluster.nodes.releaseDisk("a");
       await cluster.until("the record is reported", () => cluster.outputs("a").includes("durable"));
       await cluster.settle("a");
@@ -94,10 +88,7 @@ export const diskScenarios: readonly Scenario[] = [
       for (let round = 0; round < 4; round++) {
         const more = range(round * 10, round * 10 + 10);
         cluster.check(inOrderOnce(all, cluster.recovered("a")), "every record is recovered once");
-        cluster.check(
-          cluster.recovered("a").length === all.length,
-          "no other records are recovered",
-        );
+        cluster.check(cluster.recovered("a").length === all.length, "no other records are recovered");
         for (const text of more) cluster.perform("a", persist(text));
         await cluster.settle("a");
         all.push(...more);
@@ -116,14 +107,9 @@ export const diskScenarios: readonly Scenario[] = [
       for (const text of range(200, 300)) cluster.perform("a", persist(text));
       await cluster.settle("a");
       cluster.perform("a", inspect, outputEagerly("inspected"));
-      await cluster.until("the process inspects its records", () =>
-        cluster.outputs("a").includes("inspected"),
-      );
+      await cluster.until("the process inspects its records", () => cluster.outputs("a").includes("inspected"));
       const { count, damaged } = cluster.reports("a", "inspected").at(-1)!;
-      cluster.check(
-        count === 200 && damaged.length === 0,
-        "200 records have their original content",
-      );
+      cluster.check(count === 200 && damaged.length === 0, "200 records have their original content");
     },
   },
   {
@@ -158,10 +144,7 @@ export const diskScenarios: readonly Scenario[] = [
       }
       const all = [...cluster.recovered("a")];
       await cluster.restart("a");
-      cluster.check(
-        inOrderOnce(all, cluster.recovered("a")),
-        "a second restart recovers the same records",
-      );
+      cluster.check(inOrderOnce(all, cluster.recovered("a")), "a second restart recovers the same records");
     },
   },
   {
@@ -169,13 +152,10 @@ export const diskScenarios: readonly Scenario[] = [
     title: "a crash during a write loses only a suffix",
     async play(cluster) {
       for (let round = 0; round < 3; round++) {
-        for (const text of range(0, 40))
-          cluster.perform("a", persist(`${round}${text}`), output(text));
+        for (const text of range(0, 40)) cluster.perform("a", persist(`${round}${text}`), output(text));
         const before = cluster.durable("a");
         await cluster.until("some become durable", () => cluster.durable("a") > before);
-        const durable = cluster
-          .persisted("a")
-          .filter(({ position }) => position <= cluster.durable("a")).length;
+        const durable = cluster.persisted("a").filter(({ position }) => position <= cluster.durable("a")).length;
         const known = cluster.recovered("a").length;
         await recoverPrefix(cluster, known + durable);
       }
@@ -187,10 +167,7 @@ export const diskScenarios: readonly Scenario[] = [
     async play(cluster) {
       const all: string[] = [];
       for (let round = 0; round < 4; round++) {
-        const [before, after] = [
-          range(round * 20, round * 20 + 10),
-          range(round * 20 + 10, round * 20 + 20),
-        ];
+        const [before, after] = [range(round * 20, round * 20 + 10), range(round * 20 + 10, round * 20 + 20)];
         for (const text of before) cluster.perform("a", persist(text));
         if (round % 2 === 1) await cluster.settle("a");
         cluster.perform("a", checkpoint);
@@ -257,10 +234,7 @@ export const diskScenarios: readonly Scenario[] = [
       await cluster.restart("a");
       const recovered = cluster.recovered("a");
       cluster.check(recovered.length === next, "all records are recovered, once");
-      cluster.check(
-        isPrefix(recovered, range(0, next)),
-        "the checkpoint contains only earlier records",
-      );
+      cluster.check(isPrefix(recovered, range(0, next)), "the checkpoint contains only earlier records");
     },
   },
   {
@@ -286,9 +260,7 @@ export const diskScenarios: readonly Scenario[] = [
       await cluster.settle("a");
       cluster.nodes.holdDisk("a");
       cluster.perform("a", checkpoint, output("free"));
-      await cluster.until("an effect after a checkpoint is released", () =>
-        cluster.outputs("a").includes("free"),
-      );
+      await cluster.until("an effect after a checkpoint is released", () => cluster.outputs("a").includes("free"));
       cluster.nodes.releaseDisk("a");
     },
   },

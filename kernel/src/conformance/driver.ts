@@ -37,10 +37,7 @@ export interface Driver {
    * arrives.
    * @param create - Creates the process of a node at each of its starts.
    */
-  open(
-    nodes: readonly NodeId[],
-    create: (node: NodeId) => Process<ScriptVocabulary>,
-  ): Promise<Cluster>;
+  open(nodes: readonly NodeId[], create: (node: NodeId) => Process<ScriptVocabulary>): Promise<Cluster>;
 }
 
 /** A cluster of a few nodes, controlled by the suite. */

@@ -26,9 +26,7 @@ async function holdConnected(cluster: TestCluster): Promise<void> {
  */
 async function overtake(cluster: TestCluster): Promise<void> {
   cluster.perform("a", setTimer("overtake", 15, [sendEagerly("b", "eager")], 200));
-  await cluster.until("an eager message does not wait for the disk", () =>
-    cluster.messages("b").includes("eager"),
-  );
+  await cluster.until("an eager message does not wait for the disk", () => cluster.messages("b").includes("eager"));
   cluster.perform("a", { type: "cancelTimer", name: "overtake" });
 }
 
@@ -43,14 +41,10 @@ export const effectScenarios: readonly Scenario[] = [
       await overtake(cluster);
       await cluster.while("a");
       const texts = () => [cluster.outputs("a"), cluster.replies("a"), cluster.messages("b")];
-      cluster.check(
-        !texts().flat().includes("held"),
-        "no effect is released before the record is durable",
-      );
+      cluster.check(!texts().flat().includes("held"), "no effect is released before the record is durable");
       cluster.nodes.releaseDisk("a");
-      await cluster.until(
-        "output, response and message are released once the record is durable",
-        () => texts().every((some) => some.includes("held")),
+      await cluster.until("output, response and message are released once the record is durable", () =>
+        texts().every((some) => some.includes("held")),
       );
     },
   },
@@ -79,17 +73,10 @@ export const effectScenarios: readonly Scenario[] = [
       cluster.perform("a", persist("r"));
       const later = cluster.perform("a", output("later"), reply("later"));
       await cluster.while("a");
-      const left =
-        cluster.outputs("a").includes("later") || cluster.repliesTo("a", later).length > 0;
-      cluster.check(
-        !left,
-        "a later step reveals nothing that depends on a record that is not durable",
-      );
+      const left = cluster.outputs("a").includes("later") || cluster.repliesTo("a", later).length > 0;
+      cluster.check(!left, "a later step reveals nothing that depends on a record that is not durable");
       cluster.nodes.releaseDisk("a");
-      await cluster.until(
-        "the effect is released in the end",
-        () => cluster.repliesTo("a", later).length > 0,
-      );
+      await cluster.until("the effect is released in the end", () => cluster.repliesTo("a", later).length > 0);
     },
   },
   {
@@ -121,10 +108,7 @@ export const effectScenarios: readonly Scenario[] = [
       const order = Array.from({ length: 60 }, (_, i) => `n${i}`);
       for (const text of order) cluster.perform("a", persist(text), output(text));
       await cluster.settle("a");
-      cluster.check(
-        inOrderOnce(order, cluster.outputs("a")),
-        "every output was released once, in order",
-      );
+      cluster.check(inOrderOnce(order, cluster.outputs("a")), "every output was released once, in order");
     },
   },
   {
@@ -135,10 +119,7 @@ export const effectScenarios: readonly Scenario[] = [
         const [waited, afterwards] = [`waited${i}`, `afterwards${i}`];
         cluster.perform("a", persist(waited), output(waited), whenDurable(output(afterwards)));
         await cluster.until("both leave", () => cluster.outputs("a").includes(afterwards));
-        cluster.check(
-          inOrderOnce([waited, afterwards], cluster.outputs("a")),
-          "effects are released in order",
-        );
+        cluster.check(inOrderOnce([waited, afterwards], cluster.outputs("a")), "effects are released in order");
       }
     },
   },
@@ -173,17 +154,11 @@ export const effectScenarios: readonly Scenario[] = [
       await cluster.until("an eager response does not wait for the disk", () =>
         cluster.repliesTo("a", eager).includes("e4"),
       );
-      cluster.check(
-        inOrderOnce(["e1", "e2", "e3"], cluster.outputs("a")),
-        "eager outputs keep their order",
-      );
+      cluster.check(inOrderOnce(["e1", "e2", "e3"], cluster.outputs("a")), "eager outputs keep their order");
       cluster.check(!cluster.outputs("a").includes("held"), "the held output still waits");
       cluster.check(cluster.repliesTo("a", asked).length === 0, "the held answer still waits");
       cluster.nodes.releaseDisk("a");
-      await cluster.until(
-        "the held effects are released",
-        () => cluster.repliesTo("a", asked).length > 0,
-      );
+      await cluster.until("the held effects are released", () => cluster.repliesTo("a", asked).length > 0);
     },
   },
   {
@@ -192,8 +167,7 @@ export const effectScenarios: readonly Scenario[] = [
     async play(cluster) {
       const asked = Array.from({ length: 20 }, (_, i) => {
         const text = `answer ${i}`;
-        const effects =
-          i % 3 === 0 ? [reply(text)] : [setTimer(text, 1 + ((i * 7) % 20), [reply(text)])];
+        const effects = i % 3 === 0 ? [reply(text)] : [setTimer(text, 1 + ((i * 7) % 20), [reply(text)])];
         return [text, cluster.perform("a", persist(text), ...effects)] as const;
       });
       await cluster.until("all requests are answered", () =>
@@ -202,10 +176,7 @@ export const effectScenarios: readonly Scenario[] = [
       await cluster.settle("a");
       for (const [text, id] of asked) {
         const answers = cluster.repliesTo("a", id);
-        cluster.check(
-          answers.length === 1 && answers[0] === text,
-          `a request has exactly one response`,
-        );
+        cluster.check(answers.length === 1 && answers[0] === text, `a request has exactly one response`);
       }
     },
   },
@@ -225,10 +196,7 @@ export const effectScenarios: readonly Scenario[] = [
       await cluster.while("a");
       const taken = cluster.outputs("a").filter((text) => text === "taken");
       cluster.check(taken.length === 1, "a request is delivered once");
-      cluster.check(
-        cluster.repliesTo("a", asked).length === 0,
-        "a restarted process does not answer it",
-      );
+      cluster.check(cluster.repliesTo("a", asked).length === 0, "a restarted process does not answer it");
     },
   },
 ];

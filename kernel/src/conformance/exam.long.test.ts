@@ -7,14 +7,7 @@ import { test } from "node:test";
 
 import type { Context, NodeId, Position, Process, RequestId } from "../process.ts";
 import type { Driver, Seen, Cluster } from "./driver.ts";
-import type {
-  ScriptMessage,
-  ScriptRecord,
-  Program,
-  ScriptVocabulary,
-  TimedReport,
-  ScriptOutput,
-} from "./script.ts";
+import type { ScriptMessage, ScriptRecord, Program, ScriptVocabulary, TimedReport, ScriptOutput } from "./script.ts";
 import { conformance } from "./suite.ts";
 
 const BUGS = [
@@ -101,9 +94,7 @@ class Node implements Context<ScriptVocabulary> {
   }
 
   get now(): number {
-    return this.is("time passes within a step")
-      ? this.cluster.now + this.stepAt++
-      : this.cluster.now;
+    return this.is("time passes within a step") ? this.cluster.now + this.stepAt++ : this.cluster.now;
   }
 
   is(bug: Bug): boolean {
@@ -151,8 +142,7 @@ class Node implements Context<ScriptVocabulary> {
     this.eager(() => this.answer(id, response));
   }
   private answer(id: RequestId, response: ScriptOutput): void {
-    const request =
-      this.is("an answer is returned to the previous request") && id > 1 ? id - 1 : id;
+    const request = this.is("an answer is returned to the previous request") && id > 1 ? id - 1 : id;
     this.seen.push({ type: "reply", request, response });
     this.cluster.users.get(id)?.();
   }
@@ -323,11 +313,7 @@ class TinyCluster implements Cluster {
   private readonly nodes: Map<NodeId, Node>;
   private requests = 0;
 
-  constructor(
-    ids: readonly NodeId[],
-    create: (node: NodeId) => Process<ScriptVocabulary>,
-    bug: Bug | undefined,
-  ) {
+  constructor(ids: readonly NodeId[], create: (node: NodeId) => Process<ScriptVocabulary>, bug: Bug | undefined) {
     this.create = create;
     this.bug = bug;
     this.nodes = new Map(ids.map((id) => [id, new Node(id, this)]));
@@ -351,10 +337,7 @@ class TinyCluster implements Cluster {
       assert.notEqual(this.bug, "an unknown receiver stops the step");
       return;
     }
-    if (
-      this.bug === "a message to the own node is delivered within the same step" &&
-      node === from
-    ) {
+    if (this.bug === "a message to the own node is delivered within the same step" && node === from) {
       return node.receive(from.self, message);
     }
     // A message may arrive after a restart of its receiver.
@@ -424,10 +407,7 @@ class TinyCluster implements Cluster {
 }
 
 function driver(bug: Bug | undefined): Driver {
-  return {
-    holdsDisk: true,
-    open: async (nodes, create) => new TinyCluster(nodes, create, bug),
-  };
+  return { holdsDisk: true, open: async (nodes, create) => new TinyCluster(nodes, create, bug) };
 }
 
 test("a correct driver passes every case", async () => {

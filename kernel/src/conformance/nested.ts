@@ -6,13 +6,7 @@
 
 import { Embedded, type Embedding } from "../embed.ts";
 import type { Context, NodeId, Position, Process, RequestId } from "../process.ts";
-import {
-  bodyOf,
-  type ScriptMessage,
-  type ScriptRecord,
-  type Program,
-  type ScriptVocabulary,
-} from "./script.ts";
+import { bodyOf, type ScriptMessage, type ScriptRecord, type Program, type ScriptVocabulary } from "./script.ts";
 import type { TimedReport, ScriptOutput } from "./script.ts";
 import { Scripted } from "./scripted.ts";
 
@@ -24,9 +18,7 @@ type Ctx = Context<ScriptVocabulary>;
  */
 export const FOR_WHOLE = "whole: ";
 
-export class Nested
-  implements Process<ScriptVocabulary>, Embedding<ScriptVocabulary, ScriptVocabulary>
-{
+export class Nested implements Process<ScriptVocabulary>, Embedding<ScriptVocabulary, ScriptVocabulary> {
   readonly part: Scripted = new Scripted();
   /** The texts that the outer process has persisted itself. */
   private readonly texts: string[] = [];
@@ -109,10 +101,7 @@ export class Nested
   }
 }
 
-function* wholeImage(
-  texts: readonly string[],
-  part: Iterable<ScriptRecord>,
-): Generator<ScriptRecord> {
+function* wholeImage(texts: readonly string[], part: Iterable<ScriptRecord>): Generator<ScriptRecord> {
   yield { type: "image", first: true, texts };
   for (const record of part) yield { type: "part", record };
 }

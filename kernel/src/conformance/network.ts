@@ -38,12 +38,7 @@ export const networkScenarios: readonly Scenario[] = [
     title: "a message to an unknown node is lost without an effect",
     async play(cluster) {
       for (const unknown of ["unknown", "", "__proto__"]) {
-        cluster.perform(
-          "a",
-          send(unknown, "hello"),
-          sendEagerly(unknown, "hello"),
-          note("went on"),
-        );
+        cluster.perform("a", send(unknown, "hello"), sendEagerly(unknown, "hello"), note("went on"));
       }
       await cluster.until("the step continues", () => cluster.reports("a", "noted").length === 3);
       await cluster.connect("a", "b");
@@ -63,9 +58,7 @@ export const networkScenarios: readonly Scenario[] = [
       ] as const) {
         const effects = texts.map((text, i) => send(to, `${i}${text}`, [], i * 100_000));
         cluster.perform(from, setTimer("t", 15, effects, 50));
-        await cluster.until("all arrive", () =>
-          texts.every((text, i) => cluster.messages(to).includes(`${i}${text}`)),
-        );
+        await cluster.until("all arrive", () => texts.every((text, i) => cluster.messages(to).includes(`${i}${text}`)));
         cluster.perform(from, { type: "cancelTimer", name: "t" });
         const senders = cluster.reports(to, "message").map((report) => report.from);
         cluster.check(
@@ -82,10 +75,7 @@ export const networkScenarios: readonly Scenario[] = [
       await cluster.connect("a", "b");
       await cluster.nodes.crash("b");
       cluster.perform("a", setTimer("t", 10, [sendEagerly("b", "there?"), persist("r")], 8));
-      await cluster.until(
-        "sending to an unknown node does not fail",
-        () => cluster.timersFired("a", "t").length === 8,
-      );
+      await cluster.until("sending to an unknown node does not fail", () => cluster.timersFired("a", "t").length === 8);
       await cluster.nodes.start("b");
       await cluster.connect("a", "b");
       await cluster.connect("b", "a");

@@ -7,8 +7,7 @@ import type { Scenario } from "./test-cluster.ts";
 export const partScenarios: readonly Scenario[] = [
   {
     rule: "K8",
-    title:
-      "a whole receives its part's effects at once; only the outermost context waits for the disk",
+    title: "a whole receives its part's effects at once; only the outermost context waits for the disk",
     only: "nested",
     needs: "heldDisk",
     async play(cluster) {
@@ -38,10 +37,7 @@ export const partScenarios: readonly Scenario[] = [
         await cluster.restart("a");
         const whole = cluster.reports("a", "whole").at(-1)!.texts;
         cluster.check(whole.length === 2 * (round + 1), "the whole recovers its own records");
-        cluster.check(
-          cluster.recovered("a").length === 2 * (round + 1),
-          "the part recovers its own records",
-        );
+        cluster.check(cluster.recovered("a").length === 2 * (round + 1), "the part recovers its own records");
       }
     },
   },

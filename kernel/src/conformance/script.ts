@@ -50,12 +50,7 @@ export type Effect =
   | { readonly type: "whenIdle"; readonly next: Program };
 
 export type ScriptMessage =
-  | {
-      readonly type: "plain";
-      readonly text: string;
-      readonly body: Uint8Array;
-      readonly next: Program;
-    }
+  | { readonly type: "plain"; readonly text: string; readonly body: Uint8Array; readonly next: Program }
   /** A message of the embedded process, wrapped in the outer process's message type. */
   | { readonly type: "part"; readonly message: ScriptMessage };
 
@@ -131,10 +126,7 @@ export function isBodyOf(text: string, body: Uint8Array): boolean {
 }
 
 function recursive<T>(codec: () => Codec<T>): Codec<T> {
-  return {
-    write: (writer, value) => codec().write(writer, value),
-    read: (reader) => codec().read(reader),
-  };
+  return { write: (writer, value) => codec().write(writer, value), read: (reader) => codec().read(reader) };
 }
 
 const program: Codec<Program> = recursive(() => list(effect));
@@ -191,12 +183,7 @@ export function send(to: NodeId, text: string, next: Program = [], size: number 
   return { type: "send", to, text, size, eager: false, next };
 }
 
-export function sendEagerly(
-  to: NodeId,
-  text: string,
-  next: Program = [],
-  size: number = 8,
-): Effect {
+export function sendEagerly(to: NodeId, text: string, next: Program = [], size: number = 8): Effect {
   return { type: "send", to, text, size, eager: true, next };
 }
 

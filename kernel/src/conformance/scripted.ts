@@ -152,9 +152,7 @@ export class Scripted implements Process<ScriptVocabulary> {
       case "reply": {
         const { text, eager } = effect;
         if (request === undefined) return;
-        return eager
-          ? ctx.replyEagerly(request, { text, eager })
-          : ctx.reply(request, { text, eager });
+        return eager ? ctx.replyEagerly(request, { text, eager }) : ctx.reply(request, { text, eager });
       }
       case "setTimer": {
         const { name, delayMs, jitterMs, times, next } = effect;

@@ -23,13 +23,7 @@ export const stepScenarios: readonly Scenario[] = [
     async play(cluster) {
       const busy = [note("in"), send("a", "self", [note("echo")]), persist("r"), output("o")];
       for (let i = 0; i < 10; i++) {
-        cluster.perform(
-          "a",
-          ...busy,
-          reply("r"),
-          setTimer(`t${i}`, i, [...busy, note("out")]),
-          note("out"),
-        );
+        cluster.perform("a", ...busy, reply("r"), setTimer(`t${i}`, i, [...busy, note("out")]), note("out"));
       }
       await cluster.while("a");
       await cluster.settle("a");
@@ -37,8 +31,7 @@ export const stepScenarios: readonly Scenario[] = [
       for (const report of cluster.latestRun("a")) {
         if (report.step === 0) continue; // The outer process's reports have no step number.
         cluster.check(report.step >= step, "a step ends before the next begins");
-        if (report.step === step)
-          cluster.check(report.now === now, "time is constant within a step");
+        if (report.step === step) cluster.check(report.now === now, "time is constant within a step");
         else cluster.check(report.now >= now, "time never goes back");
         ({ step, now } = report);
       }
@@ -51,21 +44,14 @@ export const stepScenarios: readonly Scenario[] = [
       const again = [note("again"), output("late")];
       const ask = () => void cluster.perform("a", ...again);
       cluster.nodes.request("a", [replyEagerly("now"), note("end"), note("end")], ask);
-      await cluster.until("the second request is handled", () =>
-        cluster.outputs("a").includes("late"),
-      );
+      await cluster.until("the second request is handled", () => cluster.outputs("a").includes("late"));
       const noted = cluster.reports("a", "noted").map(({ text }) => text);
       cluster.check(isPrefix(["end", "end", "again"], noted), "a step ends before the next begins");
       const held = [persist("r"), reply("then"), output("held 1"), output("held 2")];
       cluster.nodes.request("a", held, () => void cluster.perform("a", output("later")));
-      await cluster.until("the request is handled again", () =>
-        cluster.outputs("a").includes("later"),
-      );
+      await cluster.until("the request is handled again", () => cluster.outputs("a").includes("later"));
       const order = ["held 1", "held 2", "later"];
-      cluster.check(
-        inOrderOnce(order, cluster.outputs("a")),
-        "effects that were held longer are released first",
-      );
+      cluster.check(inOrderOnce(order, cluster.outputs("a")), "effects that were held longer are released first");
     },
   },
   {
@@ -89,10 +75,7 @@ export const stepScenarios: readonly Scenario[] = [
     async play(cluster) {
       const idle = async (what: string) =>
         cluster.until(`onIdle is called after ${what}`, () => cluster.outputs("a").includes(what));
-      await cluster.until(
-        "onIdle is called after the start",
-        () => cluster.reports("a", "idle").length > 0,
-      );
+      await cluster.until("onIdle is called after the start", () => cluster.reports("a", "idle").length > 0);
       cluster.perform("a", whenIdle(outputEagerly("a request")));
       await idle("a request");
       cluster.perform("a", setTimer("t", 5, [whenIdle(outputEagerly("a timer"))]));
@@ -114,9 +97,7 @@ export const stepScenarios: readonly Scenario[] = [
         for (let i = 0; i < 10; i++) cluster.perform("a", note(`${done} ${i}`));
         cluster.perform("a", whenIdle(persist("r"), outputEagerly(done)));
         await cluster.until("onIdle is called", () => cluster.outputs("a").includes(done));
-        const noted = cluster
-          .reports("a", "noted")
-          .filter(({ text }) => text.startsWith(`${done} `));
+        const noted = cluster.reports("a", "noted").filter(({ text }) => text.startsWith(`${done} `));
         cluster.check(noted.length === 10, "earlier requests are delivered before");
       }
     },
@@ -125,17 +106,9 @@ export const stepScenarios: readonly Scenario[] = [
     rule: "K10",
     title: "records that are persisted in onIdle become durable and are reported",
     async play(cluster) {
-      cluster.perform(
-        "a",
-        whenIdle(persist("r"), output("held"), whenDurable(output("afterwards"))),
-      );
-      await cluster.until("the record is durable", () =>
-        cluster.outputs("a").includes("afterwards"),
-      );
-      cluster.check(
-        inOrderOnce(["held", "afterwards"], cluster.outputs("a")),
-        "held effects are released, too",
-      );
+      cluster.perform("a", whenIdle(persist("r"), output("held"), whenDurable(output("afterwards"))));
+      await cluster.until("the record is durable", () => cluster.outputs("a").includes("afterwards"));
+      cluster.check(inOrderOnce(["held", "afterwards"], cluster.outputs("a")), "held effects are released, too");
     },
   },
   {
@@ -152,9 +125,7 @@ export const stepScenarios: readonly Scenario[] = [
         return texts.every((text) => messages.has(text));
       });
       cluster.perform("b", inspect, outputEagerly("inspected"));
-      await cluster.until("the process checks its messages again", () =>
-        cluster.outputs("b").includes("inspected"),
-      );
+      await cluster.until("the process checks its messages again", () => cluster.outputs("b").includes("inspected"));
       const { count, damaged } = cluster.reports("b", "inspected")[0]!;
       cluster.check(count >= texts.length, "the process has all messages");
       cluster.check(damaged.length === 0, "every message still has its original bytes");

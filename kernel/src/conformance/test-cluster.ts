@@ -32,8 +32,7 @@ export interface Scenario {
   play(cluster: TestCluster): Promise<void>;
 }
 
-type ReportOf<T extends Report["type"]> = Extract<Report, { type: T }> &
-  Pick<TimedReport, "step" | "now">;
+type ReportOf<T extends Report["type"]> = Extract<Report, { type: T }> & Pick<TimedReport, "step" | "now">;
 
 const NODES: readonly NodeId[] = ["a", "b"];
 /** How long a test waits to see that an unwanted event does not happen. */
@@ -131,9 +130,7 @@ export class TestCluster {
   }
 
   repliesTo(node: NodeId, request: RequestId): readonly string[] {
-    return this.nodes
-      .seen(node)
-      .flatMap((s) => (s.type === "reply" && s.request === request ? [s.response.text] : []));
+    return this.nodes.seen(node).flatMap((s) => (s.type === "reply" && s.request === request ? [s.response.text] : []));
   }
 
   /** Texts of received messages. */
@@ -194,9 +191,7 @@ export class TestCluster {
   async settle(node: NodeId): Promise<void> {
     const token = this.token("settled");
     this.perform(node, output(token));
-    await this.until("held effects are released in the end", () =>
-      this.outputs(node).includes(token),
-    );
+    await this.until("held effects are released in the end", () => this.outputs(node).includes(token));
     const last = this.persisted(node).at(-1)?.position ?? 0;
     await this.until("every record is reported durable", () => this.durable(node) >= last);
   }

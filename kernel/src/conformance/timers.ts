@@ -29,10 +29,7 @@ export const timerScenarios: readonly Scenario[] = [
         const fired = cluster.timersFired("a", `t${delayMs}`);
         const { now, step } = armed.find(({ name }) => name === `t${delayMs}`)!;
         cluster.check(fired.length === 1, "a timer fires once");
-        cluster.check(
-          isDue(fired[0]!.now, now, delayMs),
-          "a timer fires no earlier than requested",
-        );
+        cluster.check(isDue(fired[0]!.now, now, delayMs), "a timer fires no earlier than requested");
         cluster.check(fired[0]!.step > step, "a timer does not fire in the step that sets it");
       }
     },
@@ -43,9 +40,7 @@ export const timerScenarios: readonly Scenario[] = [
     async play(cluster) {
       const names = Array.from({ length: 30 }, (_, i) => `j${i}`);
       cluster.perform("a", ...names.map((name) => setTimer(name, 5, [], 1, 20)));
-      await cluster.until("all fire", () =>
-        names.every((name) => cluster.timersFired("a", name).length > 0),
-      );
+      await cluster.until("all fire", () => names.every((name) => cluster.timersFired("a", name).length > 0));
       const armedAt = cluster.reports("a", "armed")[0]!.now;
       for (const name of names) {
         const fired = cluster.timersFired("a", name);
@@ -60,18 +55,13 @@ export const timerScenarios: readonly Scenario[] = [
     async play(cluster) {
       cluster.perform("a", setTimer("t", 1), setTimer("t", 45), setTimer("t", 30));
       cluster.perform("a", setTimer("u", 50), setTimer("u", 2));
-      await cluster.until("both fire", () =>
-        ["t", "u"].every((name) => cluster.timersFired("a", name).length > 0),
-      );
+      await cluster.until("both fire", () => ["t", "u"].every((name) => cluster.timersFired("a", name).length > 0));
       await marker(cluster);
       const fired = cluster.timersFired("a", "t");
       cluster.check(fired.length === 1, "setting a timer again replaces it");
       const { now } = cluster.reports("a", "armed")[0]!;
       cluster.check(isDue(fired[0]!.now, now, 30), "the last setting holds");
-      cluster.check(
-        cluster.timersFired("a", "u").length === 1,
-        "a shorter delay also replaces a longer one",
-      );
+      cluster.check(cluster.timersFired("a", "u").length === 1, "a shorter delay also replaces a longer one");
     },
   },
   {
@@ -100,15 +90,9 @@ export const timerScenarios: readonly Scenario[] = [
       cluster.perform("a", setTimer("same", 1), cancelTimer("same"), cancelTimer("never set"));
       cluster.perform("a", setTimer("later", 30), setTimer("back", 20));
       cluster.perform("a", cancelTimer("later"), cancelTimer("back"), setTimer("back", 5));
-      await cluster.until(
-        "the timer that was set again fires",
-        () => cluster.timersFired("a", "back").length > 0,
-      );
+      await cluster.until("the timer that was set again fires", () => cluster.timersFired("a", "back").length > 0);
       await marker(cluster);
-      cluster.check(
-        cluster.timersFired("a", "same").length === 0,
-        "cancelled at once: never fires",
-      );
+      cluster.check(cluster.timersFired("a", "same").length === 0, "cancelled at once: never fires");
       cluster.check(cluster.timersFired("a", "later").length === 0, "cancelled later: never fires");
       cluster.check(cluster.timersFired("a", "back").length === 1, "set again: fires once");
     },
@@ -145,20 +129,13 @@ export const timerScenarios: readonly Scenario[] = [
     rule: "K6",
     title: "of two timers that are due together, the first to fire can set the other again",
     async play(cluster) {
-      cluster.perform(
-        "a",
-        setTimer("x", 5, [setTimer("y", 30)]),
-        setTimer("y", 5, [setTimer("x", 30)]),
-      );
+      cluster.perform("a", setTimer("x", 5, [setTimer("y", 30)]), setTimer("y", 5, [setTimer("x", 30)]));
       const fired = () => [...cluster.timersFired("a", "x"), ...cluster.timersFired("a", "y")];
       await cluster.until("both fire", () => fired().length >= 2);
       await marker(cluster);
       const times = fired().map(({ now }) => now);
       cluster.check(times.length === 2, "a timer that is due but has not fired can be set again");
-      cluster.check(
-        isDue(Math.max(...times), Math.min(...times), 30),
-        "the delay counts from the last setting",
-      );
+      cluster.check(isDue(Math.max(...times), Math.min(...times), 30), "the delay counts from the last setting");
     },
   },
   {

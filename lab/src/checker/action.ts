@@ -13,12 +13,7 @@ export type Action<V extends Vocabulary> = {
   /**
    * A node receives a request. The model lists the requests for each node, and `ask` is an index into this node's list.
    */
-  | {
-      readonly type: "ask";
-      readonly node: NodeId;
-      readonly ask: number;
-      readonly request: V["Request"];
-    }
+  | { readonly type: "ask"; readonly node: NodeId; readonly ask: number; readonly request: V["Request"] }
   | { readonly type: "sync"; readonly node: NodeId; readonly count: number }
   | { readonly type: "crash"; readonly node: NodeId; readonly kept: number }
   | { readonly type: "start"; readonly node: NodeId }
@@ -31,10 +26,7 @@ export type ActionFormat<V extends Vocabulary> = Pick<Format<V, never>, "message
 const PLAIN: ActionFormat<Vocabulary> = { message: plainText, request: plainText };
 
 /** Formats an action as one line, in the notation of transcripts and traces. */
-export function actionText<V extends Vocabulary>(
-  action: Action<V>,
-  format: ActionFormat<V> = PLAIN,
-): string {
+export function actionText<V extends Vocabulary>(action: Action<V>, format: ActionFormat<V> = PLAIN): string {
   const choices = action.choices === undefined ? "" : ` (chooses ${action.choices.join(", ")})`;
   return `${stepText(action, format)}${choices}`;
 }

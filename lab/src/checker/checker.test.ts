@@ -1,15 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type {
-  Context,
-  Invariant,
-  NodeId,
-  Position,
-  Process,
-  RequestId,
-  VocabularyOf,
-} from "@quorate/kernel";
+import type { Context, Invariant, NodeId, Position, Process, RequestId, VocabularyOf } from "@quorate/kernel";
 
 import type { Action } from "./action.ts";
 import { ImpossibleAction, Path } from "./path.ts";
@@ -81,9 +73,7 @@ test("every order of events is explored, and each state once", () => {
 });
 
 test("the first violation comes with a shortest run, which can be replayed", () => {
-  const broken = model({
-    always: (view) => (totalOf(view, "b") === 3 ? "b has three" : undefined),
-  });
+  const broken = model({ always: (view) => (totalOf(view, "b") === 3 ? "b has three" : undefined) });
   const { violation, coverage } = check(broken);
   assert.ok(violation);
   assert.equal(coverage, "stopped");
@@ -100,21 +90,14 @@ test("the first violation comes with a shortest run, which can be replayed", () 
 
 test("a trace can be converted to JSON and back", () => {
   const broken = model({ always: (view) => (totalOf(view, "b") === 2 ? "two" : undefined) });
-  const trace = JSON.parse(
-    JSON.stringify(check(broken).violation!.trace),
-  ) as Action<TestVocabulary>[];
+  const trace = JSON.parse(JSON.stringify(check(broken).violation!.trace)) as Action<TestVocabulary>[];
   assert.equal(Path.along(broken, trace).broken, "two");
 });
 
 test("a step that is impossible in a state is rejected with the reason", () => {
   const path = new Path(model());
   path.startAll();
-  const early: Action<TestVocabulary> = {
-    type: "deliver",
-    from: "a",
-    to: "b",
-    message: { add: 1 },
-  };
+  const early: Action<TestVocabulary> = { type: "deliver", from: "a", to: "b", message: { add: 1 } };
   assert.throws(() => path.perform(early), ImpossibleAction);
   assert.throws(() => path.perform(early), /impossible in this state: b receives from a: add=1/);
 });
@@ -138,9 +121,7 @@ test("a message that violates an invariant is found in the step that sends it", 
 
 test("requests follow one that had no effect", () => {
   const asks = ["elsewhere", "b"].map((to) => ({ node: "a", request: { to, add: 1 } }));
-  const { unreached } = check(
-    model({ asks, sometimes: { "b has one": (view) => totalOf(view, "b") === 1 } }),
-  );
+  const { unreached } = check(model({ asks, sometimes: { "b has one": (view) => totalOf(view, "b") === 1 } }));
   assert.deepEqual(unreached, []);
 });
 
@@ -184,10 +165,7 @@ test("a history variable can become null", () => {
 });
 
 test("each kind of network allows different deliveries", () => {
-  const totals = (
-    network: AdderModel["network"],
-    budgets: AdderModel["budgets"] = {},
-  ): number[] => {
+  const totals = (network: AdderModel["network"], budgets: AdderModel["budgets"] = {}): number[] => {
     const seen = new Set<number>();
     const asks = [1, 2].map((add) => ({ node: "a", request: { to: "b", add } }));
     check(
@@ -203,11 +181,7 @@ test("each kind of network allows different deliveries", () => {
   };
   assert.deepEqual(totals("bag"), [0, 1, 2, 3]);
   assert.deepEqual(totals("ordered"), [0, 1, 3], "the messages arrive in order");
-  assert.deepEqual(
-    totals("ordered", { drops: 1 }),
-    [0, 1, 2, 3],
-    "only the second arrives if the first is lost",
-  );
+  assert.deepEqual(totals("ordered", { drops: 1 }), [0, 1, 2, 3], "only the second arrives if the first is lost");
   assert.deepEqual(totals("persistent"), [0, 1, 2, 3, 4, 5, 6]);
   assert.deepEqual(totals("bag", { duplicates: 1 }), [0, 1, 2, 3, 4, 5]);
 });
@@ -261,12 +235,7 @@ test("a crash keeps any prefix of the pending records, and drops the effects tha
 
 test("a node that is down takes no steps until it starts", () => {
   const down = { budgets: { crashes: 1 }, restarts: "never" } as const;
-  const gone = check(
-    model({
-      ...down,
-      sometimes: { "b is gone": ({ nodes }) => nodes[1]!.process === undefined },
-    }),
-  );
+  const gone = check(model({ ...down, sometimes: { "b is gone": ({ nodes }) => nodes[1]!.process === undefined } }));
   assert.deepEqual(gone.unreached, []);
   const back = check(
     model({
@@ -293,9 +262,7 @@ test("marks and states that no run reaches are reported", () => {
 });
 
 test("the verdict contains its bounds, and how the search ended", () => {
-  const bounded = check(
-    model({ beyond: ({ total }) => (total > 2 ? "total at most 2" : undefined) }),
-  );
+  const bounded = check(model({ beyond: ({ total }) => (total > 2 ? "total at most 2" : undefined) }));
   assert.deepEqual([bounded.coverage, [...bounded.bounds]], ["bounded", [["total at most 2", 2]]]);
   const narrow = check(model({ budgets: { inFlight: 1 } }));
   assert.deepEqual([...narrow.bounds.keys()], ["at most 1 messages in flight"]);
@@ -395,16 +362,11 @@ test("a search can begin at the end of a run", () => {
   path.startAll();
   path.perform({ type: "ask", node: "a", ask: 0, request: { to: "b", add: 1 } });
   path.settle();
-  const { states, violation } = check(
-    model({ always: (view) => (totalOf(view, "b") === 3 ? "three" : undefined) }),
-    { from: path.actions },
-  );
+  const { states, violation } = check(model({ always: (view) => (totalOf(view, "b") === 3 ? "three" : undefined) }), {
+    from: path.actions,
+  });
   assert.equal(states, 3);
-  assert.equal(
-    violation!.trace.length,
-    4,
-    "the counterexample includes the actions before the search",
-  );
+  assert.equal(violation!.trace.length, 4, "the counterexample includes the actions before the search");
 });
 
 test("nodes with different requests are not symmetric", () => {

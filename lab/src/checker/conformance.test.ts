@@ -117,9 +117,7 @@ class OneRun implements Cluster {
     for (const envelope of path.messages) {
       const { to: node } = envelope;
       const isUp = path.process(node) !== undefined;
-      steps.push(() =>
-        this.take(node, path.perform({ type: isUp ? "deliver" : "drop", ...envelope })),
-      );
+      steps.push(() => this.take(node, path.perform({ type: isUp ? "deliver" : "drop", ...envelope })));
     }
     for (const [i, node] of this.nodes.entries()) {
       const { pending } = path.nodes[i]!;
@@ -155,17 +153,12 @@ class OneRun implements Cluster {
       const at = this.path.ticks + delayMs + this.random.below(jitterMs + 1);
       this.due.push({ node, timer, at });
     }
-    this.due = this.due.filter(
-      (other) => other.node !== node || state.timers.includes(other.timer),
-    );
+    this.due = this.due.filter((other) => other.node !== node || state.timers.includes(other.timer));
     if (state.process !== undefined) mirror(this.known.get(node)!, state.process);
     for (const event of result.visible) this.logEvent(node, event);
   }
 
-  private logEvent(
-    node: NodeId,
-    event: StepResult<ScriptVocabulary, Scripted>["visible"][number],
-  ): void {
+  private logEvent(node: NodeId, event: StepResult<ScriptVocabulary, Scripted>["visible"][number]): void {
     const log = this.log.get(node)!;
     switch (event.type) {
       case "note":
@@ -196,10 +189,7 @@ function mirror(known: object, now: object): void {
 }
 
 function oneRun(seed: number): Driver {
-  return {
-    holdsDisk: true,
-    open: async (nodes, create) => new OneRun(seed, nodes, create),
-  };
+  return { holdsDisk: true, open: async (nodes, create) => new OneRun(seed, nodes, create) };
 }
 
 for (const seed of [1, 2, 3]) {

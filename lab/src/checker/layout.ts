@@ -40,14 +40,11 @@ export interface Layout {
   readonly initial: readonly number[];
 }
 
-export function layoutOf<V extends Vocabulary, P extends Process<V>, H>(
-  model: Model<V, P, H>,
-): Layout {
+export function layoutOf<V extends Vocabulary, P extends Process<V>, H>(model: Model<V, P, H>): Layout {
   const { nodes, budgets = {}, asks = [] } = model;
   const initial: number[] = [0];
   const place = (value: number): number => nodes.length + initial.push(value) - 1;
-  const limited = (budget: number | undefined): number =>
-    budget === undefined || budget === 0 ? -1 : place(budget);
+  const limited = (budget: number | undefined): number => (budget === undefined || budget === 0 ? -1 : place(budget));
   const { timeouts, timeoutsOf = {}, ticks = 0 } = budgets;
   return {
     nodes: nodes.length,
@@ -57,10 +54,7 @@ export function layoutOf<V extends Vocabulary, P extends Process<V>, H>(
     duplicates: limited(budgets.duplicates),
     // A missing counter would mean that timeouts are unlimited, so even a budget of 0 needs a counter.
     timeouts: timeouts === undefined ? -1 : place(timeouts),
-    timeoutsOf: Object.entries(timeoutsOf).map(([timer, budget]) => ({
-      timer,
-      place: place(budget),
-    })),
+    timeoutsOf: Object.entries(timeoutsOf).map(([timer, budget]) => ({ timer, place: place(budget) })),
     hints: limited(budgets.hints),
     ticks: ticks === 0 ? -1 : place(0),
     maxTicks: ticks,

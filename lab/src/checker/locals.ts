@@ -57,15 +57,7 @@ export interface SeenEvent<V extends Vocabulary, P> {
  * The kinds of events that a node can handle. `codeOf` combines an event's kind, its argument and the clock's tick
  * count into one cache key.
  */
-export const KIND = {
-  deliver: 0,
-  timeout: 1,
-  ask: 2,
-  sync: 3,
-  crash: 4,
-  start: 5,
-  hint: 6,
-} as const;
+export const KIND = { deliver: 0, timeout: 1, ask: 2, sync: 3, crash: 4, start: 5, hint: 6 } as const;
 const KINDS = 8;
 /** Maximum number of times that a model's clock can advance (tick) in one run. */
 export const MAX_TICKS = 63;
@@ -120,9 +112,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   timersOf(state: number): readonly number[] {
-    return (this.armed[state] ??= this.states
-      .at(state)
-      .timers.map((timer) => this.timers.intern(timer)));
+    return (this.armed[state] ??= this.states.at(state).timers.map((timer) => this.timers.intern(timer)));
   }
 
   /** Returns all outcomes of an event. There is one for each combination of values that `ctx.choose` can return. */
@@ -171,12 +161,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     }).map((result) => this.outcomeOf(state, local.node, result, restarted));
   }
 
-  private outcomeOf(
-    before: number,
-    node: number,
-    result: StepResult<V, P>,
-    restarted: boolean,
-  ): Outcome {
+  private outcomeOf(before: number, node: number, result: StepResult<V, P>, restarted: boolean): Outcome {
     const { model } = this;
     const { state, taken: choices, failure } = result;
     const id = model.nodes[node]!;
@@ -188,8 +173,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     const packets = envelopes.map((envelope) => this.packet(envelope));
     const seen: number[] = [];
     if (model.history !== undefined) {
-      for (const event of result.visible)
-        if (event.type !== "note") seen.push(this.numberOf(id, event));
+      for (const event of result.visible) if (event.type !== "note") seen.push(this.numberOf(id, event));
     }
     const { process, image: recovered } = state;
     if (process !== undefined && observes(model)) {
@@ -200,8 +184,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
       event.type === "note" ? (model.markOf?.(event.note, id) ?? []) : [],
     );
     const bound = state.process === undefined ? undefined : model.beyond?.(state.process, id);
-    const silent =
-      packets.length === 0 && marks.length === 0 && !seen.some((at) => this.isNews(at));
+    const silent = packets.length === 0 && marks.length === 0 && !seen.some((at) => this.isNews(at));
     const idle = silent && next === before;
     return { next, sent: packets, seen, marks, choices, idle, failure, bound };
   }
@@ -245,9 +228,7 @@ const NOTHING: Omit<Outcome, "next" | "choices"> = {
   bound: undefined,
 };
 
-export function settingsOf<V extends Vocabulary, P extends Process<V>, H>(
-  model: Model<V, P, H>,
-): StepSettings {
+export function settingsOf<V extends Vocabulary, P extends Process<V>, H>(model: Model<V, P, H>): StepSettings {
   const { disk = "asynchronous" } = model;
   return {
     disk: typeof disk === "function" ? disk : () => disk,

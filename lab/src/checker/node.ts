@@ -121,8 +121,7 @@ export function runStep<V extends Vocabulary, P extends Process<V>>(
     step.run(event);
   } catch (error) {
     if (!(error instanceof Error) || error instanceof AsyncCallbackError) throw error;
-    failure =
-      error instanceof InvariantViolation ? error.message : `${error.name}: ${error.message}`;
+    failure = error instanceof InvariantViolation ? error.message : `${error.name}: ${error.message}`;
   }
   return step.result(failure);
 }
@@ -148,13 +147,7 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   private readonly taken: number[] = [];
   private readonly options: number[] = [];
 
-  constructor(
-    settings: StepSettings,
-    self: NodeId,
-    before: NodeState<V, P>,
-    now: number,
-    script: readonly number[],
-  ) {
+  constructor(settings: StepSettings, self: NodeId, before: NodeState<V, P>, now: number, script: readonly number[]) {
     this.settings = settings;
     this.self = self;
     this.now = now;
@@ -193,27 +186,16 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
     return this.process;
   }
 
-  private handle(
-    process: P,
-    event: Exclude<NodeEvent<V>, { readonly type: "crash" | "start" }>,
-  ): void {
+  private handle(process: P, event: Exclude<NodeEvent<V>, { readonly type: "crash" | "start" }>): void {
     switch (event.type) {
       case "deliver":
-        return synchronous(
-          process.onMessage(this, event.from, event.message),
-          process,
-          "onMessage",
-        );
+        return synchronous(process.onMessage(this, event.from, event.message), process, "onMessage");
       case "timeout":
         this.timers.delete(event.timer);
         return synchronous(process.onTimer?.(this, event.timer), process, "onTimer");
       case "ask":
         this.visible.push({ type: "request", id: event.id, request: event.request });
-        return synchronous(
-          process.onRequest?.(this, event.id, event.request),
-          process,
-          "onRequest",
-        );
+        return synchronous(process.onRequest?.(this, event.id, event.request), process, "onRequest");
       case "sync":
         return this.sync(event.count);
       case "hint":
@@ -253,19 +235,14 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
       else still.push({ behind: behind - count, effect });
     }
     this.held = still;
-    synchronous(
-      this.live.onDurable?.(this, this.position - this.pending.length),
-      this.live,
-      "onDurable",
-    );
+    synchronous(this.live.onDurable?.(this, this.position - this.pending.length), this.live, "onDurable");
   }
 
   private write(count: number): void {
     if (count === 0) return;
     invariant(count <= this.pending.length, "only pending records become durable");
     const image = copy(this.image);
-    for (const record of this.pending.slice(0, count))
-      synchronous(image.recover?.(record), image, "recover");
+    for (const record of this.pending.slice(0, count)) synchronous(image.recover?.(record), image, "recover");
     this.image = image;
     this.pending = this.pending.slice(count);
   }

@@ -3,14 +3,7 @@
  * objects have collected. Both are part of each searched state, so they must be comparable.
  */
 
-import {
-  copy,
-  type Invariant,
-  type NodeId,
-  type Process,
-  synchronous,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { copy, type Invariant, type NodeId, type Process, synchronous, type Vocabulary } from "@quorate/kernel";
 
 import type { HistoryEvent, Model, NodeView } from "./model.ts";
 import type { Envelope } from "./action.ts";
@@ -49,9 +42,7 @@ export function carried<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,
   sent: readonly Envelope<V>[],
 ): readonly Envelope<V>[] {
-  return sent.filter(
-    (envelope) => model.nodes.includes(envelope.to) && model.loses?.(envelope) !== true,
-  );
+  return sent.filter((envelope) => model.nodes.includes(envelope.to) && model.loses?.(envelope) !== true);
 }
 
 /** Returns the messages of a step if any invariant checks messages, and an empty list otherwise. */
@@ -70,8 +61,7 @@ export function observe<V extends Vocabulary, P extends Process<V>, H>(
   event: HistoryEvent<V, P>,
 ): Observation<P, H> {
   const { history: variable } = model;
-  const history =
-    variable === undefined ? before.history : variable.after(before.history, node, event);
+  const history = variable === undefined ? before.history : variable.after(before.history, node, event);
   if (event.type !== "step") return { ...before, history };
   const { process, recovered, restarted, sent } = event;
   let { broken } = before;
@@ -82,11 +72,7 @@ export function observe<V extends Vocabulary, P extends Process<V>, H>(
     let text: string | undefined;
     for (const message of messages) {
       // `P` determines the type of the messages, which TypeScript cannot infer here.
-      text ??= synchronous(
-        invariant.checkMessage!(node, message as never, recovered),
-        invariant,
-        "checkMessage",
-      );
+      text ??= synchronous(invariant.checkMessage!(node, message as never, recovered), invariant, "checkMessage");
     }
     text ??= synchronous(invariant.check?.(node, process, restarted), invariant, "check");
     if (text !== undefined) broken ??= `${invariant.name}: ${text}`.split(" ");
@@ -110,8 +96,7 @@ export function brokenByDisks<P, H>(
 ): string | undefined {
   for (const invariant of invariants) {
     const text = invariant.checkDisks?.((node) => nodes.find(({ id }) => id === node)!.recovered);
-    if (synchronous(text, invariant, "checkDisks") !== undefined)
-      return `${invariant.name}: ${text}`;
+    if (synchronous(text, invariant, "checkDisks") !== undefined) return `${invariant.name}: ${text}`;
   }
   return undefined;
 }

@@ -3,13 +3,7 @@
  * a search, and to test the contract. Independent of the search.
  */
 
-import {
-  invariant,
-  type NodeId,
-  type Process,
-  unreachable,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { invariant, type NodeId, type Process, unreachable, type Vocabulary } from "@quorate/kernel";
 
 import { type Action, actionText, type Envelope } from "./action.ts";
 import { isSame } from "./interning.ts";
@@ -89,12 +83,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
         const { keepsMessages } = this;
         const at = this.find(action);
         if (action.type === "deliver" && !keepsMessages) this.messages.splice(at, 1);
-        return this.act(
-          this.up(action.to, action),
-          { type: "deliver", from, message },
-          script,
-          action,
-        );
+        return this.act(this.up(action.to, action), { type: "deliver", from, message }, script, action);
       }
       case "drop":
         this.messages.splice(this.find(action), 1);
@@ -140,9 +129,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
     invariant(!this.keepsMessages, "messages that are never removed cannot all be delivered");
     for (;;) {
       for (const node of this.model.nodes) this.sync(node);
-      const envelope = this.messages.find(
-        (other) => matches(other) && this.process(other.to) !== undefined,
-      );
+      const envelope = this.messages.find((other) => matches(other) && this.process(other.to) !== undefined);
       if (envelope === undefined) return;
       this.perform({ type: "deliver", ...envelope });
     }
@@ -179,10 +166,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
     return this.model.network === "persistent";
   }
 
-  private ask(
-    action: Extract<Action<V>, { readonly type: "ask" }>,
-    script: readonly number[],
-  ): StepResult<V, P> {
+  private ask(action: Extract<Action<V>, { readonly type: "ask" }>, script: readonly number[]): StepResult<V, P> {
     const node = this.up(action.node, action);
     this.asked[node]!++;
     const { request } = action;

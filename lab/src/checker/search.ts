@@ -266,8 +266,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   private finish(body: Body): void {
     this.ends++;
     const broken = this.model.atEnd?.(this.space.view(body));
-    if (broken !== undefined)
-      this.breach = { invariant: broken, state: this.number, within: false };
+    if (broken !== undefined) this.breach = { invariant: broken, state: this.number, within: false };
   }
 
   /**
@@ -329,12 +328,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
       states: table.size,
       transitions,
       depth,
-      coverage:
-        this.stopped || breach !== undefined
-          ? "stopped"
-          : bounds.size > 0
-            ? "bounded"
-            : "exhaustive",
+      coverage: this.stopped || breach !== undefined ? "stopped" : bounds.size > 0 ? "bounded" : "exhaustive",
       bounds,
       collisionProbability: table.collisionProbability,
       violation: breach && this.violation(breach),

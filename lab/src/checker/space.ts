@@ -58,8 +58,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     this.mergesMessages = model.network === "persistent" || model.network === "merging";
     this.ordered = model.network === "ordered";
     const { invariants = [] } = model;
-    this.checksStates =
-      model.always !== undefined || invariants.some((each) => each.checkDisks !== undefined);
+    this.checksStates = model.always !== undefined || invariants.some((each) => each.checkDisks !== undefined);
   }
 
   /** Returns the model's initial states. There are several if nodes make random choices when they start. */
@@ -104,11 +103,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     return this.numbers(states, header, packets);
   }
 
-  private numbers(
-    states: readonly number[],
-    header: readonly number[],
-    packets: readonly number[],
-  ): readonly number[] {
+  private numbers(states: readonly number[], header: readonly number[], packets: readonly number[]): readonly number[] {
     const order = this.ordered
       ? packets.toSorted((a, b) => this.linkOf(a) - this.linkOf(b))
       : packets.toSorted((a, b) => a - b);
@@ -131,8 +126,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     let [low, high] = [0, 0];
     for (let place = 0; place < length; place++) {
       const value = data[at + place]!;
-      const home =
-        place < header ? place : this.ordered ? place + this.shift(body, place) : IN_FLIGHT;
+      const home = place < header ? place : this.ordered ? place + this.shift(body, place) : IN_FLIGHT;
       low = (low + lowLane(home, value)) | 0;
       high = (high + highLane(home, value)) | 0;
     }

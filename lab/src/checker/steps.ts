@@ -318,8 +318,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     for (let i = 0; i < sent; i++) if (this.outcome.sent[i] === packet) return true;
     if (this.removes && packet === this.packet) return false;
     const { data, at, length } = this.from;
-    for (let i = this.space.layout.length; i < length; i++)
-      if (data[at + i] === packet) return true;
+    for (let i = this.space.layout.length; i < length; i++) if (data[at + i] === packet) return true;
     return false;
   }
 

@@ -75,10 +75,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     this.fields = new Set(alike);
     for (const node of this.alike) {
       const isAlike = isSame(asksOf(model, this.ids[node]!), asksOf(model, nodes[0]!));
-      invariant(
-        isAlike,
-        `${this.ids[node]} has the same requests as the nodes that it is symmetric to`,
-      );
+      invariant(isAlike, `${this.ids[node]} has the same requests as the nodes that it is symmetric to`);
     }
     if (this.alike.length > FEW) return;
     const orders = arrangementsOf(this.alike.map((node) => [node]));
@@ -125,9 +122,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     let orders: readonly (readonly number[])[] = [[]];
     for (const look of [...groups.keys()].toSorted((a, b) => a - b)) {
       const arrangements = arrangementsOf(this.twinsOf(body, groups.get(look)!));
-      orders = orders.flatMap((order) =>
-        arrangements.map((arrangement) => order.concat(arrangement)),
-      );
+      orders = orders.flatMap((order) => arrangements.map((arrangement) => order.concat(arrangement)));
     }
     return orders.map((order) => this.permutationOf(order));
   }
@@ -174,16 +169,12 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
 
   private localLook(local: number, node: number): number {
     const looks = (this.localLooks[local] ??= []);
-    return (looks[node] ??= this.looks.intern(
-      this.faceless(this.space.locals.states.at(local), node),
-    ));
+    return (looks[node] ??= this.looks.intern(this.faceless(this.space.locals.states.at(local), node)));
   }
 
   private packetLook(packet: number, node: number): number {
     const looks = (this.packetLooks[packet] ??= []);
-    return (looks[node] ??= this.looks.intern(
-      this.faceless(this.space.locals.packets.at(packet), node),
-    ));
+    return (looks[node] ??= this.looks.intern(this.faceless(this.space.locals.packets.at(packet), node)));
   }
 
   /**
@@ -191,9 +182,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
    * `OTHER`.
    */
   private faceless(value: object, node: number): unknown {
-    const names = new Map(
-      this.alike.map((i) => [this.ids[i]!, i === node ? SELF : OTHER] as const),
-    );
+    const names = new Map(this.alike.map((i) => [this.ids[i]!, i === node ? SELF : OTHER] as const));
     const indices = this.ids.map((_, i) => (i === node ? -1 : this.alike.includes(i) ? -2 : i));
     return { look: renamedLocal(value, { names, fields: this.fields, merge: true }, indices) };
   }
@@ -245,16 +234,11 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   private historyImage(history: number, { renaming, histories }: Images): number {
-    return (histories[history] ??= this.space.histories.intern(
-      renamed(this.space.histories.at(history), renaming),
-    ));
+    return (histories[history] ??= this.space.histories.intern(renamed(this.space.histories.at(history), renaming)));
   }
 }
 
-function asksOf<V extends Vocabulary, P extends Process<V>, H>(
-  model: Model<V, P, H>,
-  id: NodeId,
-): readonly unknown[] {
+function asksOf<V extends Vocabulary, P extends Process<V>, H>(model: Model<V, P, H>, id: NodeId): readonly unknown[] {
   return (model.asks ?? []).filter(({ node }) => node === id).map(({ request }) => request);
 }
 
@@ -266,8 +250,7 @@ function renamedLocal<T extends object>(value: T, renaming: Renaming, to: readon
   const moved: { [field: string]: unknown } = {};
   for (const [field, entry] of Object.entries(value)) {
     const isIndex = field === "node" || field === "from" || field === "to";
-    moved[field] =
-      isIndex && typeof entry === "number" ? to[entry] : renamed<unknown>(entry, renaming);
+    moved[field] = isIndex && typeof entry === "number" ? to[entry] : renamed<unknown>(entry, renaming);
   }
   return moved as T; // The result has the same fields.
 }

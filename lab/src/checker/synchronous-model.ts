@@ -13,9 +13,7 @@ const CALLBACKS = ["create", "loses", "disk", "beyond", "always", "atEnd", "mark
  * Returns the same model, with functions that throw if they return a promise.
  * @throws AsyncCallbackError if one of them is declared `async`.
  */
-export function synchronousModel<V extends Vocabulary, P extends Process<V>, H>(
-  model: Model<V, P, H>,
-): Model<V, P, H> {
+export function synchronousModel<V extends Vocabulary, P extends Process<V>, H>(model: Model<V, P, H>): Model<V, P, H> {
   const { asks, history, sometimes, invariants = [] } = model;
   // The search copies invariants, so they cannot be wrapped. Their results are checked where they are called.
   for (const each of invariants) refuseAsync(each, ["check", "checkMessage", "checkDisks"]);

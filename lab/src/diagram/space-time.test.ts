@@ -31,10 +31,7 @@ test("no two texts on a line overlap", () => {
   const run = new Recorder(["a"]);
   for (const title of ["x", "a long text", "y", "another long text"]) run.event("a", title, "");
   const places = [...spaceTime("t", run).matchAll(/<text x="([\d.]+)" y="31"[^>]*>([^<]+)/g)];
-  const spans = places.map(([, x, text]) => [
-    Number(x) - text!.length * 4,
-    Number(x) + text!.length * 4,
-  ]);
+  const spans = places.map(([, x, text]) => [Number(x) - text!.length * 4, Number(x) + text!.length * 4]);
   assert.equal(spans.length, 4);
   for (const [i, [start]] of spans.entries()) if (i > 0) assert.ok(start! > spans[i - 1]![1]!);
 });

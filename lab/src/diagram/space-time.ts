@@ -49,13 +49,10 @@ export function spaceTime(title: string, { processes, marks, arrows }: Recorder)
     `<defs><marker id="head" viewBox="0 0 10 10" refX="10" refY="5" markerWidth="8" markerHeight="8" orient="auto"><path class="head" d="M0 1 L10 5 L0 9 z"/></marker></defs>`,
     `<rect class="ground" width="${width}" height="${height}"/>`,
     ...processes.map(
-      (name) =>
-        `<line class="line" x1="${left}" y1="${y(name)}" x2="${width - MARGIN}" y2="${y(name)}"/>`,
+      (name) => `<line class="line" x1="${left}" y1="${y(name)}" x2="${width - MARGIN}" y2="${y(name)}"/>`,
     ),
     ...arrows.map((arrow) => drawArrow(arrow, x, y)),
-    ...processes.map(
-      (name) => `<text class="name" x="${MARGIN}" y="${y(name) + 4}">${escaped(name)}</text>`,
-    ),
+    ...processes.map((name) => `<text class="name" x="${MARGIN}" y="${y(name) + 4}">${escaped(name)}</text>`),
     ...marks.map((mark) => drawMark(mark, x(mark), y(mark.process))),
     "</svg>",
     "",
@@ -90,11 +87,7 @@ function drawMark({ title, state }: Mark, x: number, y: number): string {
 }
 
 /** Draws a message's arrow. It ends at the dot of the receiving event, or at a cross if the message is lost. */
-function drawArrow(
-  { from, to }: Arrow,
-  x: (mark: Mark) => number,
-  y: (process: string) => number,
-): string {
+function drawArrow({ from, to }: Arrow, x: (mark: Mark) => number, y: (process: string) => number): string {
   const [x1, y1] = [x(from), y(from.process)];
   if ("lostTo" in to) {
     const [x2, y2] = [x1 + 34, round(y1 + (y(to.lostTo) - y1) * 0.55)];

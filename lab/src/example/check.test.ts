@@ -17,13 +17,8 @@ test("the example of the README runs", () => {
       nodes.every(({ process }) => [0, 7].includes(process!.value))
         ? undefined
         : "M2: a node has a number that no client requested",
-    sometimes: {
-      "all nodes have 7": ({ nodes }) => nodes.every(({ process }) => process!.value === 7),
-    },
+    sometimes: { "all nodes have 7": ({ nodes }) => nodes.every(({ process }) => process!.value === 7) },
   });
-  assert.deepEqual(
-    [verdict.violation, verdict.coverage, verdict.unreached],
-    [undefined, "exhaustive", []],
-  );
+  assert.deepEqual([verdict.violation, verdict.coverage, verdict.unreached], [undefined, "exhaustive", []]);
   // endregion
 });

@@ -3,14 +3,7 @@
  * explains it.
  */
 
-import {
-  type Broken,
-  type Context,
-  type NodeId,
-  plainText,
-  type Random,
-  type RequestId,
-} from "@quorate/kernel";
+import { type Broken, type Context, type NodeId, plainText, type Random, type RequestId } from "@quorate/kernel";
 
 import type { Cluster, Settings, Settled, Subject, Workload, RunView } from "../subject.ts";
 import { Maximum, type MaximumVocabulary, type Request } from "./maximum.ts";

@@ -23,9 +23,7 @@ export interface Record {
   readonly value: number;
 }
 
-export type Request =
-  | { readonly type: "raise"; readonly value: number }
-  | { readonly type: "read" };
+export type Request = { readonly type: "raise"; readonly value: number } | { readonly type: "read" };
 
 export type MaximumVocabulary = VocabularyOf<{
   Message: Message;

@@ -44,8 +44,7 @@ export class Distortion {
     const { random } = this;
     const stored = this.seen.get("");
     if (stored === undefined) return undefined;
-    const message =
-      honest !== undefined && random.chance(1, 2) ? honest : stored[random.below(stored.length)];
+    const message = honest !== undefined && random.chance(1, 2) ? honest : stored[random.below(stored.length)];
     return this.distorted(message, "", 1 + random.below(4));
   }
 
@@ -81,10 +80,7 @@ export class Distortion {
 
   private bytes(value: Uint8Array): Uint8Array {
     const { random } = this;
-    const copy = value.slice(
-      0,
-      random.chance(1, 3) ? random.below(value.length + 1) : value.length,
-    );
+    const copy = value.slice(0, random.chance(1, 3) ? random.below(value.length + 1) : value.length);
     for (let i = random.below(4); i > 0 && copy.length > 0; i--) {
       copy[random.below(copy.length)] = random.below(256);
     }

@@ -23,11 +23,7 @@ export type HistoryFault =
       readonly expected: string;
       readonly found: string;
     }
-  | {
-      readonly code: "tooLarge";
-      readonly what: "characters" | "operations";
-      readonly limit: number;
-    };
+  | { readonly code: "tooLarge"; readonly what: "characters" | "operations"; readonly limit: number };
 
 /** Thrown for an invalid history. `fault` says what is wrong and where. */
 export class HistoryError extends Error {
@@ -73,8 +69,7 @@ export function kindOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "an array";
   if (typeof value === "object") return "an object";
-  if (typeof value === "string")
-    return JSON.stringify(value.length > 40 ? `${value.slice(0, 40)}…` : value);
+  if (typeof value === "string") return JSON.stringify(value.length > 40 ? `${value.slice(0, 40)}…` : value);
   if (typeof value === "number" || typeof value === "boolean") return String(value);
   return `a ${typeof value}`;
 }

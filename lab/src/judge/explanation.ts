@@ -27,9 +27,7 @@ export function explain<Op>(
     return !ordered.has(i) && other.call <= ret && (other.ret ?? Infinity) >= call;
   });
   const problem =
-    verdict === "illegal"
-      ? "no order of the operations explains this result"
-      : "the search gave up at this operation";
+    verdict === "illegal" ? "no order of the operations explains this result" : "the search gave up at this operation";
   return [
     `${problem}: ${describe(op)}`,
     ...listed(
@@ -57,9 +55,7 @@ export function operationText(operation: Operation): string {
   const { client, call, ret, status } = operation;
   const who = client === undefined ? "" : `client ${JSON.stringify(client)}: `;
   const when =
-    status === "info" || typeof ret !== "number"
-      ? `from ${call}, outcome unknown`
-      : `from ${call} to ${ret}`;
+    status === "info" || typeof ret !== "number" ? `from ${call}, outcome unknown` : `from ${call} to ${ret}`;
   return `${who}${operation.type} ${JSON.stringify(operation.key)}${valuesText(operation)} (${when})`;
 }
 

@@ -75,18 +75,14 @@ function assertExplains(
   let latest = -Infinity;
   for (const index of order) {
     const operation = history[index]!;
-    assert.ok(
-      (operation.ret ?? Infinity) >= latest,
-      "an operation that returned before a call precedes it",
-    );
+    assert.ok((operation.ret ?? Infinity) >= latest, "an operation that returned before a call precedes it");
     latest = Math.max(latest, operation.call);
     assert.ok(agrees(value, operation), `the result of operation ${index} is correct`);
     value = after(value, operation);
   }
   const placed = new Set(order);
   for (const [index, operation] of history.entries()) {
-    if (required(operation, index))
-      assert.ok(placed.has(index), `operation ${index} is in the order`);
+    if (required(operation, index)) assert.ok(placed.has(index), `operation ${index} is in the order`);
   }
 }
 
@@ -174,15 +170,7 @@ const LARGE: readonly (Mix & { readonly name: string })[] = [
     values: 0,
     weights: [5, 4, 1, 0, 3],
   },
-  {
-    name: "appends",
-    operations: 5000,
-    clients: 20,
-    keys: 1,
-    unknown: 10,
-    values: 0,
-    weights: [5, 0, 0, 5, 0],
-  },
+  { name: "appends", operations: 5000, clients: 20, keys: 1, unknown: 10, values: 0, weights: [5, 0, 0, 5, 0] },
 ];
 
 for (const { name, ...mix } of LARGE) {
@@ -191,8 +179,7 @@ for (const { name, ...mix } of LARGE) {
     const legal = legalHistory(random, mix);
     const t = performance.now();
     const verdict = judge(legal);
-    if (process.env["JUDGE_TIMES"])
-      console.log(name, "legal", verdict.verdict, performance.now() - t);
+    if (process.env["JUDGE_TIMES"]) console.log(name, "legal", verdict.verdict, performance.now() - t);
     assert.equal(verdict.verdict, "linearizable");
     assertCorrectVerdict(legal, verdict);
   });

@@ -43,13 +43,7 @@ export type Request =
   /**
    * A compare-and-swap. If `from` is null, it expects the key to be missing. `result` says whether the swap succeeded.
    */
-  | {
-      readonly type: "cas";
-      readonly key: string;
-      readonly from: Value;
-      readonly to: Value;
-      readonly result?: boolean;
-    };
+  | { readonly type: "cas"; readonly key: string; readonly from: Value; readonly to: Value; readonly result?: boolean };
 
 export type Operation = Timing & Request;
 
@@ -81,8 +75,7 @@ export function readEach<T>(
   read: (value: unknown, place: HistoryPosition) => T,
 ): readonly T[] {
   const { values, lines } = typeof input === "string" ? parse(input, limits) : { values: input };
-  if (!Array.isArray(values))
-    throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
+  if (!Array.isArray(values)) throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
   if (values.length > limits.operations) throw tooMany(limits);
   // Unlike `map`, `Array.from` also visits the holes of a sparse array.
   return Array.from<unknown, T>(values, (value, operation) => {
@@ -122,9 +115,7 @@ function parseJson(text: string, place?: HistoryPosition): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new HistoryError(
-      place === undefined ? { code: "malformedJson" } : { code: "malformedJson", place },
-    );
+    throw new HistoryError(place === undefined ? { code: "malformedJson" } : { code: "malformedJson", place });
   }
 }
 
@@ -176,11 +167,7 @@ export function checkTiming(
 /**
  * Validates the fields that depend on the operation's type. `answered` says whether the operation must have a result.
  */
-function checkRequest(
-  { type, value, from, to, result }: Fields,
-  answered: boolean,
-  expect: Expect,
-): void {
+function checkRequest({ type, value, from, to, result }: Fields, answered: boolean, expect: Expect): void {
   const scalar = "a string, a number, a boolean or null";
   switch (type) {
     case "get":

@@ -168,13 +168,7 @@ function judgeParts<State, Op>(
   const search = (first.search ??= new LinearizationSearch(model, first.part.calls));
   const op = search.stuckAt;
   invariant(op !== undefined, "an unfinished search has reached a return");
-  return failure(
-    "unknown",
-    first.key,
-    first.part,
-    { op, order: search.order, exact: false },
-    describe,
-  );
+  return failure("unknown", first.key, first.part, { op, order: search.order, exact: false }, describe);
 }
 
 /**
@@ -188,9 +182,7 @@ function failure<Op>(
   found: Culprit,
   describe: (index: number) => string,
 ): Verdict {
-  const explanation = explain(verdict, part.calls, found, (index) =>
-    describe(part.indices[index]!),
-  );
+  const explanation = explain(verdict, part.calls, found, (index) => describe(part.indices[index]!));
   const { op, order, exact } = found;
   return { verdict, key, op: part.indices[op]!, order: named(part, order), exact, explanation };
 }

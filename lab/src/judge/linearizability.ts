@@ -19,15 +19,7 @@
  * The problem is NP-complete. The search can be stopped and resumed at any point.
  */
 
-import {
-  type Configuration,
-  countAt,
-  counted,
-  isDone,
-  orderOf,
-  Visited,
-  zeroCounts,
-} from "./configuration.ts";
+import { type Configuration, countAt, counted, isDone, orderOf, Visited, zeroCounts } from "./configuration.ts";
 import type { Call, Model } from "./model.ts";
 import { Pruning } from "./pruning.ts";
 import { OpenOperations } from "./open-operations.ts";
@@ -171,12 +163,7 @@ export class LinearizationSearch<State, Op> {
     return effects.map((effect) => this.leaders[effect.id]!);
   }
 
-  private attempt(
-    frame: Frame<Op>,
-    from: Configuration<Op>,
-    item: Item<Op>,
-    target: Item<Op>,
-  ): void {
+  private attempt(frame: Frame<Op>, from: Configuration<Op>, item: Item<Op>, target: Item<Op>): void {
     this.work++;
     const { effect } = item;
     // The previous operation has an unknown outcome, and this write would overwrite it before any read saw it. Skip
@@ -219,8 +206,7 @@ export class LinearizationSearch<State, Op> {
       happened.push(reader);
     }
     const used = unknown ? counted(from.used, effect.counter) : from.used;
-    this.work +=
-      8 + done.length + (unknown ? 8 + (used.length >> 3) : 0) + this.present.readers.size;
+    this.work += 8 + done.length + (unknown ? 8 + (used.length >> 3) : 0) + this.present.readers.size;
     return {
       position: from.position,
       state,
@@ -239,12 +225,7 @@ export class LinearizationSearch<State, Op> {
    * Linearizes the pending writes that no result has seen. They are placed directly before the write `overwriter`, so
    * their values are overwritten at once.
    */
-  private hide(
-    from: Configuration<Op>,
-    overwriter: Item<Op>,
-    done: number[],
-    happened: Item<Op>[],
-  ): void {
+  private hide(from: Configuration<Op>, overwriter: Item<Op>, done: number[], happened: Item<Op>[]): void {
     for (const item of this.present.writers) {
       if (item === overwriter || isDone(from, item)) continue;
       if (!this.pruning.isHidden(item.effect, from.position)) continue;

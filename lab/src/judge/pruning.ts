@@ -78,11 +78,8 @@ export class Pruning<State, Op> {
     this.growing = states.comparesReach && timeline.effects.some(({ grows }) => grows);
     for (const watchers of this.watchers) watchers.sort((a, b) => a.returnAt - b.returnAt);
     this.named =
-      timeline.origin >= 0 &&
-      events.every(({ item: { effect } }) => effect.readOnly || effect.leaves !== ANYTHING);
-    this.opaque = events.some(
-      ({ item: { effect } }) => !effect.readOnly && effect.needs === ANYTHING && !effect.grows,
-    );
+      timeline.origin >= 0 && events.every(({ item: { effect } }) => effect.readOnly || effect.leaves !== ANYTHING);
+    this.opaque = events.some(({ item: { effect } }) => !effect.readOnly && effect.needs === ANYTHING && !effect.grows);
     this.comparableUnknown = timeline.unknown.filter(isComparable);
     this.nextAnswer = Array.from({ length: events.length + 1 }, () => events.length);
     for (let at = events.length - 1; at >= 0; at--) {
@@ -113,10 +110,7 @@ export class Pruning<State, Op> {
    */
   isHidden({ needs, leaves }: Effect<Op>, position: number): boolean {
     return (
-      needs === BLIND &&
-      leaves >= 0 &&
-      this.lastWatchingAnything < position &&
-      this.lastWatched[leaves]! < position
+      needs === BLIND && leaves >= 0 && this.lastWatchingAnything < position && this.lastWatched[leaves]! < position
     );
   }
 
@@ -190,9 +184,7 @@ export class Pruning<State, Op> {
   private unknownResetsTo(answer: Item<Op>): readonly Effect<Op>[] {
     let found = this.unknownResets.get(answer);
     if (found === undefined) {
-      found = this.timeline.unknown.filter(
-        (effect) => !effect.grows && this.states.leadsTo(effect, answer.effect),
-      );
+      found = this.timeline.unknown.filter((effect) => !effect.grows && this.states.leadsTo(effect, answer.effect));
       this.unknownResets.set(answer, found);
     }
     return found;
@@ -211,9 +203,7 @@ export class Pruning<State, Op> {
     const { events } = this.timeline;
     const { readers, writers } = this.present;
     const mayTell = (item: Item<Op>): boolean =>
-      isComparable(item.effect) &&
-      !hasHappened(configuration, item) &&
-      this.states.reaches(state, item.effect);
+      isComparable(item.effect) && !hasHappened(configuration, item) && this.states.reaches(state, item.effect);
     for (const item of readers) if (mayTell(item)) return false;
     for (const item of writers) if (mayTell(item)) return false;
     const end = answer?.returnAt ?? events.length;
@@ -222,8 +212,7 @@ export class Pruning<State, Op> {
       if (type === "call" && !item.unknown && mayTell(item)) return false;
     }
     return !this.comparableUnknown.some(
-      (effect) =>
-        countAt(used, effect.counter) < effect.unknown.length && this.states.reaches(state, effect),
+      (effect) => countAt(used, effect.counter) < effect.unknown.length && this.states.reaches(state, effect),
     );
   }
 

@@ -61,9 +61,7 @@ export function legalHistory(random: Random, mix: Mix): Operation[] {
 function requestOf(random: Random, { values, weights }: Mix, index: number): object {
   const total = weights.reduce((sum, weight) => sum + weight);
   let pick = random.below(total);
-  const type = (["get", "put", "del", "append", "cas"] as const).find(
-    (_, i) => (pick -= weights[i]!) < 0,
-  );
+  const type = (["get", "put", "del", "append", "cas"] as const).find((_, i) => (pick -= weights[i]!) < 0);
   const value = values === 0 ? `${index}.` : String(random.below(values));
   // If every write has a unique value, a compare-and-swap that expects a random value would never succeed. So it
   // expects a recently written one.

@@ -170,9 +170,7 @@ function advanced(at: readonly number[], client: number): readonly number[] {
 
 /** Whether all remaining operations are optional. */
 function isOver(clients: readonly (readonly Step[])[], { at }: SearchState): boolean {
-  return clients.every((steps, client) =>
-    steps.slice(at[client]).every(({ optional }) => optional),
-  );
+  return clients.every((steps, client) => steps.slice(at[client]).every(({ optional }) => optional));
 }
 
 function keyOf({ at, store }: SearchState): string {

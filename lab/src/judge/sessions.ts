@@ -10,11 +10,7 @@ import { operationText } from "./explanation.ts";
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
 import { contentOf, type Value } from "./models/key-value.ts";
 
-export type Guarantee =
-  | "monotonic-reads"
-  | "monotonic-writes"
-  | "read-your-writes"
-  | "writes-follow-reads";
+export type Guarantee = "monotonic-reads" | "monotonic-writes" | "read-your-writes" | "writes-follow-reads";
 
 export interface SessionFinding {
   readonly key: string;
@@ -63,10 +59,7 @@ const ABSENT = nameOf(null);
  * const get = { client: "a", type: "get", key: "k", value: null, call: 2, ret: 3, status: "ok" };
  * const verdict = judgeSessions([put, get]); // the client has not read its own write
  */
-export function judgeSessions(
-  history: string | readonly Operation[],
-  limits: Limits = LIMITS,
-): SessionVerdict {
+export function judgeSessions(history: string | readonly Operation[], limits: Limits = LIMITS): SessionVerdict {
   const operations = readHistory(history, limits);
   const keys = new Map<string, Map<string, Touch[]>>();
   const written = new Set<string>();
@@ -121,10 +114,7 @@ function nameOf(value: Value): string {
   return contentOf(value).text ?? "";
 }
 
-function findingOf(
-  key: string,
-  sessions: ReadonlyMap<string, readonly Touch[]>,
-): SessionFinding | undefined {
+function findingOf(key: string, sessions: ReadonlyMap<string, readonly Touch[]>): SessionFinding | undefined {
   const links = new Map<string, Link[]>();
   const add = (link: Link): void => {
     if (link.from === link.to) return;

@@ -128,15 +128,7 @@ export function timelineOf<State, Op>(
   const all = [...effects.values()];
   const unknown = all.filter((effect) => effect.unknown.length > 0);
   for (const [counter, effect] of unknown.entries()) effect.counter = counter;
-  return {
-    events: moments,
-    effects: all,
-    unknown,
-    writerWords,
-    words,
-    names: names.size,
-    origin,
-  };
+  return { events: moments, effects: all, unknown, writerWords, words, names: names.size, origin };
 }
 
 /** The return at which a search stops. It is identified by its time, and by its operation's index to break ties. */

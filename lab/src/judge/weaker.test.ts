@@ -11,18 +11,11 @@ import { legalHistory } from "./sample.ts";
 
 /** Builds a history in which the operations run one after another, without overlap. */
 function inTurn(...drafts: readonly object[]): Operation[] {
-  return drafts.map(
-    (draft, i) => Object.assign({ call: 2 * i, ret: 2 * i + 1 }, draft) as Operation,
-  );
+  return drafts.map((draft, i) => Object.assign({ call: 2 * i, ret: 2 * i + 1 }, draft) as Operation);
 }
 
 const put = (client: string, key: string, value: string) => ({ client, type: "put", key, value });
-const get = (client: string, key: string, value: string | null) => ({
-  client,
-  type: "get",
-  key,
-  value,
-});
+const get = (client: string, key: string, value: string | null) => ({ client, type: "get", key, value });
 
 test("a stale read is sequentially consistent but not linearizable", () => {
   const history = inTurn(put("a", "x", "1"), get("b", "x", null), get("b", "x", "1"));
@@ -68,14 +61,7 @@ test("a read without a response does not end the session of its client", () => {
 
 test("linearizable histories are sequentially consistent", () => {
   const random = new Random(5);
-  const mix = {
-    operations: 14,
-    clients: 3,
-    keys: 2,
-    unknown: 15,
-    values: 3,
-    weights: [4, 3, 1, 1, 2],
-  } as const;
+  const mix = { operations: 14, clients: 3, keys: 2, unknown: 15, values: 3, weights: [4, 3, 1, 1, 2] } as const;
   for (let round = 0; round < 60; round++) {
     const history = legalHistory(random, mix);
     assert.equal(judgeSequential(history).verdict, "sequential", JSON.stringify(history));
@@ -92,13 +78,11 @@ test("each violated session guarantee is reported by name", () => {
     const verdict = judgeSessions(inTurn(...drafts));
     return verdict.verdict === "illegal" ? verdict.findings[0]!.guarantees : verdict.verdict;
   };
-  assert.deepEqual(
-    broken(put("a", "x", "1"), put("a", "x", "2"), get("b", "x", "2"), get("b", "x", "1")),
-    ["monotonic-reads", "monotonic-writes"],
-  );
-  assert.deepEqual(broken(put("a", "x", "1"), get("b", "x", "1"), get("b", "x", null)), [
+  assert.deepEqual(broken(put("a", "x", "1"), put("a", "x", "2"), get("b", "x", "2"), get("b", "x", "1")), [
     "monotonic-reads",
+    "monotonic-writes",
   ]);
+  assert.deepEqual(broken(put("a", "x", "1"), get("b", "x", "1"), get("b", "x", null)), ["monotonic-reads"]);
   assert.deepEqual(broken(put("a", "x", "1"), get("a", "x", null)), ["read-your-writes"]);
   const follow = [put("a", "x", "1"), get("b", "x", "1"), put("b", "x", "2")];
   const found = judgeSessions(inTurn(...follow, get("c", "x", "2"), get("c", "x", "1")));

@@ -15,8 +15,7 @@ export class Crashes implements Nemesis {
   act(cluster: NemesisView): number {
     const { random, nodes } = cluster;
     const down = nodes.filter((node) => !cluster.isUp(node) && !cluster.isDamaged(node));
-    if (down.length > 0 && random.chance(2, 3))
-      cluster.act({ type: "start", node: pick(random, down) });
+    if (down.length > 0 && random.chance(2, 3)) cluster.act({ type: "start", node: pick(random, down) });
     else if (random.chance(1, 20)) for (const node of nodes) cluster.act({ type: "crash", node });
     else cluster.act({ type: "crash", node: target(cluster) });
     return 1 + random.below(2 * this.meanMs);
@@ -40,8 +39,7 @@ export class CrashUnsynced implements Nemesis {
     const unsynced = nodes.filter((node) => cluster.isUp(node) && cluster.unsynced(node) > 0);
     if (unsynced.length === 0 || !random.chance(1, 6)) return 1 + random.below(3);
     this.victim = pick(random, unsynced);
-    if (random.chance(1, 2))
-      cluster.act({ type: "clog", node: this.victim, ms: random.below(800) });
+    if (random.chance(1, 2)) cluster.act({ type: "clog", node: this.victim, ms: random.below(800) });
     cluster.act({ type: "crash", node: this.victim });
     return 1 + random.below(random.chance(1, 2) ? 20 : 500);
   }
@@ -175,8 +173,7 @@ export class Pauses implements Nemesis {
       return 100 + random.below(1_000);
     }
     const holders = cluster.leaseHolders();
-    this.victim =
-      holders.length > 0 && random.chance(2, 3) ? pick(random, holders) : target(cluster);
+    this.victim = holders.length > 0 && random.chance(2, 3) ? pick(random, holders) : target(cluster);
     cluster.act({ type: "pause", node: this.victim });
     return 50 + random.below(random.chance(1, 2) ? 300 : 2_000);
   }

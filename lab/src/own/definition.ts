@@ -4,13 +4,7 @@
  * tools test the same properties.
  */
 
-import {
-  type NodeId,
-  type Process,
-  type Random,
-  refuseAsync,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { type NodeId, type Process, type Random, refuseAsync, type Vocabulary } from "@quorate/kernel";
 
 import { RunError } from "../run/run.ts";
 
@@ -32,11 +26,7 @@ export interface Answered<V extends Vocabulary> {
 }
 
 /** A description of a protocol. Each property is listed under a name, which reports use when it fails. */
-export interface ProtocolDefinition<
-  V extends Vocabulary = Vocabulary,
-  P = Process<V>,
-  State = unknown,
-> {
+export interface ProtocolDefinition<V extends Vocabulary = Vocabulary, P = Process<V>, State = unknown> {
   /** Creates the process of a node, at every start. `nodes` has the names of all nodes: `n1`, `n2` and so on. */
   create(node: NodeId, nodes: readonly NodeId[]): P & Process<V>;
   /** The number of nodes in a simulation. Default: 3. */
@@ -48,9 +38,7 @@ export interface ProtocolDefinition<
   /** Properties of the running nodes that must hold after every step. */
   readonly invariants?: Readonly<Record<string, (processes: readonly P[]) => Holds>>;
   /** Properties that must hold for every response. `earlier` has the responses before it, from all nodes. */
-  readonly responses?: Readonly<
-    Record<string, (answered: Answered<V>, earlier: readonly Answered<V>[]) => Holds>
-  >;
+  readonly responses?: Readonly<Record<string, (answered: Answered<V>, earlier: readonly Answered<V>[]) => Holds>>;
   /**
    * Properties of the running nodes that must come true within `recoveryMs` after the faults end. Only the simulator
    * checks them.
@@ -62,10 +50,7 @@ export interface ProtocolDefinition<
    */
   readonly linearizable?: {
     readonly initial: State;
-    apply(
-      state: State,
-      request: V["Request"],
-    ): { readonly state: State; readonly response: V["Response"] };
+    apply(state: State, request: V["Request"]): { readonly state: State; readonly response: V["Response"] };
   };
   /** How long the cluster may take to answer a request again after the faults end. Default: 30,000 ms. */
   readonly recoveryMs?: number;
@@ -146,32 +131,25 @@ export function defineProtocol<V extends Vocabulary, P, State = unknown>(
   definition: ProtocolDefinition<V, P, State>,
 ): ProtocolDefinition<V, P, State> {
   checkShape(definition, SHAPE, "");
-  if (typeof definition.create !== "function")
-    throw new RunError("the protocol needs a `create` function");
+  if (typeof definition.create !== "function") throw new RunError("the protocol needs a `create` function");
   const { responses, linearizable, bugs = {} } = definition;
   if (linearizable !== undefined && typeof linearizable.apply !== "function") {
     throw new RunError("`linearizable` needs an `apply` function");
   }
   if ((responses ?? linearizable) !== undefined && definition.request === undefined) {
-    throw new RunError(
-      "the protocol needs a `request` function, or there would be no response to check",
-    );
+    throw new RunError("the protocol needs a `request` function, or there would be no response to check");
   }
-  if (definition.nodes === 0 || definition.check?.nodes === 0)
-    throw new RunError("`nodes` must be at least 1");
+  if (definition.nodes === 0 || definition.check?.nodes === 0) throw new RunError("`nodes` must be at least 1");
   // A bug's name appears in the text that `quorate replay` takes, and that text must work in a shell without quotes.
   const odd = Object.keys(bugs).find((name) => !/^[\w-]+$/.test(name));
-  if (odd !== undefined)
-    throw new RunError(`the bug "${odd}" needs a name of letters, digits and dashes`);
+  if (odd !== undefined) throw new RunError(`the bug "${odd}" needs a name of letters, digits and dashes`);
   return definition;
 }
 
 /** Rejects unknown options, because a misspelled `invariants` would otherwise check nothing and pass. */
 function checkShape(given: unknown, shape: Shape, path: string): void {
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
-    throw new RunError(
-      `${path === "" ? "the protocol" : `\`${path}\``} must be an object with named fields`,
-    );
+    throw new RunError(`${path === "" ? "the protocol" : `\`${path}\``} must be an object with named fields`);
   }
   refuseAsync(given, Object.keys(given));
   for (const [key, value] of Object.entries(given)) {
@@ -182,8 +160,7 @@ function checkShape(given: unknown, shape: Shape, path: string): void {
     }
     if (value === undefined || expected === ANY) continue;
     if (typeof expected !== "string") checkShape(value, expected, name);
-    else if (typeof value !== expected)
-      throw new RunError(`\`${name}\` must be of type ${expected}`);
+    else if (typeof value !== expected) throw new RunError(`\`${name}\` must be of type ${expected}`);
     else if (expected === "number" && !(Number.isSafeInteger(value) && value >= 0)) {
       throw new RunError(`\`${name}\` is ${value}, but must be a whole number`);
     }

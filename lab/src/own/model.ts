@@ -62,26 +62,19 @@ export function ownModel(
     budgets: { crashes, timeouts, duplicates },
     ...(needsHistory ? { history } : {}),
     always(view) {
-      const running = view.nodes.flatMap(({ id, process }) =>
-        process === undefined ? [] : [[id, process] as const],
-      );
+      const running = view.nodes.flatMap(({ id, process }) => (process === undefined ? [] : [[id, process] as const]));
       const processes = running.map(([, process]) => process);
       return brokenText(firstBroken(definition.invariants, [processes], () => statesText(running)));
     },
   };
 }
 
-function asksOf(
-  definition: ProtocolDefinition,
-  nodes: readonly NodeId[],
-): readonly Ask<Vocabulary, AnyProcess>[] {
+function asksOf(definition: ProtocolDefinition, nodes: readonly NodeId[]): readonly Ask<Vocabulary, AnyProcess>[] {
   const listed = definition.check?.requests;
   if (listed !== undefined) {
     return Object.entries(listed).flatMap(([node, requests]) => {
       if (!nodes.includes(node) || !Array.isArray(requests)) {
-        throw new RunError(
-          `\`check.requests.${node}\` must be a list of requests for one of ${nodes.join(", ")}`,
-        );
+        throw new RunError(`\`check.requests.${node}\` must be a list of requests for one of ${nodes.join(", ")}`);
       }
       return requests.map((request: unknown) => ({ node, request }));
     });
@@ -112,18 +105,12 @@ function after(
   if (isRefusal(definition, event.response)) return { ...calls, clock, unanswered };
   const answered = { ...open.asked, response: event.response, ret: clock };
   const answers = [...calls.answers, answered];
-  let broken = firstBroken(definition.responses, [answered, calls.answers], () =>
-    operationText(answered),
-  );
+  let broken = firstBroken(definition.responses, [answered, calls.answers], () => operationText(answered));
   if (broken === undefined && definition.linearizable !== undefined) {
-    const verdict = judgeOperations(definition.linearizable, [
-      ...answers,
-      ...unanswered.map(({ asked }) => asked),
-    ]);
+    const verdict = judgeOperations(definition.linearizable, [...answers, ...unanswered.map(({ asked }) => asked)]);
     if (verdict.verdict === "unknown")
       throw new RunError("a history is too long to judge; list fewer `check.requests`");
-    if (verdict.verdict === "illegal")
-      broken = { invariant: LINEARIZABLE, text: verdict.explanation };
+    if (verdict.verdict === "illegal") broken = { invariant: LINEARIZABLE, text: verdict.explanation };
   }
   return { clock, unanswered, answers, broken: brokenText(broken) };
 }

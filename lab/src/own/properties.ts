@@ -45,9 +45,7 @@ export function createProcess(
     bug === undefined ? definition.create(node, nodes) : definition.bugs?.[bug]?.(node, nodes),
   );
   if (process !== undefined && isProcess(process)) return process;
-  throw new RunError(
-    `\`${bug ?? "create"}\` must return an object with the methods onStart and onMessage`,
-  );
+  throw new RunError(`\`${bug ?? "create"}\` must return an object with the methods onStart and onMessage`);
 }
 
 /**
@@ -116,8 +114,7 @@ export function judgeOperations(
         throw new RunError("`linearizable.apply` must return { state, response }");
       }
       const { state, response } = result;
-      const isPossible =
-        "response" in operation ? isSame(response, operation.response) : !isSame(state, before);
+      const isPossible = "response" in operation ? isSame(response, operation.response) : !isSame(state, before);
       return isPossible ? { state } : undefined;
     },
     hash: shortFingerprint,
@@ -127,13 +124,6 @@ export function judgeOperations(
       return { effect: String(fingerprint([operation.request, ...response])), readOnly: false };
     },
   };
-  const calls = operations.map((op): Call<Operation> => ({
-    op,
-    call: op.call,
-    ret: "ret" in op ? op.ret : undefined,
-  }));
-  return judgeCalls(model, calls, {
-    budget: JUDGE_BUDGET,
-    describe: ({ op }) => operationText(op),
-  });
+  const calls = operations.map((op): Call<Operation> => ({ op, call: op.call, ret: "ret" in op ? op.ret : undefined }));
+  return judgeCalls(model, calls, { budget: JUDGE_BUDGET, describe: ({ op }) => operationText(op) });
 }

@@ -3,14 +3,7 @@
  * protocols.
  */
 
-import {
-  type Broken,
-  type NodeId,
-  plainText,
-  type Process,
-  type Random,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { type Broken, type NodeId, plainText, type Process, type Random, type Vocabulary } from "@quorate/kernel";
 
 import { play } from "../run/play.ts";
 import { runOfSeed } from "../run/fleet.ts";
@@ -50,9 +43,7 @@ export function ownSubject(name: string, definition: ProtocolDefinition): Subjec
     name,
     version: 1,
     summary: "a protocol of your own",
-    parameters: {
-      nodes: { summary: "number of nodes", fallback: size, min: 1, max: Math.max(size, 1_000) },
-    },
+    parameters: { nodes: { summary: "number of nodes", fallback: size, min: 1, max: Math.max(size, 1_000) } },
     invariants: () => properties.map((each) => ({ name: each, sentence: each })),
     marks: linearizable === undefined ? [] : [UNDECIDED],
     bugs: Object.keys(bugs).map((bug) => ({
@@ -155,9 +146,7 @@ class OwnWorkload implements Workload {
     const answered = { ...this.unanswered.get(op)!, response, ret: ++this.clock };
     this.unanswered.delete(op);
     if (isRefusal(definition, response)) return { type: "refused", elsewhere: undefined };
-    let broken = firstBroken(definition.responses, [answered, answers], () =>
-      operationText(answered),
-    );
+    let broken = firstBroken(definition.responses, [answered, answers], () => operationText(answered));
     answers.push(answered);
     if (answers.length >= this.nextJudged) broken ??= this.judge();
     return broken === undefined ? { type: "served" } : { type: "broken", broken };
@@ -173,18 +162,13 @@ class OwnWorkload implements Workload {
     if (broken !== undefined) this.view.settle({ type: "broken", broken });
   }
 
-  private brokenOn(
-    nodes: readonly NodeId[],
-    properties: ProtocolDefinition["invariants"],
-  ): Broken | undefined {
+  private brokenOn(nodes: readonly NodeId[], properties: ProtocolDefinition["invariants"]): Broken | undefined {
     if (properties === undefined) return undefined;
     const running = nodes.flatMap((node): [NodeId, Process<Vocabulary>][] => {
       const process = this.view.process(node);
       return process === undefined ? [] : [[node, process]];
     });
-    return firstBroken(properties, [running.map(([, process]) => process)], () =>
-      statesText(running),
-    );
+    return firstBroken(properties, [running.map(([, process]) => process)], () => statesText(running));
   }
 
   private judge(): Broken | undefined {
@@ -193,8 +177,7 @@ class OwnWorkload implements Workload {
     const { length } = this.answers;
     this.nextJudged = length < 32 ? length + 1 : 2 * length;
     const verdict = judgeOperations(linearizable, [...this.answers, ...this.unanswered.values()]);
-    if (verdict.verdict === "illegal")
-      return { invariant: LINEARIZABLE, text: verdict.explanation };
+    if (verdict.verdict === "illegal") return { invariant: LINEARIZABLE, text: verdict.explanation };
     if (verdict.verdict === "unknown") {
       this.nextJudged = Infinity;
       this.view.mark(UNDECIDED.name);

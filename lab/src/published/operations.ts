@@ -33,11 +33,7 @@ export type Operations = Readonly<Record<NodeId, Client>>;
 
 export const NO_OPERATIONS: Operations = {};
 
-export function invoked(
-  operations: Operations,
-  client: NodeId,
-  write: string | undefined,
-): Operations {
+export function invoked(operations: Operations, client: NodeId, write: string | undefined): Operations {
   const before: Record<NodeId, number> = {};
   for (const [other, { returned }] of Object.entries(operations)) {
     if (other !== client && returned.length > 0) before[other] = returned.length;
@@ -46,11 +42,7 @@ export function invoked(
   return { ...operations, [client]: { returned, current: { before, write } } };
 }
 
-export function returned(
-  operations: Operations,
-  client: NodeId,
-  read: string | undefined,
-): Operations {
+export function returned(operations: Operations, client: NodeId, read: string | undefined): Operations {
   const { returned, current } = operations[client]!;
   invariant(current !== undefined, "only invoked operations return");
   const all = [...returned, { ...current, read }];

@@ -8,13 +8,7 @@
  * `protocols/consensus/src/paxos`.
  */
 
-import {
-  type Context,
-  type NodeId,
-  type Process,
-  type VocabularyOf,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, type NodeId, type Process, type VocabularyOf, unreachable } from "@quorate/kernel";
 
 import type { History, Model } from "../checker/index.ts";
 import { judgeCalls, register } from "../judge/index.ts";
@@ -206,9 +200,7 @@ const operations: History<PaxosVocabulary, Server | Client, Operations> = {
   after(history, client, event) {
     if (event.type !== "output") return history;
     const { value } = event;
-    return value.type === "invoke"
-      ? invoked(history, client, value.write)
-      : returned(history, client, value.read);
+    return value.type === "invoke" ? invoked(history, client, value.write) : returned(history, client, value.read);
   },
   broken(history) {
     const { verdict } = judgeCalls(register, callsOf(history));
@@ -229,9 +221,6 @@ export function paxos(clients: number): Model<PaxosVocabulary, Server | Client, 
     },
     network: "bag",
     history: operations,
-    sometimes: {
-      "a value is read": ({ messages }) =>
-        messages().some(({ message }) => message.type === "getOk"),
-    },
+    sometimes: { "a value is read": ({ messages }) => messages().some(({ message }) => message.type === "getOk") },
   };
 }

@@ -81,8 +81,7 @@ export function twoPhaseCommit(resources: number): Model<CommitVocabulary, Manag
   const ids = Array.from({ length: resources }, (_, i) => `rm${i + 1}`);
   return {
     nodes: [MANAGER, ...ids],
-    create: (node) =>
-      node === MANAGER ? new TransactionManager(Object.freeze([...ids])) : new ResourceManager(),
+    create: (node) => (node === MANAGER ? new TransactionManager(Object.freeze([...ids])) : new ResourceManager()),
     network: "persistent",
     symmetry: { nodes: ids, alike: ["resources"] },
     /** The invariant TCConsistent: no resource manager has committed while another has aborted. */

@@ -39,12 +39,7 @@ export type Action =
   /**
    * A client sends operation number `op` to a node. `words` is the request as text. Without it, the request is random.
    */
-  | {
-      readonly type: "ask";
-      readonly node: NodeId;
-      readonly op: number;
-      readonly words?: readonly string[];
-    }
+  | { readonly type: "ask"; readonly node: NodeId; readonly op: number; readonly words?: readonly string[] }
   /**
    * Ends all faults among the nodes in `core`, which must then converge. `outside` says how the other nodes are
    * excluded.

@@ -55,10 +55,7 @@ export function isDecision(entry: Entry): boolean {
 }
 
 /** Returns the decisions (actions and non-default choices) that replay a run, leaving out the entries in `gone`. */
-export function decisionsOf(
-  entries: readonly Entry[],
-  gone: ReadonlySet<Entry> = NOTHING,
-): readonly Intervention[] {
+export function decisionsOf(entries: readonly Entry[], gone: ReadonlySet<Entry> = NOTHING): readonly Intervention[] {
   const counts = new Counts();
   const decisions: Intervention[] = [];
   for (const entry of entries) {

@@ -24,13 +24,7 @@ export class RunDigest implements Spectator {
     this.add([this.simulation.now, action]);
   }
 
-  sent(
-    from: NodeId,
-    to: NodeId,
-    message: unknown,
-    _eager: boolean,
-    delays: readonly number[],
-  ): void {
+  sent(from: NodeId, to: NodeId, message: unknown, _eager: boolean, delays: readonly number[]): void {
     this.add([from, to, message, delays]);
   }
 

@@ -10,23 +10,18 @@ type AnyObserver = Observer<Vocabulary, Process<Vocabulary>>;
 /** Builds an observer from those hooks that a workload defines. */
 export function hooksOf(workload: Workload): AnyObserver {
   const observer: { -readonly [K in keyof AnyObserver]: AnyObserver[K] } = {};
-  if (workload.started !== undefined)
-    observer.started = (node, process) => workload.started!(node, process);
-  if (workload.stopped !== undefined)
-    observer.stopped = (node, kept, lost) => workload.stopped!(node, kept, lost);
+  if (workload.started !== undefined) observer.started = (node, process) => workload.started!(node, process);
+  if (workload.stopped !== undefined) observer.stopped = (node, kept, lost) => workload.stopped!(node, kept, lost);
   if (workload.wiped !== undefined) observer.wiped = (node) => workload.wiped!(node);
   if (workload.persisted !== undefined) {
     observer.persisted = (node, record, position) => workload.persisted!(node, record, position);
   }
-  if (workload.durable !== undefined)
-    observer.durable = (node, position) => workload.durable!(node, position);
+  if (workload.durable !== undefined) observer.durable = (node, position) => workload.durable!(node, position);
   if (workload.checkpointed !== undefined)
     observer.checkpointed = (node, records) => workload.checkpointed!(node, records);
-  if (workload.sent !== undefined)
-    observer.sent = (from, to, message) => workload.sent!(from, to, message);
+  if (workload.sent !== undefined) observer.sent = (from, to, message) => workload.sent!(from, to, message);
   if (workload.noted !== undefined) observer.noted = (node, note) => workload.noted!(node, note);
-  if (workload.output !== undefined)
-    observer.output = (node, output) => workload.output!(node, output);
+  if (workload.output !== undefined) observer.output = (node, output) => workload.output!(node, output);
   return observer;
 }
 

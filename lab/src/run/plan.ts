@@ -43,10 +43,7 @@ export function budgetOf({ safetyMs = 0 }: Run): number {
  * time.
  * @throws RunError for an unknown node.
  */
-export function checked(
-  interventions: readonly Intervention[],
-  nodes: readonly NodeId[],
-): readonly Timed[] {
+export function checked(interventions: readonly Intervention[], nodes: readonly NodeId[]): readonly Timed[] {
   for (const intervention of interventions) {
     for (const node of nodesOf(intervention)) {
       if (!nodes.includes(node)) throw new RunError(`there is no node ${node}`);

@@ -106,18 +106,11 @@ test("a failing run is shrunk to the fault that causes the failure", () => {
   );
   assert.deepEqual(actions, ["crash", "start"]);
   assert.equal(play(subject, run).finding?.invariant, "M1");
-  assert.equal(
-    play(subject, { ...run, bug: undefined }).finding,
-    undefined,
-    "without the bug it holds",
-  );
+  assert.equal(play(subject, { ...run, bug: undefined }).finding, undefined, "without the bug it holds");
 });
 
 test("a long run is shrunk to a short one within little time", () => {
-  const { run, finding, from, to } = shrink(
-    subject,
-    runOf(3, "slow-disks", "answers-before-durable"),
-  );
+  const { run, finding, from, to } = shrink(subject, runOf(3, "slow-disks", "answers-before-durable"));
   assert.ok(from > 3_000, `${from} decisions`);
   assert.ok(to <= 6, `still ${to} decisions`);
   assert.ok(finding.step <= 12, `still ${finding.step} steps`);
@@ -126,8 +119,7 @@ test("a long run is shrunk to a short one within little time", () => {
 });
 
 test("delays and idle times are shrunk to their minimum", () => {
-  const text =
-    "maximum@1,bug=answers-before-durable,until=900,do=write.n1.0.400~4.ask.n1.1~9.crash.n1~800.start.n1";
+  const text = "maximum@1,bug=answers-before-durable,until=900,do=write.n1.0.400~4.ask.n1.1~9.crash.n1~800.start.n1";
   const { run, finding } = shrink(subject, decodeRun(text, maximum));
   assert.match(
     run.interventions.map(token).join(" "),
@@ -150,10 +142,7 @@ test("a run with an unknown scenario or node is rejected", () => {
 
 test("interventions of a user are added to those of the seed", () => {
   const action = { type: "crash", node: "n1" } as const;
-  const run = {
-    ...runOf(1, "calm"),
-    interventions: [{ type: "action", at: 500, action }] as const,
-  };
+  const run = { ...runOf(1, "calm"), interventions: [{ type: "action", at: 500, action }] as const };
   assert.notEqual(digest(run), digest(runOf(1, "calm")));
 });
 
@@ -208,9 +197,6 @@ test("the size of a record is limited, and the error proposes an end of the run"
     () => play(subject, run, { record: true, recordedMost: 50 }),
     /more than 50 answers and actions to record, at \d+ ms; end the run earlier, with until=\d+/,
   );
-  assert.throws(
-    () => play(subject, run, { history: true, recordedMost: 50 }),
-    /more than 50 operations/,
-  );
+  assert.throws(() => play(subject, run, { history: true, recordedMost: 50 }), /more than 50 operations/);
   assert.equal(play(subject, run, { recordedMost: 50 }).finding, undefined, "nothing is written");
 });

@@ -197,9 +197,7 @@ export class Play {
       seed: run.seed,
       nodes: this.cluster.nodes,
       create: (node, release) => this.cluster.create(node, release),
-      ...(subject.placeholderOf && {
-        substitute: (record: unknown) => subject.placeholderOf!(record),
-      }),
+      ...(subject.placeholderOf && { substitute: (record: unknown) => subject.placeholderOf!(record) }),
       ...this.layerAbove(),
       ...(subject.messages && { messages: subject.messages }),
       acceptsOldCopies: this.cluster.acceptsOldCopies ?? false,
@@ -219,14 +217,7 @@ export class Play {
       for (const [i, nemesis] of [...clients, ...this.plan.nemeses].entries()) {
         const own = new Random(run.seed).fork(30 + i);
         const act = (action: Action): void => this.act(action);
-        const nemesisView = new RunNemesisView(
-          this.cluster,
-          this.simulation,
-          this.workload,
-          own,
-          atlas,
-          act,
-        );
+        const nemesisView = new RunNemesisView(this.cluster, this.simulation, this.workload, own, atlas, act);
         this.actors.push({ at: i === 0 ? 1 : own.below(500), nemesis, nemesisView });
       }
     }
@@ -516,8 +507,7 @@ export class Play {
     const hooks = hooksOf(workload);
     const sent: Required<typeof hooks>["sent"] = (from, to, message, eager, delays) => {
       if (this.simulation.hostile.exist) return;
-      if (!this.simulation.copies.isRestored(from))
-        this.broken(this.invariants.sent(from, message));
+      if (!this.simulation.copies.isRestored(from)) this.broken(this.invariants.sent(from, message));
       hooks.sent?.(from, to, message, eager, delays);
     };
     const first: Observer<Vocabulary, Process<Vocabulary>> = { ...hooks, sent, stepped, answered };

@@ -117,11 +117,7 @@ export class Reduction {
    * Calls `change` with each half of a list, then with each quarter, and so on. The smallest chunks have `least`
    * elements.
    */
-  private inChunks<T>(
-    least: number,
-    list: () => readonly T[],
-    change: (chunk: readonly T[]) => boolean,
-  ): void {
+  private inChunks<T>(least: number, list: () => readonly T[], change: (chunk: readonly T[]) => boolean): void {
     let all = list();
     for (let size = all.length >> 1; size >= least; size >>= 1) {
       // Start at the end of the list, because removing a late decision cannot disturb the earlier ones.
@@ -205,11 +201,7 @@ export class Reduction {
   }
 
   /** Simulates a candidate run. Returns its recording if it violates the same invariant, and `undefined` otherwise. */
-  private played(
-    entries: readonly Entry[],
-    until: number,
-    gone: ReadonlySet<Entry> = NOTHING,
-  ): Written | undefined {
+  private played(entries: readonly Entry[], until: number, gone: ReadonlySet<Entry> = NOTHING): Written | undefined {
     if (this.stepBudget.isSpent) return undefined;
     const { alignment } = this;
     const list = decisionsOf(entries, gone);

@@ -88,8 +88,7 @@ export function encodeRun(run: Run, subject: Subject): string {
  */
 export function subjectOf(text: string): string {
   const name = /^([^\s,]+)@\d+(,|$)/.exec(text)?.[1];
-  if (name === undefined)
-    throw new RunError("a run must begin with a protocol and its version, such as raft@1");
+  if (name === undefined) throw new RunError("a run must begin with a protocol and its version, such as raft@1");
   return name;
 }
 

@@ -8,13 +8,7 @@ import type { Random } from "@quorate/kernel";
 
 import { FullDisks, LastCopies, LostSectors, SetBacks, Stalls } from "../nemesis/disks.ts";
 import type { Nemesis } from "../nemesis/nemesis.ts";
-import {
-  Clogs,
-  CutNewLeaders,
-  LeaderAndFollower,
-  PartialPartitions,
-  Partitions,
-} from "../nemesis/network.ts";
+import { Clogs, CutNewLeaders, LeaderAndFollower, PartialPartitions, Partitions } from "../nemesis/network.ts";
 import {
   Crashes,
   CrashStalledCandidate,
@@ -62,11 +56,7 @@ function ordinary(random: Random): Conditions {
   return { ...NO_FAULTS, latencyMs: [1, 2 + random.below(20)], syncMs: [1, 1 + random.below(20)] };
 }
 
-function aimed(
-  name: string,
-  summary: string,
-  nemesis: (random: Random) => readonly Nemesis[],
-): Scenario {
+function aimed(name: string, summary: string, nemesis: (random: Random) => readonly Nemesis[]): Scenario {
   return {
     name,
     summary,
@@ -76,12 +66,7 @@ function aimed(
         lossPermille: random.chance(1, 3) ? random.below(100) : 0,
         driftPermille: random.chance(1, 2) ? tolerates.driftPermille : 0,
       };
-      return {
-        conditions,
-        nemeses: nemesis(random),
-        safetyMs: 15_000,
-        thinkMs: 5 + random.below(40),
-      };
+      return { conditions, nemeses: nemesis(random), safetyMs: 15_000, thinkMs: 5 + random.below(40) };
     },
   };
 }
@@ -149,48 +134,30 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: "calm",
     summary: "no faults",
-    plan: (random) => ({
-      conditions: ordinary(random),
-      nemeses: [],
-      safetyMs: 10_000,
-      thinkMs: 1 + random.below(20),
-    }),
+    plan: (random) => ({ conditions: ordinary(random), nemeses: [], safetyMs: 10_000, thinkMs: 1 + random.below(20) }),
   },
   swarm,
   aimed("crash-unsynced", "nodes crash with unsynced records", () => [new CrashUnsynced()]),
-  aimed(
-    "leader-and-follower",
-    "a leader is isolated with one follower, then one of them crashes",
-    () => [new LeaderAndFollower()],
-  ),
+  aimed("leader-and-follower", "a leader is isolated with one follower, then one of them crashes", () => [
+    new LeaderAndFollower(),
+  ]),
   aimed("cut-new-leaders", "every new leader is isolated at once", (random) =>
     random.chance(1, 2) ? [new CutNewLeaders()] : [new CutNewLeaders(), new CrashUnsynced()],
   ),
   aimed("pause-lease-holder", "a node with a lease is paused or isolated", (random) =>
     random.chance(1, 2) ? [new Pauses()] : [new Pauses(), new Partitions(800)],
   ),
-  aimed("disturbed-elections", "elections are repeated, and nodes restart during them", () => [
-    new DisturbElections(),
-  ]),
-  aimed("stalled-candidate", "a node with a slow disk campaigns and crashes", () => [
-    new CrashStalledCandidate(),
-  ]),
+  aimed("disturbed-elections", "elections are repeated, and nodes restart during them", () => [new DisturbElections()]),
+  aimed("stalled-candidate", "a node with a slow disk campaigns and crashes", () => [new CrashStalledCandidate()]),
   aimed("partial-partitions", "a leader cannot reach one follower, which all others reach", () => [
     new PartialPartitions(),
   ]),
   aimed("slow-disks", "disks stall, most often the leader's", () => [new Stalls()]),
   {
-    ...aimed(
-      "lost-sectors",
-      "disks lose sectors, including those with the last copies but one",
-      (random) =>
-        random.chance(1, 2)
-          ? [new LastCopies()]
-          : [
-              new LostSectors(),
-              new Crashes(1_000),
-              ...(random.chance(1, 2) ? [new Partitions(600)] : []),
-            ],
+    ...aimed("lost-sectors", "disks lose sectors, including those with the last copies but one", (random) =>
+      random.chance(1, 2)
+        ? [new LastCopies()]
+        : [new LostSectors(), new Crashes(1_000), ...(random.chance(1, 2) ? [new Partitions(600)] : [])],
     ),
     isForLogs: true,
   },
@@ -237,9 +204,7 @@ export const COMMON: readonly Scenario[] = SCENARIOS.filter(({ isForLogs, isManu
 
 /** Returns the scenarios beyond {@link COMMON} that suit this protocol. */
 export function special(subject: Subject): readonly Scenario[] {
-  return subject.placeholderOf === undefined
-    ? []
-    : SCENARIOS.filter(({ isForLogs }) => isForLogs === true);
+  return subject.placeholderOf === undefined ? [] : SCENARIOS.filter(({ isForLogs }) => isForLogs === true);
 }
 
 export function scenarioNamed(name: string): Scenario | undefined {
@@ -247,11 +212,7 @@ export function scenarioNamed(name: string): Scenario | undefined {
 }
 
 /** Creates a scenario without random faults or clients, in which only the run's listed actions happen. */
-function manual(
-  name: string,
-  timing: string,
-  delays: Pick<Conditions, "latencyMs" | "syncMs">,
-): Scenario {
+function manual(name: string, timing: string, delays: Pick<Conditions, "latencyMs" | "syncMs">): Scenario {
   return {
     name,
     summary: `only the faults and operations that the run lists; ${timing}`,

@@ -65,10 +65,7 @@ export function shrink(subject: Subject, run: Run, options: ShrinkOptions = {}):
 }
 
 /** Records a run and returns it as a list of its decisions. @throws InvariantViolation if it does not fail */
-export function listed(
-  subject: Subject,
-  run: Run,
-): { readonly run: Run; readonly outcome: Outcome } {
+export function listed(subject: Subject, run: Run): { readonly run: Run; readonly outcome: Outcome } {
   const outcome = play(subject, run, { record: true });
   invariant(outcome.finding !== undefined, "only a failing run is recorded");
   return { run: writtenDown(run, outcome, outcome.finding).run, outcome };
@@ -119,10 +116,7 @@ class Shrinker {
   private replay(): void {
     const { invariant: broken, step } = this.best.finding;
     const { finding } = this.stepBudget.play(this.best.run, {});
-    invariant(
-      finding?.invariant === broken && finding.step === step,
-      "a recorded run can be replayed",
-    );
+    invariant(finding?.invariant === broken && finding.step === step, "a recorded run can be replayed");
   }
 
   private reduce(written: Written): Written {

@@ -135,9 +135,7 @@ export class Disk<R> {
   corrupt(region: number): void {
     const left = (record: R): R => {
       const substitute = this.substitute(record);
-      return substitute !== undefined && regionOf(substitute) === region
-        ? substitute.record
-        : record;
+      return substitute !== undefined && regionOf(substitute) === region ? substitute.record : record;
     };
     const durable = this.durable - this.base;
     this.replaced++;

@@ -45,18 +45,8 @@ interface Simulation<V extends Vocabulary, P extends Process<V>> {
 }
 
 type Effect<V extends Vocabulary> =
-  | {
-      readonly type: "send";
-      readonly position: Position;
-      readonly to: NodeId;
-      readonly value: V["Message"];
-    }
-  | {
-      readonly type: "reply";
-      readonly position: Position;
-      readonly id: RequestId;
-      readonly value: V["Response"];
-    }
+  | { readonly type: "send"; readonly position: Position; readonly to: NodeId; readonly value: V["Message"] }
+  | { readonly type: "reply"; readonly position: Position; readonly id: RequestId; readonly value: V["Response"] }
   | { readonly type: "output"; readonly position: Position; readonly value: V["Output"] }
   | {
       readonly type: "checkpoint";

@@ -43,14 +43,7 @@ export class Network {
    * Returns a message's total delay: its latency plus the time that the link's bandwidth adds. A latency of {@link
    * LOST} stays as it is.
    */
-  delay(
-    from: number,
-    to: number,
-    message: unknown,
-    isUrgent: boolean,
-    now: number,
-    latencyMs: number,
-  ): number {
+  delay(from: number, to: number, message: unknown, isUrgent: boolean, now: number, latencyMs: number): number {
     if (this.bandwidth === undefined || latencyMs === LOST) return latencyMs;
     return this.bandwidth.delay(linkOf(from, to), message, isUrgent, now, latencyMs);
   }

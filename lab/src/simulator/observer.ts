@@ -27,13 +27,7 @@ export interface Observer<V extends Vocabulary, P extends Process<V>> {
    * Called when a node sends a message. `delays` has the delay of each copy that will arrive, so it is empty if the
    * message is lost.
    */
-  sent?(
-    from: NodeId,
-    to: NodeId,
-    message: V["Message"],
-    eager: boolean,
-    delays: readonly number[],
-  ): void;
+  sent?(from: NodeId, to: NodeId, message: V["Message"], eager: boolean, delays: readonly number[]): void;
   /** Called when a timer is set to fire at the simulation time `atMs`. For a cancelled timer, `atMs` is `Infinity`. */
   armed?(node: NodeId, timer: V["Timer"], atMs: number): void;
   noted?(node: NodeId, note: V["Note"]): void;
@@ -81,8 +75,5 @@ export function observerOf<V extends Vocabulary, P extends Process<V>>({
 }: Listeners<V, P>): Observer<V, P> | undefined {
   if (observer !== undefined) refuseAsync(observer, EVENTS);
   if (observer !== undefined || (onNote === undefined && onOutput === undefined)) return observer;
-  return {
-    noted: (node, note) => onNote?.(node, note),
-    output: (node, output) => onOutput?.(node, output),
-  };
+  return { noted: (node, note) => onNote?.(node, note), output: (node, output) => onOutput?.(node, output) };
 }

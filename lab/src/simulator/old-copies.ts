@@ -4,13 +4,7 @@
  * now behind that position (kernel K21). The driver enforces this rule, and a planted bug can disable it.
  */
 
-import {
-  type DiskState,
-  isSetBack,
-  type NodeId,
-  type Process,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { type DiskState, isSetBack, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
 import type { DiskCopy } from "./disk.ts";
 import type { Host } from "./host.ts";

@@ -7,10 +7,7 @@ import type { Choices } from "./choices.ts";
 import type { Observer } from "./observer.ts";
 import type { Conditions } from "./conditions.ts";
 
-export interface SimulationOptions<
-  V extends Vocabulary,
-  P extends Process<V>,
-> extends Partial<Conditions> {
+export interface SimulationOptions<V extends Vocabulary, P extends Process<V>> extends Partial<Conditions> {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
   /** Creates a node's process at each start. `release` counts how often that node has been upgraded. */

@@ -3,13 +3,7 @@
  * state.
  */
 
-import {
-  invariant,
-  type Position,
-  type Process,
-  synchronous,
-  type Vocabulary,
-} from "@quorate/kernel";
+import { invariant, type Position, type Process, synchronous, type Vocabulary } from "@quorate/kernel";
 
 import type { Disk } from "./disk.ts";
 
@@ -57,8 +51,7 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
   private begin(): void {
     const { disk } = this;
     const process = this.create();
-    for (const record of disk.checkpointed)
-      synchronous(process.recover?.(record), process, "recover");
+    for (const record of disk.checkpointed) synchronous(process.recover?.(record), process, "recover");
     this.recovered = process;
     this.position = disk.base;
     this.replaced = disk.replaced;

@@ -56,9 +56,7 @@ class Scribe implements Process<TestVocabulary> {
 
 const NODES = ["a", "b", "c"];
 
-function open(
-  options: Partial<SimulationOptions<TestVocabulary, Scribe>> = {},
-): Simulation<TestVocabulary, Scribe> {
+function open(options: Partial<SimulationOptions<TestVocabulary, Scribe>> = {}): Simulation<TestVocabulary, Scribe> {
   return new Simulation<TestVocabulary, Scribe>({
     seed: 1,
     nodes: NODES,
@@ -268,18 +266,11 @@ test("a handler that throws stops its node", () => {
   });
   simulation.request("a", 1, () => assert.fail("answered"));
   assert.throws(() => simulation.runFor(1), /broken/);
-  assert.deepEqual(
-    [simulation.failed, simulation.isUp("a"), simulation.isUp("b")],
-    ["a", false, true],
-  );
+  assert.deepEqual([simulation.failed, simulation.isUp("a"), simulation.isUp("b")], ["a", false, true]);
 });
 
 test("delays are within the configured range, and most are short with an exponential distribution", () => {
-  const random = new SeededChoices(1, {
-    ...NO_FAULTS,
-    latencyMs: [10, 110],
-    latencyShape: "exponential",
-  });
+  const random = new SeededChoices(1, { ...NO_FAULTS, latencyMs: [10, 110], latencyShape: "exponential" });
   const delays = Array.from({ length: 1_000 }, () => random.message(0, 1, false, 0));
   assert.ok(delays.every((delay) => delay >= 10 && delay <= 110));
   assert.ok(delays.filter((delay) => delay < 60).length > 800);

@@ -147,11 +147,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   // Requests.
 
   /** Sends a request to a node. Returns its id, by which observers identify the response. */
-  request(
-    id: NodeId,
-    request: V["Request"],
-    onResponse?: (response: V["Response"]) => void,
-  ): RequestId {
+  request(id: NodeId, request: V["Request"], onResponse?: (response: V["Response"]) => void): RequestId {
     const number = ++this.requests;
     const host = this.host(id);
     if (host.process === undefined) return number; // The node is down, so there is no response (K16).
@@ -187,8 +183,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.steps++;
     this.observer?.steps?.(id, "start", id, undefined, this.steps);
     try {
-      for (const record of host.disk.recovery())
-        synchronous(process.recover?.(record), process, "recover");
+      for (const record of host.disk.recovery()) synchronous(process.recover?.(record), process, "recover");
       this.observer?.started?.(id, process);
       synchronous(process.onStart(host), process, "onStart");
       synchronous(process.onIdle?.(host), process, "onIdle");
@@ -363,8 +358,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
       this.network.arrives(event.number, host.index);
     }
     const { process } = host;
-    if (process === undefined || (incarnation !== 0 && incarnation !== host.incarnation))
-      return true;
+    if (process === undefined || (incarnation !== 0 && incarnation !== host.incarnation)) return true;
     if (kind === "message" && !this.copies.connects(event.from, host.self)) return true;
     if (host.paused) {
       host.backlog.push(event);

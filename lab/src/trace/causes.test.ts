@@ -18,8 +18,7 @@ function traced(run: string): readonly TraceEvent[] {
 }
 
 test("a violation is explained without the steps of nodes that have no part in it", () => {
-  const run =
-    "maximum@1,nodes=3,bug=answers-before-durable,until=70,do=~message.n1.n2.0.lost~message.n1.n3.0.lost";
+  const run = "maximum@1,nodes=3,bug=answers-before-durable,until=70,do=~message.n1.n2.0.lost~message.n1.n3.0.lost";
   const actions = "~5.ask.n3.1~10.ask.n1.3~12.crash.n1~20.start.n1~write.n1.0.5";
   const texts = causesOf(traced(run + actions)).map(eventText);
   assert.deepEqual(texts, ["n1 starts", "n1: request raise value=3", "n1 crashes", "n1 starts"]);

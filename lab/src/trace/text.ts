@@ -11,11 +11,7 @@ export interface TextOptions {
 }
 
 /** Formats a trace as text, with one line for each step and one for each of its visible effects. */
-export function traceText(
-  events: readonly TraceEvent[],
-  nodes: readonly NodeId[],
-  options: TextOptions = {},
-): string {
+export function traceText(events: readonly TraceEvent[], nodes: readonly NodeId[], options: TextOptions = {}): string {
   const down = new Set(nodes);
   const lines: string[] = [];
   for (const event of events) {

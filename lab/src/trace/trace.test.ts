@@ -54,9 +54,7 @@ test("every step refers to the step that caused it", () => {
   for (const { node, from, text, cause } of messages) {
     const sender = byStep.get(cause!)!;
     assert.equal(sender.node, from);
-    const sent = sender.effects.some(
-      (effect) => effect.type === "send" && effect.to === node && effect.text === text,
-    );
+    const sent = sender.effects.some((effect) => effect.type === "send" && effect.to === node && effect.text === text);
     assert.ok(sent, `step ${cause} sent ${text} to ${node}`);
   }
 });

@@ -121,13 +121,7 @@ export class Tracer implements Spectator {
     this.add({ step: steps, atMs: now, kind: "action", ...node, text, effects: [] });
   }
 
-  sent(
-    _from: NodeId,
-    to: NodeId,
-    message: unknown,
-    eager: boolean,
-    delays: readonly number[],
-  ): void {
+  sent(_from: NodeId, to: NodeId, message: unknown, eager: boolean, delays: readonly number[]): void {
     this.effects.push({ type: "send", to, text: this.format.message(message), eager, delays });
   }
 

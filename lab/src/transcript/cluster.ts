@@ -30,10 +30,7 @@ export interface Pending<V extends Vocabulary> {
 /** If the cluster has not become idle after this many message deliveries, the script fails. */
 const ENOUGH = 2_000;
 
-export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> implements NodeEnvironment<
-  V,
-  P
-> {
+export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> implements NodeEnvironment<V, P> {
   readonly format: Format<V, P>;
   readonly trace: Trace = new Trace();
   /** Messages in flight, oldest first. */
@@ -110,9 +107,7 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
   sync(id: NodeId, count: number): void {
     const node = this.running(id);
     invariant(node.unsynced > 0, `${id} has no pending writes`);
-    this.step(node, STEP.sync(id, count === Infinity ? "" : ` up to record ${count}`), () =>
-      node.sync(count),
-    );
+    this.step(node, STEP.sync(id, count === Infinity ? "" : ` up to record ${count}`), () => node.sync(count));
   }
 
   /**
@@ -155,9 +150,7 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
   /** Delivers messages, oldest first, until there are none between the nodes in `among`. */
   settle(among: readonly NodeId[]): void {
     for (let delivered = 0; ; delivered++) {
-      const next = this.pending.find(
-        ({ from, to, late }) => !late && among.includes(from) && among.includes(to),
-      );
+      const next = this.pending.find(({ from, to, late }) => !late && among.includes(from) && among.includes(to));
       if (next === undefined) return;
       invariant(delivered < ENOUGH, "the cluster becomes idle");
       this.deliver(next);
@@ -222,9 +215,7 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
       else this.trace.alarm(`${node.self} stops: ${error.message}`);
       node.crash();
     }
-    const up = [...this.nodes].flatMap(([id, { process }]) =>
-      process === undefined ? [] : [[id, process] as const],
-    );
+    const up = [...this.nodes].flatMap(([id, { process }]) => (process === undefined ? [] : [[id, process] as const]));
     const broken = this.invariants.check(up) ?? this.adapter.check?.(up);
     if (broken !== undefined) this.trace.alarm(broken);
   }

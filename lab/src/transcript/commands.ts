@@ -121,18 +121,14 @@ function arrange<V extends Vocabulary, P extends Process<V>>(
     case "show":
       return show(simulation, id === "" ? [...simulation.nodes.keys()] : rest);
     case "pending":
-      for (const pending of simulation.pending)
-        simulation.trace.heading(simulation.describe(pending));
+      for (const pending of simulation.pending) simulation.trace.heading(simulation.describe(pending));
       return;
     default:
       throw new Error(`there is no command ${verb}`);
   }
 }
 
-function found<V extends Vocabulary, P extends Process<V>>(
-  simulation: ScriptedCluster<V, P>,
-  words: Parameters,
-): void {
+function found<V extends Vocabulary, P extends Process<V>>(simulation: ScriptedCluster<V, P>, words: Parameters): void {
   const settings = new Map<string, string>();
   const ids: NodeId[] = [];
   for (const word of words) {
@@ -180,9 +176,7 @@ function select<V extends Vocabulary, P extends Process<V>>(
       (kind === undefined || simulation.kind(message) === kind),
   );
   const chosen =
-    ordinal === undefined
-      ? matching
-      : matching.slice(ordinal === "last" ? -1 : number(ordinal) - 1).slice(0, 1);
+    ordinal === undefined ? matching : matching.slice(ordinal === "last" ? -1 : number(ordinal) - 1).slice(0, 1);
   if (chosen.length === 0) throw new Error(`no message matches ${words.join(" ")}`);
   return chosen;
 }

@@ -74,8 +74,7 @@ function runLine<V extends Vocabulary, P extends Process<V>>(
   perform(simulation, command);
   const lines = simulation.trace.take();
   const stopped = lines.some((text) => / stops: /.test(text));
-  if (simulation.fatal && !stopped)
-    throw new InvariantViolation("no node has stopped, but one must");
+  if (simulation.fatal && !stopped) throw new InvariantViolation("no node has stopped, but one must");
   const alarmed = simulation.trace.alarms.length > before;
   return adverb === "quietly" && !alarmed ? [] : lines;
 }

@@ -63,8 +63,6 @@ export class Trace {
     const { sending } = this;
     if (sending === undefined) return;
     this.sending = undefined;
-    this.lines.push(
-      `    ${sending.before}${EFFECT.send(sending.to.join(" "), sending.text, sending.eager)}`,
-    );
+    this.lines.push(`    ${sending.before}${EFFECT.send(sending.to.join(" "), sending.text, sending.eager)}`);
   }
 }

@@ -1,14 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  type Context,
-  invariant,
-  type NodeId,
-  type Process,
-  type RequestId,
-  type VocabularyOf,
-} from "@quorate/kernel";
+import { type Context, invariant, type NodeId, type Process, type RequestId, type VocabularyOf } from "@quorate/kernel";
 
 import type { ScriptAdapter } from "./script-adapter.ts";
 import { replay, ScriptError } from "./replay.ts";
@@ -89,8 +82,7 @@ const adapter: ScriptAdapter<TestVocabulary, Repeater> = {
     {
       name: "P2",
       sentence: "no node receives a forgery",
-      check: (node, { received }) =>
-        received.includes("forgery") ? `${node} received a forgery` : undefined,
+      check: (node, { received }) => (received.includes("forgery") ? `${node} received a forgery` : undefined),
     },
   ],
 };
@@ -117,10 +109,7 @@ test("if the disk is not held, effects that wait for it are released at the end 
 
 test("if the disk is held, waiting effects are shown and released on command", () => {
   assert.match(last("hold a", "ask a x"), /waits -> b c: x\n {4}waits reply 1: done/);
-  assert.match(
-    last("hold a", "ask a x", "sync a"),
-    /a: disk synced\n {4}-> b c: x\n {4}reply 1: done/,
-  );
+  assert.match(last("hold a", "ask a x", "sync a"), /a: disk synced\n {4}-> b c: x\n {4}reply 1: done/);
   assert.match(last("hold a", "ask a x", "release a"), /reply 1: done/);
   assert.match(last("hold a", "ask a x", "ask a y", "sync a 1"), /-> b c: x(?!.*: y)/s);
 });
@@ -128,10 +117,7 @@ test("if the disk is held, waiting effects are shown and released on command", (
 test("a crash loses unsynced records", () => {
   const trace = last("ask a x", "hold a", "ask a y", "crash a");
   assert.match(trace, /loses y\n {4}loses -> b: y\n {4}loses -> c: y/);
-  assert.match(
-    last("ask a x", "hold a", "ask a y", "restart a"),
-    /a starts\n {4}recovers x\n(?!.*y)/s,
-  );
+  assert.match(last("ask a x", "hold a", "ask a y", "restart a"), /a starts\n {4}recovers x\n(?!.*y)/s);
   assert.doesNotMatch(last("ask a x", "crash a", "wipe a", "start a"), /reads/);
 });
 

@@ -29,17 +29,11 @@ test("a snapshot of a machine that is ahead of its log makes its receiver skip t
   transfer(snapshot, receiver);
   commit(receiver, "2", "3", "4");
   await receiver.drained();
-  assert.deepEqual(
-    [receiver.machine.lines, receiver.machine.positions],
-    [["1", "2", "3", "4"], [4]],
-  );
+  assert.deepEqual([receiver.machine.lines, receiver.machine.positions], [["1", "2", "3", "4"], [4]]);
 });
 
 test("of two snapshots that wait for a slow machine only the later is restored, and a result in between is reported as lost", async () => {
-  const [sender, slow] = [
-    new Applier(new Journal(), memorySpool),
-    new Applier(new Journal(), memorySpool),
-  ];
+  const [sender, slow] = [new Applier(new Journal(), memorySpool), new Applier(new Journal(), memorySpool)];
   commit(sender, "1");
   const first = sender.snapshot();
   commit(sender, "2", "3");

@@ -13,14 +13,7 @@ import { soon } from "@quorate/host/portable";
 import { type Codec, uint } from "@quorate/kernel";
 
 import { jsonCommands } from "./json-commands.ts";
-import {
-  checkMachine,
-  type Chunks,
-  type CommandCodec,
-  type Machine,
-  Refusal,
-  type SomeMachine,
-} from "./machine.ts";
+import { checkMachine, type Chunks, type CommandCodec, type Machine, Refusal, type SomeMachine } from "./machine.ts";
 import { IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
 import { ChunkReader, ChunkWriter, type Spool } from "./spool.ts";
 
@@ -115,9 +108,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   receive(): SnapshotSink {
-    return new IncomingSnapshot(({ position }) =>
-      this.contains(position) ? undefined : this.openSpool(),
-    );
+    return new IncomingSnapshot(({ position }) => (this.contains(position) ? undefined : this.openSpool()));
   }
 
   install(sink: SnapshotSink): void {
@@ -232,9 +223,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   private async readPosition(): Promise<void> {
     const position = await this.untyped.position!();
     if (!Number.isSafeInteger(position) || position < 0) {
-      throw new TypeError(
-        `position() returned ${position}, but must return a whole number: 0 for an empty state`,
-      );
+      throw new TypeError(`position() returned ${position}, but must return a whole number: 0 for an empty state`);
     }
     this.position = position;
     this.storedPosition = position;
@@ -282,9 +271,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     const { position } = this;
     const copy = this.copy(await this.untyped.snapshot(), snapshot)
       .then((spool) =>
-        snapshot.isClosed || this.isStopped
-          ? spool.close()
-          : snapshot.complete({ committed, position }, spool),
+        snapshot.isClosed || this.isStopped ? spool.close() : snapshot.complete({ committed, position }, spool),
       )
       .catch((error: unknown) => this.fail(error, " in a snapshot"))
       .finally(() => this.copies.delete(copy));
@@ -369,8 +356,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
 }
 
 export function resultLost(): QuorateError {
-  const reason =
-    "this member has caught up from a snapshot, which does not contain the results of commands";
+  const reason = "this member has caught up from a snapshot, which does not contain the results of commands";
   return new QuorateError("unavailable", reason, "unknown");
 }
 
@@ -384,10 +370,5 @@ function isIterable(value: unknown): boolean {
 }
 
 function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "then" in value &&
-    typeof value.then === "function"
-  );
+  return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
 }

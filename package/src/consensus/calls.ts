@@ -80,12 +80,7 @@ export class Calls {
   }
 
   /** @throws RangeError for an invalid timeout. */
-  add(
-    outcome: Outcome,
-    timeoutMs: number,
-    resolve: (result: never) => void,
-    reject: (error: unknown) => void,
-  ): Call {
+  add(outcome: Outcome, timeoutMs: number, resolve: (result: never) => void, reject: (error: unknown) => void): Call {
     const call = new Call(this.waiting, outcome, checkedTimeout(timeoutMs), resolve, reject);
     this.timer ??= setTimeout(() => this.sweep(), SWEEP_MS);
     return call;
@@ -99,9 +94,7 @@ export class Calls {
 
   private sweep(): void {
     const nowMs = performance.now();
-    const overdue = this.waiting.filter(
-      (call) => (call.deadlineMs ??= nowMs + call.timeoutMs) <= nowMs,
-    );
+    const overdue = this.waiting.filter((call) => (call.deadlineMs ??= nowMs + call.timeoutMs) <= nowMs);
     for (const call of overdue) {
       if (call.request !== undefined) this.withdraw(call.request);
       const reason = `no result within ${call.timeoutMs} ms: check that a majority of the members is running and connected, and that the state machine keeps up`;

@@ -45,11 +45,5 @@ export { QuorateError } from "@quorate/calls";
 
 export { type Chunks, type CommandCodec, type Machine, Refusal } from "./machine.ts";
 export { open, type OpenOptions } from "./open.ts";
-export type {
-  CallOptions,
-  MemberInfo,
-  ReadOptions,
-  ReplicaEvents,
-  RunningReplica,
-} from "./running-replica.ts";
+export type { CallOptions, MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "./running-replica.ts";
 export { execute, type JsonResult, JsonStateMachine } from "./json-state-machine.ts";

@@ -19,8 +19,7 @@ let used = 0;
  */
 export const jsonCommands: CommandCodec<unknown> = {
   encode(command) {
-    if (command === undefined)
-      throw new TypeError("command is undefined, which JSON does not preserve");
+    if (command === undefined) throw new TypeError("command is undefined, which JSON does not preserve");
     const json = JSON.stringify(jsonCopy(command, ["command"]));
     const mostBytes = BYTES_PER_UNIT * json.length;
     if (mostBytes > POOL_BYTES / 4) return encoder.encode(json);

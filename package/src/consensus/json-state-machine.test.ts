@@ -2,14 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { check, Simulation } from "../lab.ts";
-import {
-  execute,
-  JsonStateMachine,
-  Raft,
-  raftDefaults,
-  Replica,
-  REPLICA_DEFAULTS,
-} from "./index.ts";
+import { execute, JsonStateMachine, Raft, raftDefaults, Replica, REPLICA_DEFAULTS } from "./index.ts";
 
 type State = { items: unknown[] };
 

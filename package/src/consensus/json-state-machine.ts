@@ -3,12 +3,7 @@
  * replication, Schneider 1990), so it must be deterministic.
  */
 
-import type {
-  ReplicaRequest,
-  SnapshotSink,
-  SnapshotSource,
-  StateMachine,
-} from "@quorate/consensus";
+import type { ReplicaRequest, SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
 import { type Codec, crc32c, jsonCopy, refuseAsync, text, utf8 } from "@quorate/kernel";
 
 import { createDraft } from "../json/draft.ts";
@@ -33,9 +28,7 @@ type Stored = {
  * @example
  * const seats = new JsonStateMachine({}, (taken, { seat, name }) => (taken[seat] ??= name));
  */
-export class JsonStateMachine<State extends object, Command, Result> implements StateMachine<
-  JsonResult<Result>
-> {
+export class JsonStateMachine<State extends object, Command, Result> implements StateMachine<JsonResult<Result>> {
   readonly results: Codec<JsonResult<Result>> = Object.freeze<Codec<JsonResult<Result>>>({
     write: (writer, result) => text.write(writer, JSON.stringify(result)),
     read: (reader) => JSON.parse(text.read(reader)),
@@ -75,10 +68,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     const { stored } = this;
     try {
       const draft = createDraft(stored.state);
-      const result = this.code.apply(
-        draft.view as State,
-        JSON.parse(new TextDecoder().decode(command)),
-      );
+      const result = this.code.apply(draft.view as State, JSON.parse(new TextDecoder().decode(command)));
       // `jsonCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
       if (result instanceof Promise) result.catch(() => {});
       const value = jsonCopy(result, ["result"]);
@@ -117,8 +107,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
  * const request = execute({ seat: "1A", name: "Ada" });
  */
 export function execute(command: unknown): ReplicaRequest {
-  if (command === undefined)
-    throw new TypeError("command is undefined, which JSON does not preserve");
+  if (command === undefined) throw new TypeError("command is undefined, which JSON does not preserve");
   const bytes = utf8(JSON.stringify(jsonCopy(command, ["command"])));
   return { type: "execute", command: bytes, timeMs: 0, once: undefined };
 }

@@ -75,8 +75,7 @@ export interface CommandCodec<Command> {
 }
 
 /** A machine with any type of command. */
-export type SomeMachine = Omit<Machine<never, unknown>, "codec"> &
-  Pick<Machine<unknown, unknown>, "codec">;
+export type SomeMachine = Omit<Machine<never, unknown>, "codec"> & Pick<Machine<unknown, unknown>, "codec">;
 export type CommandOf<M extends SomeMachine> = Parameters<M["apply"]>[0];
 export type ResultOf<M extends SomeMachine> = Awaited<ReturnType<M["apply"]>>;
 
@@ -97,15 +96,11 @@ export class Refusal extends Error {
 export function checkMachine(machine: SomeMachine | undefined): void {
   for (const method of ["apply", "snapshot", "restore"] as const) {
     if (typeof machine?.[method] !== "function") {
-      throw new TypeError(
-        `machine.${method} must be a function: a machine needs apply, snapshot and restore`,
-      );
+      throw new TypeError(`machine.${method} must be a function: a machine needs apply, snapshot and restore`);
     }
   }
   if (machine?.position !== undefined && typeof machine.position !== "function") {
-    throw new TypeError(
-      "machine.position must be a function that returns the last applied position",
-    );
+    throw new TypeError("machine.position must be a function that returns the last applied position");
   }
   // Check the codec now. A missing `decode` would otherwise show only after the first command is committed, and would
   // then stop every member.

@@ -8,14 +8,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 
-import {
-  type Chunks,
-  type Machine,
-  open,
-  type OpenOptions,
-  Refusal,
-  type RunningReplica,
-} from "./index.ts";
+import { type Chunks, type Machine, open, type OpenOptions, Refusal, type RunningReplica } from "./index.ts";
 
 /** A list of lines. Its asynchronous `apply` has two halves, and asserts that nothing else happens between them. */
 export class Journal implements Machine<string, number> {
@@ -123,10 +116,7 @@ export class Members {
   /** Opens all founders, and resolves to their leader. */
   async openAll(): Promise<string> {
     const all = await Promise.all(Object.keys(this.addresses).map((name) => this.open(name)));
-    return until(
-      "all know the leader",
-      () => all.every((each) => each.leader === all[0]!.leader) && all[0]!.leader,
-    );
+    return until("all know the leader", () => all.every((each) => each.leader === all[0]!.leader) && all[0]!.leader);
   }
 
   lines(name: string): Promise<string[]> {

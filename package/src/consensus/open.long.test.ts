@@ -24,8 +24,7 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
     });
     for (const [i, name] of NAMES.entries()) {
       assert.equal(await members.replica(name).execute(name), i + 1);
-      for (const reader of NAMES)
-        assert.deepEqual(await members.lines(reader), NAMES.slice(0, i + 1));
+      for (const reader of NAMES) assert.deepEqual(await members.lines(reader), NAMES.slice(0, i + 1));
     }
     const expected = NAMES.map((command, i) => ({ command, result: i + 1, position: i + 1 }));
     assert.deepEqual(events, [expected, expected, expected]);
@@ -91,26 +90,16 @@ test("with another transport and storage, a member that was away catches up from
   const lines = Array.from({ length: 30 }, (_, i) => `${i}`.repeat(100));
   for (const line of lines) await a.execute(line);
   const again = await start(2);
-  assert.deepEqual(await again.read((machine) => [machine.lines, machine.restores > 0]), [
-    lines,
-    true,
-  ]);
+  assert.deepEqual(await again.read((machine) => [machine.lines, machine.restores > 0]), [lines, true]);
 });
 
 test("a new member gets the state as a snapshot and votes, and a removed one stops", async (t) => {
   const members = new Members(t, "abc", { checkpointBytes: 1000 });
   await members.openAll();
   // Include an empty chunk, and one that is larger than the pieces in which a snapshot is sent.
-  const lines = [
-    "",
-    "é".repeat(400_000),
-    ...Array.from({ length: 30 }, (_, i) => `${i}`.repeat(100)),
-  ];
+  const lines = ["", "é".repeat(400_000), ...Array.from({ length: 30 }, (_, i) => `${i}`.repeat(100))];
   for (const line of lines) await members.replica("a").execute(line);
-  const d = await members.open("d", {
-    members: { ...members.addresses, d: members.addressOf("d") },
-    founders: NAMES,
-  });
+  const d = await members.open("d", { members: { ...members.addresses, d: members.addressOf("d") }, founders: NAMES });
   const [restored, changes] = [[] as unknown[], [] as string[]];
   d.on("restored", (event) => restored.push(event));
   members.replica("b").on("members", (all) =>
@@ -168,8 +157,7 @@ class Huge extends Journal {
   }
 
   override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const chunk of chunks)
-      this.restoredBytes += Number(CHUNK.equals(this.measured(chunk))) * chunk.length;
+    for await (const chunk of chunks) this.restoredBytes += Number(CHUNK.equals(this.measured(chunk))) * chunk.length;
   }
 
   private measured(chunk: Uint8Array): Uint8Array {

@@ -35,10 +35,7 @@ test("an asynchronous apply is awaited one command at a time, and no read sees h
     replica.read(() => assert.fail("of the query")),
     /of the query/,
   );
-  await assert.rejects(replica.execute("x".repeat(17 << 20)), {
-    code: "refused",
-    outcome: "never",
-  });
+  await assert.rejects(replica.execute("x".repeat(17 << 20)), { code: "refused", outcome: "never" });
 });
 
 test("a refusal rejects only its own command", async (t) => {
@@ -53,11 +50,7 @@ test("any other error of apply stops the member, which gets the command again af
   const members = new Members(t, "a");
   const replica = await members.open("a");
   members.machine("a").gate = () => Promise.reject(new Error("disk full"));
-  await assert.rejects(replica.execute("x"), {
-    code: "closed",
-    outcome: "unknown",
-    message: /command 1: disk full/,
-  });
+  await assert.rejects(replica.execute("x"), { code: "closed", outcome: "unknown", message: /command 1: disk full/ });
   await assert.rejects(replica.execute("y"), { code: "closed", outcome: "never" });
   assert.match((await until(() => members.failures.get("a"))).message, /disk full/);
   await members.open("a");
@@ -67,12 +60,7 @@ test("any other error of apply stops the member, which gets the command again af
 test("errors of listeners, and a failure without onFatal, are printed instead of thrown", async (t) => {
   const printed = t.mock.method(console, "error", () => {});
   const machine = new Journal();
-  const replica = await open({
-    name: "a",
-    members: { a: "127.0.0.1:0" },
-    dataDir: temporaryDirectory(t),
-    machine,
-  });
+  const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir: temporaryDirectory(t), machine });
   atEnd(t, () => replica.close());
   replica.on("applied", () => assert.fail("thrown"));
   replica.on("applied", async () => assert.fail("rejected"));
@@ -89,9 +77,7 @@ for (const kept of [0, 3, 40]) {
     const lines = Array.from({ length: 40 }, (_, i) => `line ${i}`);
     for (const line of lines) await replica.execute(line);
     const hasCheckpoint = () =>
-      fs
-        .readdirSync(members.dataDir("a"), { recursive: true })
-        .some((file) => String(file).endsWith(".ckpt"));
+      fs.readdirSync(members.dataDir("a"), { recursive: true }).some((file) => String(file).endsWith(".ckpt"));
     await until(hasCheckpoint);
     await replica.close();
     const machine = new StoredJournal(lines.slice(0, kept));
@@ -106,10 +92,7 @@ for (const kept of [0, 3, 40]) {
 for (const call of ["execute", "read"]) {
   test(`the data of another cluster's machine is noticed at the first ${call}`, async (t) => {
     const replica = await new Members(t, "a").open("a", { machine: new StoredJournal(["old"]) });
-    await assert.rejects(
-      call === "read" ? replica.read(() => 1) : replica.execute("x"),
-      /belongs to another cluster/,
-    );
+    await assert.rejects(call === "read" ? replica.read(() => 1) : replica.execute("x"), /belongs to another cluster/);
   });
 }
 
@@ -127,11 +110,7 @@ for (const hasIsolatedSnapshots of [false, true]) {
     await replica.execute("x".repeat(2000));
     await begun.opened;
     if (hasIsolatedSnapshots) await replica.execute("y");
-    else
-      await assert.rejects(replica.execute("y", { timeoutMs: 200 }), {
-        code: "unavailable",
-        outcome: "unknown",
-      });
+    else await assert.rejects(replica.execute("y", { timeoutMs: 200 }), { code: "unavailable", outcome: "unknown" });
     end.open();
   });
 }
@@ -141,9 +120,7 @@ test("close waits for the running apply, and rejects the waiting calls", async (
   const replica = await members.open("a");
   const machine = members.machine("a");
   machine.gate = () => end.opened;
-  const calls = ["x", "y"].map((line) =>
-    assert.rejects(replica.execute(line), { code: "closed", outcome: "unknown" }),
-  );
+  const calls = ["x", "y"].map((line) => assert.rejects(replica.execute(line), { code: "closed", outcome: "unknown" }));
   await until(() => machine.isApplying);
   const closed = replica.close().then(() => [...machine.lines]);
   await Promise.all(calls);
@@ -158,12 +135,7 @@ test("a codec carries commands that JSON does not", async (t) => {
     restore() {},
     codec: { encode: v8.serialize, decode: v8.deserialize },
   };
-  const replica = await open({
-    name: "a",
-    members: { a: "127.0.0.1:0" },
-    dataDir: temporaryDirectory(t),
-    machine,
-  });
+  const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir: temporaryDirectory(t), machine });
   atEnd(t, () => replica.close());
   assert.equal((await replica.execute(new Date(5))) satisfies number, 5);
 });
@@ -173,10 +145,7 @@ test("wrong options are named, and a start that fails releases the directory", a
   for (const [settings, message] of [
     [{ protocol: "viewstamped" }, /protocol is viewstamped/],
     [{ machine: { apply() {} } }, /machine\.snapshot must be a function/],
-    [
-      { machine: Object.assign(new Journal(), { position: () => null }) },
-      /position\(\) returned null/,
-    ],
+    [{ machine: Object.assign(new Journal(), { position: () => null }) }, /position\(\) returned null/],
     [{ electionMs: 0 }, /electionMs is 0/],
     [{ electionMs: "500" }, /electionMs is "500"/],
     [{ machine: Object.assign(new Journal(), { codec: JSON }) }, /codec must have the functions/],
@@ -202,10 +171,7 @@ test("a call with wrong arguments is rejected, and has no effect", async (t) => 
   );
   assert.throws(() => replica.on("applied", undefined as never), /must be a function/);
   for (const address of [undefined, "127.0.0.1", "http://127.0.0.1:7000"])
-    await assert.rejects(
-      replica.addMember("b", address),
-      /address of b must have the form host:port/,
-    );
+    await assert.rejects(replica.addMember("b", address), /address of b must have the form host:port/);
   assert.equal(await replica.execute("y"), 1);
   assert.deepEqual(replica.members, [{ name: "a", isVoter: true }]);
 });

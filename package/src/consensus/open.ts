@@ -1,12 +1,6 @@
 /** Runs one member of a replicated state machine inside the application. */
 
-import {
-  type EngineName,
-  isEngineName,
-  LEADER_TIMES,
-  REPLICA_DEFAULTS,
-  type ReplicaConfig,
-} from "@quorate/consensus";
+import { type EngineName, isEngineName, LEADER_TIMES, REPLICA_DEFAULTS, type ReplicaConfig } from "@quorate/consensus";
 import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
 import { parseAddress } from "@quorate/net/address";
 
@@ -72,19 +66,9 @@ const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
  * await replica.execute("hello"); // 1
  * await replica.close();
  */
-export async function open<M extends SomeMachine>(
-  options: OpenOptions<M>,
-): Promise<RunningReplica<M>> {
+export async function open<M extends SomeMachine>(options: OpenOptions<M>): Promise<RunningReplica<M>> {
   checkOptions(options);
-  const {
-    machine,
-    protocol = "raft",
-    timeoutMs,
-    electionMs,
-    checkpointBytes,
-    onFatal,
-    ...hostOptions
-  } = options;
+  const { machine, protocol = "raft", timeoutMs, electionMs, checkpointBytes, onFatal, ...hostOptions } = options;
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
   // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
   await applier.drained();
@@ -95,14 +79,8 @@ export async function open<M extends SomeMachine>(
     name: "machine",
     machine: applier,
     engine: protocol,
-    log:
-      electionMs === undefined
-        ? LEADER_TIMES
-        : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
-    replica: {
-      ...APPLIER_SETTINGS,
-      ...(checkpointBytes !== undefined && logLimits(checkpointBytes)),
-    },
+    log: electionMs === undefined ? LEADER_TIMES : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
+    replica: { ...APPLIER_SETTINGS, ...(checkpointBytes !== undefined && logLimits(checkpointBytes)) },
   });
   let isOpen = false;
   const replica: RunningReplica<M> = new RunningReplica({
@@ -131,12 +109,10 @@ function checkOptions(options: OpenOptions<SomeMachine>): void {
   // Reject unknown options, because a misspelled `founders`, for example, would found a second cluster.
   checkOptionNames(options, OPTIONS);
   const { protocol = "raft", electionMs, checkpointBytes, onFatal } = options;
-  if (!isEngineName(protocol))
-    throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
+  if (!isEngineName(protocol)) throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
   checkWholeNumber("electionMs", electionMs, 5);
   checkWholeNumber("checkpointBytes", checkpointBytes, 1);
-  if (onFatal !== undefined && typeof onFatal !== "function")
-    throw new TypeError("onFatal must be a function");
+  if (onFatal !== undefined && typeof onFatal !== "function") throw new TypeError("onFatal must be a function");
 }
 
 function checkWholeNumber(name: string, value: number | undefined, least: number): void {
@@ -154,13 +130,9 @@ function checkAddress(options: HostOptions, name: string, address: string | unde
   // Only a transport of the application knows what its addresses look like.
   if (options.transport !== undefined) return;
   const isReachable =
-    address === undefined
-      ? Object.hasOwn(options.members, name)
-      : parseAddress(address) !== undefined;
+    address === undefined ? Object.hasOwn(options.members, name) : parseAddress(address) !== undefined;
   if (isReachable) return;
-  throw new TypeError(
-    `the address of ${name} must have the form host:port for TCP, but is ${JSON.stringify(address)}`,
-  );
+  throw new TypeError(`the address of ${name} must have the form host:port for TCP, but is ${JSON.stringify(address)}`);
 }
 
 /**

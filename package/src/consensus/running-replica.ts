@@ -47,11 +47,7 @@ export interface MemberInfo {
 /** The events of a replica, with the value that their listeners get. */
 export interface ReplicaEvents<M extends SomeMachine> {
   /** This member has applied a command, whichever member submitted it. A refused command causes no event. */
-  applied: {
-    readonly command: CommandOf<M>;
-    readonly result: ResultOf<M>;
-    readonly position: number;
-  };
+  applied: { readonly command: CommandOf<M>; readonly result: ResultOf<M>; readonly position: number };
   /** A snapshot has replaced this member's state. The commands in it cause no `applied` events. */
   restored: { readonly position: number };
   /** The leader has changed. The value is undefined while this member knows none. */
@@ -88,12 +84,7 @@ export class RunningReplica<M extends SomeMachine> {
   private readonly calls: Calls;
   private readonly listeners: {
     readonly [Name in keyof ReplicaEvents<M>]: Set<(value: ReplicaEvents<M>[Name]) => unknown>;
-  } = {
-    applied: new Set(),
-    restored: new Set(),
-    leader: new Set(),
-    members: new Set(),
-  };
+  } = { applied: new Set(), restored: new Set(), leader: new Set(), members: new Set() };
   /**
    * The values that we reported in the last `leader` and `members` events. The log sometimes signals a change although
    * these are still the same, so we compare before emitting an event.
@@ -220,9 +211,7 @@ export class RunningReplica<M extends SomeMachine> {
     listener: (value: ReplicaEvents<M>[Name]) => unknown,
   ): () => void {
     if (!Object.hasOwn(this.listeners, event)) {
-      throw new TypeError(
-        `${event} is not an event; the events are: ${Object.keys(this.listeners).join(", ")}`,
-      );
+      throw new TypeError(`${event} is not an event; the events are: ${Object.keys(this.listeners).join(", ")}`);
     }
     if (typeof listener !== "function") throw new TypeError("the listener must be a function");
     this.listeners[event].add(listener);
@@ -241,9 +230,7 @@ export class RunningReplica<M extends SomeMachine> {
   async addMember(name: string, address?: string, options?: CallOptions): Promise<void> {
     const change = { type: "add", node: checkedName(name), as: "voter", address } as const;
     this.parts.checkAddress?.(name, address);
-    await this.administer(options, (timeoutMs) =>
-      this.parts.group.reconfigure([change], { timeoutMs }),
-    );
+    await this.administer(options, (timeoutMs) => this.parts.group.reconfigure([change], { timeoutMs }));
   }
 
   /**
@@ -255,9 +242,7 @@ export class RunningReplica<M extends SomeMachine> {
    */
   async removeMember(name: string, options?: CallOptions): Promise<void> {
     const change = { type: "remove", node: checkedName(name) } as const;
-    await this.administer(options, (timeoutMs) =>
-      this.parts.group.reconfigure([change], { timeoutMs }),
-    );
+    await this.administer(options, (timeoutMs) => this.parts.group.reconfigure([change], { timeoutMs }));
   }
 
   /**
@@ -319,26 +304,18 @@ export class RunningReplica<M extends SomeMachine> {
   private closedError(outcome: QuorateError["outcome"]): QuorateError {
     const { failure: cause } = this;
     if (cause === undefined) return new QuorateError("closed", "the replica is closed", outcome);
-    return new QuorateError("closed", `this member has stopped: ${cause.message}`, outcome, {
-      cause,
-    });
+    return new QuorateError("closed", `this member has stopped: ${cause.message}`, outcome, { cause });
   }
 
   private onRejected(call: Call, response: ReplicaResponse<number>): void {
     const reason = response.type === "rejected" ? response.reason : response.type;
     const outcome = response.type === "rejected" && response.definite ? "never" : call.outcome;
     if (reason === "tooLarge")
-      return call.reject(
-        new QuorateError("refused", "the command is larger than 16 MiB: split it"),
-      );
+      return call.reject(new QuorateError("refused", "the command is larger than 16 MiB: split it"));
     if (reason === "overloaded") return call.reject(overloaded());
     // Wait for a microtask, because a failing host first rejects all requests and only then reports the cause.
     queueMicrotask(() => {
-      const error = new QuorateError(
-        "unavailable",
-        `this member cannot serve the call (${reason})`,
-        outcome,
-      );
+      const error = new QuorateError("unavailable", `this member cannot serve the call (${reason})`, outcome);
       call.reject(this.closing === undefined ? error : this.closedError(outcome));
     });
   }
@@ -351,8 +328,7 @@ export class RunningReplica<M extends SomeMachine> {
     options: CallOptions | undefined,
     request: (timeoutMs: number) => Promise<T>,
   ): Promise<T> {
-    const deadlineMs =
-      performance.now() + Math.min(checkedTimeout(this.timeoutOf(options)), MAX_TIMER_MS);
+    const deadlineMs = performance.now() + Math.min(checkedTimeout(this.timeoutOf(options)), MAX_TIMER_MS);
     for (;;) {
       if (this.closing !== undefined) throw this.closedError("never");
       try {
@@ -372,8 +348,7 @@ export class RunningReplica<M extends SomeMachine> {
   private onOutput(output: ReplicaOutput): void {
     // Listeners run after the replica's step, so that they see its complete effect and may call the replica.
     if (output.type === "role") queueMicrotask(() => this.noteLeader());
-    else if (output.type === "configuration" && output.committed)
-      queueMicrotask(() => this.noteMembers());
+    else if (output.type === "configuration" && output.committed) queueMicrotask(() => this.noteMembers());
   }
 
   private noteLeader(): void {
@@ -390,21 +365,13 @@ export class RunningReplica<M extends SomeMachine> {
     this.emit("members", members);
   }
 
-  private emit<Name extends keyof ReplicaEvents<M>>(
-    event: Name,
-    value: ReplicaEvents<M>[Name],
-  ): void {
-    for (const listener of this.listeners[event])
-      guarded(`a listener for ${event}`, listener, value);
+  private emit<Name extends keyof ReplicaEvents<M>>(event: Name, value: ReplicaEvents<M>[Name]): void {
+    for (const listener of this.listeners[event]) guarded(`a listener for ${event}`, listener, value);
   }
 }
 
 /** Calls one of the application's callbacks, and catches its errors because no caller is waiting for them. @internal */
-export function guarded<Value>(
-  what: string,
-  callback: (value: Value) => unknown,
-  value: Value,
-): void {
+export function guarded<Value>(what: string, callback: (value: Value) => unknown, value: Value): void {
   const print = (error: unknown): void => console.error(`quorate: ${what} has failed:`, error);
   try {
     const result = callback(value);
@@ -415,8 +382,7 @@ export function guarded<Value>(
 }
 
 function overloaded(): QuorateError {
-  const reason =
-    "too many calls are waiting on this member: await earlier ones before you make more";
+  const reason = "too many calls are waiting on this member: await earlier ones before you make more";
   return new QuorateError("unavailable", reason);
 }
 

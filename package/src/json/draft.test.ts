@@ -55,9 +55,7 @@ function restore(pieces: readonly Uint8Array[]): Container {
 for (const size of [0, 1100]) {
   test(`drafts of about ${size} items behave like plain values, and their edits and snapshots lead to the same value`, () => {
     const random = new Random(size);
-    const byKey = Object.fromEntries(
-      itemsUpTo(size / 10).map(({ n }) => [`k${(n * 7) % 110}`, [n]]),
-    );
+    const byKey = Object.fromEntries(itemsUpTo(size / 10).map(({ n }) => [`k${(n * 7) % 110}`, [n]]));
     const plain: State = { list: itemsUpTo(size), byKey };
     let state = stored(plain);
     for (let round = 0; round < (size === 0 ? 600 : 100); round++) {
@@ -65,9 +63,7 @@ for (const size of [0, 1100]) {
       const draft = createDraft(state);
       for (let steps = 1 + random.below(6); steps > 0; steps--) {
         const [step, n] = [STEPS[random.below(STEPS.length)]!, random.below(size + 20)];
-        const key = ["length", `${n % 30}`, `k${n % 200}`, `k${random.below(60)}`][
-          random.below(4)
-        ]!;
+        const key = ["length", `${n % 30}`, `k${n % 200}`, `k${random.below(60)}`][random.below(4)]!;
         assert.deepEqual(jsonCopy(step(draft.view as State, n, key), []), step(plain, n, key));
       }
       state = applyEdits(state, JSON.parse(JSON.stringify(draft.edits())) as Edit[]);

@@ -161,8 +161,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     let [index, nextStored] = [0, 0];
     for (const { firstId, count } of this.runs) {
       if (firstId > items.length) {
-        for (let at = 0; at < count; at++)
-          addSplice(all, path, index + at, 0, [values.get(firstId + at)]);
+        for (let at = 0; at < count; at++) addSplice(all, path, index + at, 0, [values.get(firstId + at)]);
       } else {
         addSplice(all, path, index, firstId - nextStored, []);
         nextStored = firstId + count;
@@ -191,8 +190,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
 
   set(_target: object, key: string | symbol, value: unknown): boolean {
     const index = indexOf(key === "length" ? String(value) : key);
-    if (index === Infinity)
-      throw new TypeError(`JSON does not preserve this ${String(key)} of an array`);
+    if (index === Infinity) throw new TypeError(`JSON does not preserve this ${String(key)} of an array`);
     const length = key === "length" ? index : Math.max(this.length, index + 1);
     if (length < this.length) this.replace(length, this.length - length, 0);
     else if (length > this.length) this.replace(this.length, 0, length - this.length);
@@ -254,9 +252,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
 
   private element(index: number): unknown {
     const id = this.idAt(index);
-    return this.values.has(id)
-      ? this.values.get(id)
-      : viewOf(itemAt(this.items, id), this.values, id);
+    return this.values.has(id) ? this.values.get(id) : viewOf(itemAt(this.items, id), this.values, id);
   }
 
   private idAt(index: number): number {

@@ -31,12 +31,7 @@ export function itemAt<T>(sequence: Sequence<T>, index: number): T | undefined {
 }
 
 /** Appends the items from `start` up to but not including `end` to `items`, and returns that array. */
-export function slice<T>(
-  sequence: Sequence<T>,
-  start: number = 0,
-  end: number = Infinity,
-  items: T[] = [],
-): T[] {
+export function slice<T>(sequence: Sequence<T>, start: number = 0, end: number = Infinity, items: T[] = []): T[] {
   if (isLeaf(sequence)) {
     items.push(...sequence.slice(Math.max(0, start), end));
     return items;
@@ -62,12 +57,7 @@ export function search<T>(sequence: Sequence<T>, isBefore: (item: T) => boolean)
  * Returns a new sequence in which `inserted` replaces `removed` items, beginning at `start`. The removed items must
  * exist.
  */
-export function splice<T>(
-  sequence: Sequence<T>,
-  start: number,
-  removed: number,
-  inserted: readonly T[],
-): Sequence<T> {
+export function splice<T>(sequence: Sequence<T>, start: number, removed: number, inserted: readonly T[]): Sequence<T> {
   let nodes = edit(sequence, start, start + removed, inserted);
   while (nodes.length > 1) nodes = divide(nodes).map(branchOf);
   let root = nodes[0] ?? [];
@@ -76,14 +66,8 @@ export function splice<T>(
 }
 
 /** The nodes of the same height that replace `node`: none if it has become empty, and several if it has overflowed. */
-function edit<T>(
-  node: Sequence<T>,
-  start: number,
-  end: number,
-  inserted: readonly T[],
-): readonly Sequence<T>[] {
-  if (isLeaf(node))
-    return divide(node.slice(0, Math.max(0, start)).concat(inserted, node.slice(end)));
+function edit<T>(node: Sequence<T>, start: number, end: number, inserted: readonly T[]): readonly Sequence<T>[] {
+  if (isLeaf(node)) return divide(node.slice(0, Math.max(0, start)).concat(inserted, node.slice(end)));
   const children: Sequence<T>[] = [];
   let offset = 0;
   for (const child of node.children) {

@@ -43,8 +43,7 @@ const VALUE_BYTES = 24;
 
 export class JsonSource implements SnapshotSource {
   /** The containers that are open, outermost first, each with the index of its next item or entry. */
-  private open: { readonly isArray: boolean; readonly items: Sequence<unknown>; next: number }[] =
-    [];
+  private open: { readonly isArray: boolean; readonly items: Sequence<unknown>; next: number }[] = [];
   /** The bytes that are encoded but not returned yet. */
   private rest: Uint8Array;
 
@@ -78,8 +77,7 @@ export class JsonSource implements SnapshotSource {
       bytes += key.length + sizeOf(value, PIECE_BYTES);
       if (bytes > PIECE_BYTES && items.length > 0) break;
       current.next++;
-      if (bytes > PIECE_BYTES && isContainer(value))
-        return this.enter(value, current.isArray ? [] : [key, order]);
+      if (bytes > PIECE_BYTES && isContainer(value)) return this.enter(value, current.isArray ? [] : [key, order]);
       items.push(item);
     }
     if (items.length > 0) return ["items", items];
@@ -98,8 +96,7 @@ export class JsonSink implements SnapshotSink {
   /** The stored value, once its last row was written. */
   value: Container | undefined;
   /** The containers that are open, outermost first. */
-  private readonly open: { readonly row: Opening; items: Sequence<unknown>; nextOrder: number }[] =
-    [];
+  private readonly open: { readonly row: Opening; items: Sequence<unknown>; nextOrder: number }[] = [];
   /** The beginning of a line whose end is in a later piece. */
   private line: Uint8Array[] = [];
 
@@ -126,9 +123,7 @@ export class JsonSink implements SnapshotSink {
     const [type, key, order] = closed.row;
     // The items of an object are its entries.
     const value =
-      type === "array"
-        ? arrayOf(closed.items)
-        : objectOf(closed.items as Sequence<Entry>, closed.nextOrder);
+      type === "array" ? arrayOf(closed.items) : objectOf(closed.items as Sequence<Entry>, closed.nextOrder);
     if (this.open.length === 0) this.value = value;
     else this.append([key === undefined ? value : [key, order, value]]);
   }
@@ -138,8 +133,7 @@ export class JsonSink implements SnapshotSink {
     demand(current !== undefined, "the snapshot has items outside a container");
     current.items = splice(current.items, current.items.length, 0, items);
     if (current.row[0] === "array") return;
-    for (const entry of items)
-      current.nextOrder = Math.max(current.nextOrder, (entry as Entry)[1] + 1);
+    for (const entry of items) current.nextOrder = Math.max(current.nextOrder, (entry as Entry)[1] + 1);
   }
 }
 
@@ -154,8 +148,7 @@ function sizeOf(value: unknown, limit: number): number {
   if (limit < 0) return Infinity;
   let bytes = VALUE_BYTES;
   if (isArray(value)) for (const item of value) bytes += sizeOf(item, limit - bytes);
-  else
-    for (const key of Object.keys(value)) bytes += key.length + sizeOf(value[key], limit - bytes);
+  else for (const key of Object.keys(value)) bytes += key.length + sizeOf(value[key], limit - bytes);
   return bytes;
 }
 
@@ -178,8 +171,7 @@ function parseRow(parts: readonly Uint8Array[]): Row {
     throw new MalformedInput("a snapshot that is not JSON");
   }
   const isRow =
-    Array.isArray(row) &&
-    (row[0] === "items" ? Array.isArray(row[1]) : /^(array|object|end)$/.test(String(row[0])));
+    Array.isArray(row) && (row[0] === "items" ? Array.isArray(row[1]) : /^(array|object|end)$/.test(String(row[0])));
   demand(isRow, "the snapshot contains something other than rows");
   // We do not validate the row's contents, because checksums have protected them.
   return row as Row;

@@ -97,10 +97,7 @@ export class Caller {
     const { id, commands, deadlineMs, resendMs } = current;
     const after = this.links.receipt()?.id ?? "";
     clearTimeout(this.timer);
-    this.timer = setTimeout(
-      () => this.onTimer(current),
-      Math.min(resendMs, deadlineMs - performance.now()),
-    );
+    this.timer = setTimeout(() => this.onTimer(current), Math.min(resendMs, deadlineMs - performance.now()));
     if (this.links.send({ id, after, commands })) current.after = after;
   }
 
@@ -119,8 +116,7 @@ export class Caller {
       // Each request names our current receipt (the record of our last executed request), and runs only if that is
       // still current. It no longer is, because an older request took effect or this instance caught up. So send the
       // request again with the new receipt's id.
-      if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? ""))
-        this.resend();
+      if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? "")) this.resend();
       return;
     }
     const nowMs = performance.now();
@@ -147,10 +143,8 @@ export class Caller {
   private onTimer(current: Current): void {
     current.resendMs *= 2;
     if (performance.now() < current.deadlineMs) return this.resend();
-    const reason =
-      current.after === undefined ? "no leader was elected" : "no majority has stored the command";
-    if (!this.settle(current))
-      this.giveUp(current, "unavailable", `${reason} within ${TIMEOUT_MS} ms`);
+    const reason = current.after === undefined ? "no leader was elected" : "no majority has stored the command";
+    if (!this.settle(current)) this.giveUp(current, "unavailable", `${reason} within ${TIMEOUT_MS} ms`);
     this.wake();
   }
 
@@ -177,8 +171,7 @@ export class Caller {
    */
   private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
     const outcome = after === undefined ? "never" : "unknown";
-    for (const { reject } of this.end(commands.length))
-      reject(new QuorateError(code, reason, outcome));
+    for (const { reject } of this.end(commands.length)) reject(new QuorateError(code, reason, outcome));
   }
 
   /** Ends the current request, and removes its first `count` calls. */

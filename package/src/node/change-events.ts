@@ -90,13 +90,6 @@ export class ChangeListeners {
 function changeOf(edit: Edit): StateChange {
   const path = edit[1].slice(1);
   if (edit[0] === "delete") return { type: "delete", path: [...path, edit[2]] };
-  if (edit[0] === "set")
-    return { type: "set", path: [...path, edit[2]], value: jsonCopy(edit[3], []) };
-  return {
-    type: "splice",
-    path,
-    start: edit[2],
-    removed: edit[3],
-    inserted: jsonCopy(edit[4], []),
-  };
+  if (edit[0] === "set") return { type: "set", path: [...path, edit[2]], value: jsonCopy(edit[3], []) };
+  return { type: "splice", path, start: edit[2], removed: edit[3], inserted: jsonCopy(edit[4], []) };
 }

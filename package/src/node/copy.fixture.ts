@@ -17,10 +17,7 @@ const node = new Node({
   cluster: members,
   flags: { host, httpPort: 0, etcdPort: 0, logLevel: "fatal" },
 });
-const tickets = node.replicate("tickets", {
-  initial: { last: 0 },
-  apply: (state) => (state.last += Number(step)),
-});
+const tickets = node.replicate("tickets", { initial: { last: 0 }, apply: (state) => (state.last += Number(step)) });
 await node.start();
 for (;;) {
   console.log(await tickets.execute({}));

@@ -64,17 +64,13 @@ test("documents are served at a path of the application's server, with its hooks
   assert.throws(() => documents.accept({} as never, {} as never), /WebSocket of the ws package/);
   await assert.rejects(documents.revoke({ user: "ann", document: "letter" } as never), /not both/);
   await assert.rejects(documents.revoke({ name: "letter" } as never), /non-empty string/);
-  assert.deepEqual(await documents.users("letter"), [
-    { user: "ann", access: "write", connections: 1 },
-  ]);
+  assert.deepEqual(await documents.users("letter"), [{ user: "ann", access: "write", connections: 1 }]);
 
   users.clear();
   await documents.revoke("ann");
   await until(() => letter.status === "refused");
 
-  const other = get(`${url}/documents2`, {
-    headers: { connection: "upgrade", upgrade: "websocket" },
-  });
+  const other = get(`${url}/documents2`, { headers: { connection: "upgrade", upgrade: "websocket" } });
   const [response] = (await once(other, "response")) as [IncomingMessage];
   assert.equal(response.resume().statusCode, 404);
 });
@@ -85,8 +81,5 @@ test("a misspelled or doubled hook is an error", async () => {
   await assert.rejects(Documents.start(misspelled), /onAuthenticate is not an option/);
   const flags = { documentsLoadUrl: "http://127.0.0.1:1/" };
   await assert.rejects(Documents.start({ dataDir, flags }), /needs --documents-hook-key-file/);
-  await assert.rejects(
-    Documents.start({ dataDir, flags, load: () => null }),
-    /already provides that hook/,
-  );
+  await assert.rejects(Documents.start({ dataDir, flags, load: () => null }), /already provides that hook/);
 });

@@ -6,20 +6,14 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 
 import { DocumentContent } from "@quorate/documents/client";
 import type { Hooks } from "@quorate/documents/hooks";
-import type {
-  Answer,
-  DocumentServer,
-  DocumentUser,
-  UndeliveredChange,
-} from "@quorate/documents/server";
+import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 
 import { QuorateError } from "../index.ts";
 import { Embedded, type NodeOptions } from "./embedded.ts";
 import { type Scratch, scratchFor } from "./scratch.ts";
 import { interceptUpgrades } from "./upgrades.ts";
 
-export interface DocumentsOptions
-  extends Hooks, Omit<NodeOptions, "name" | "services" | "dataDir"> {
+export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services" | "dataDir"> {
   /**
    * Directory for this node's data, on a disk that lasts. Without it, your database is the only storage: the `load` and
    * `change` hooks are required, and a crash loses the edits that `change` has not stored yet.
@@ -63,18 +57,9 @@ export class Documents {
     }
   }
 
-  private constructor(
-    { name = "n1", dataDir = "", ...options }: DocumentsOptions,
-    scratch: Scratch | undefined,
-  ) {
+  private constructor({ name = "n1", dataDir = "", ...options }: DocumentsOptions, scratch: Scratch | undefined) {
     this.scratch = scratch;
-    this.node = new Embedded({
-      ...options,
-      dataDir,
-      ...scratch?.options,
-      name,
-      services: ["documents"],
-    });
+    this.node = new Embedded({ ...options, dataDir, ...scratch?.options, name, services: ["documents"] });
   }
 
   /**
@@ -83,16 +68,12 @@ export class Documents {
    * @example
    * documents.mount(app.listen(3000));
    */
-  mount(
-    server: Pick<Server, "on" | "off" | "emit" | "listeners">,
-    path: string = "/documents",
-  ): void {
+  mount(server: Pick<Server, "on" | "off" | "emit" | "listeners">, path: string = "/documents"): void {
     // Reject an Express or Koa app passed by mistake. It also accepts listeners, but never receives connections.
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
     }
-    if (!path.startsWith("/"))
-      throw new RangeError(`the path must begin with a slash, but is ${path}`);
+    if (!path.startsWith("/")) throw new RangeError(`the path must begin with a slash, but is ${path}`);
     const start = path.replace(/\/+$/, "");
     const unmount = interceptUpgrades(server, (request, socket, head) => {
       const { url = "/" } = request;
@@ -134,8 +115,7 @@ export class Documents {
     const start = path.replace(/\/+$/, "");
     return (request, response) => {
       const { url = "" } = request;
-      if (url.startsWith(`${start}/`))
-        this.server.handle(url.slice(start.length), request, response);
+      if (url.startsWith(`${start}/`)) this.server.handle(url.slice(start.length), request, response);
       else response.writeHead(404).end();
     };
   }
@@ -233,17 +213,12 @@ export class Documents {
       | { readonly user: string; readonly document?: never }
       | { readonly document: string; readonly user?: never },
   ): Promise<void> {
-    const { user, document } =
-      typeof target === "object" ? target : { user: target, document: undefined };
+    const { user, document } = typeof target === "object" ? target : { user: target, document: undefined };
     if ([user, document].every((name) => name !== undefined))
       throw new TypeError("revoke takes a user or a document, but not both");
     checkTexts(document === undefined ? { user } : { document });
     const { administration } = this.server;
-    valueOf(
-      await (document === undefined
-        ? administration.revoke(user)
-        : administration.revokeDocument(document)),
-    );
+    valueOf(await (document === undefined ? administration.revoke(user) : administration.revokeDocument(document)));
   }
 
   /**
@@ -301,9 +276,7 @@ function checkOptions(options: DocumentsOptions): void {
   for (const [name, value] of Object.entries(options)) {
     if (OPTIONS.includes(name)) continue;
     if (!HOOKS.includes(name)) {
-      throw new TypeError(
-        `${name} is not an option; the options are: ${[...OPTIONS, ...HOOKS].join(", ")}`,
-      );
+      throw new TypeError(`${name} is not an option; the options are: ${[...OPTIONS, ...HOOKS].join(", ")}`);
     }
     if (value !== undefined && typeof value !== "function") {
       throw new TypeError(`${name} must be a function`);
@@ -313,8 +286,7 @@ function checkOptions(options: DocumentsOptions): void {
 
 function checkTexts(values: Readonly<Record<string, unknown>>): void {
   for (const [what, value] of Object.entries(values)) {
-    if (typeof value !== "string" || value === "")
-      throw new TypeError(`the ${what} must be a non-empty string`);
+    if (typeof value !== "string" || value === "") throw new TypeError(`the ${what} must be a non-empty string`);
   }
 }
 
@@ -322,9 +294,5 @@ function valueOf<T>(answer: Answer<T>): T {
   if (answer.type === "done") return answer.value;
   if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
   const outcome = answer.type === "unknown" ? "unknown" : "never";
-  throw new QuorateError(
-    "unavailable",
-    "this node cannot reach a majority of the members",
-    outcome,
-  );
+  throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);
 }

@@ -80,8 +80,7 @@ export class Embedded {
   /** @throws RangeError if the node has no such port, or has not started. */
   address(port: string): string {
     const address = this.addresses[port];
-    if (address === undefined)
-      throw new RangeError(`the node has no port ${port}, or has not started`);
+    if (address === undefined) throw new RangeError(`the node has no port ${port}, or has not started`);
     return address;
   }
 

@@ -15,30 +15,26 @@ const flags = { logLevel: "silent" };
 /**
  * The ways to embed a node. Each function starts one without `onFatal`, and returns a function that writes to its log.
  */
-const STARTS: Record<string, (t: TestContext, dataDir: string) => Promise<() => Promise<unknown>>> =
-  {
-    async Node(t, dataDir) {
-      const node = new Node({ name: "n1", dataDir, flags });
-      const counter = node.replicate("counter", {
-        initial: { n: 0 },
-        apply: (state, n: number) => (state.n += n),
-      });
-      await node.start();
-      atEnd(t, () => node.stop());
-      return () => counter.execute(1);
-    },
-    async Documents(t, dataDir) {
-      const documents = await Documents.start({ dataDir, flags });
-      atEnd(t, () => documents.stop());
-      return () => documents.revoke("ann");
-    },
-    async open(t, dataDir) {
-      const machine = { apply: (n: number) => n, snapshot: () => [], restore() {} };
-      const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir, machine });
-      atEnd(t, () => replica.close());
-      return () => replica.execute(1);
-    },
-  };
+const STARTS: Record<string, (t: TestContext, dataDir: string) => Promise<() => Promise<unknown>>> = {
+  async Node(t, dataDir) {
+    const node = new Node({ name: "n1", dataDir, flags });
+    const counter = node.replicate("counter", { initial: { n: 0 }, apply: (state, n: number) => (state.n += n) });
+    await node.start();
+    atEnd(t, () => node.stop());
+    return () => counter.execute(1);
+  },
+  async Documents(t, dataDir) {
+    const documents = await Documents.start({ dataDir, flags });
+    atEnd(t, () => documents.stop());
+    return () => documents.revoke("ann");
+  },
+  async open(t, dataDir) {
+    const machine = { apply: (n: number) => n, snapshot: () => [], restore() {} };
+    const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir, machine });
+    atEnd(t, () => replica.close());
+    return () => replica.execute(1);
+  },
+};
 
 for (const [name, start] of Object.entries(STARTS)) {
   test(`${name} prints the failure of its disk and rejects calls, and the program goes on`, async (t) => {
@@ -47,15 +43,10 @@ for (const [name, start] of Object.entries(STARTS)) {
     const printed = t.mock.method(console, "error", () => {});
     const broken = t.mock.method(fs, "write", (...args: unknown[]) => {
       // The last argument is the callback.
-      setImmediate(
-        args.at(-1) as (error: Error) => void,
-        Object.assign(new Error("broken"), { code: "EIO" }),
-      );
+      setImmediate(args.at(-1) as (error: Error) => void, Object.assign(new Error("broken"), { code: "EIO" }));
     });
     await assert.rejects(write());
-    await until(() =>
-      printed.mock.calls.some(({ arguments: [text] }) => /has stopped/.test(String(text))),
-    );
+    await until(() => printed.mock.calls.some(({ arguments: [text] }) => /has stopped/.test(String(text))));
     broken.mock.restore();
     await assert.rejects(write());
   });

@@ -60,13 +60,7 @@ const messages: Codec<Message> = union<Message>({
     1,
     {
       machine: text,
-      request: struct<Request>({
-        id: text,
-        from: text,
-        after: text,
-        release: text,
-        commands: list(text),
-      }),
+      request: struct<Request>({ id: text, from: text, after: text, release: text, commands: list(text) }),
     },
   ],
   declined: [2, { machine: text, id: text }],

@@ -35,10 +35,7 @@ function clusterFor(t: TestContext) {
 
 test("commands of all instances are applied once while leaders stop, and every instance gets their events", async (t) => {
   const start = clusterFor(t);
-  const journal = {
-    initial: [] as string[],
-    apply: (lines: string[], line: string) => lines.push(line),
-  };
+  const journal = { initial: [] as string[], apply: (lines: string[], line: string) => lines.push(line) };
   const instances = await Promise.all(NAMES.map((name) => start(name, journal)));
   const results = new Map<string, number>();
   const write = async (at: number, round: string): Promise<void> => {
@@ -49,13 +46,7 @@ test("commands of all instances are applied once while leaders stop, and every i
   };
   await Promise.all([0, 1, 2].map((at) => write(at, "first")));
   const first = await instances[0]!.read();
-  const appended = first.map((line, at) => ({
-    type: "splice",
-    path: [],
-    start: at,
-    removed: 0,
-    inserted: [line],
-  }));
+  const appended = first.map((line, at) => ({ type: "splice", path: [], start: at, removed: 0, inserted: [line] }));
   for (const { changes } of instances) {
     await until(() => changes.length === 90);
     assert.deepEqual(changes, [{ type: "reset" }, ...appended.slice(1)]);

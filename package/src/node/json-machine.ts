@@ -100,9 +100,7 @@ export class JsonMachine implements Machine<string, boolean> {
 
   snapshot(): Iterable<Uint8Array> {
     const { id, root, receipts } = this.head;
-    return piecesOf(
-      new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) } satisfies Snapshot),
-    );
+    return piecesOf(new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) } satisfies Snapshot));
   }
 
   async restore(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {

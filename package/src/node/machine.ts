@@ -46,29 +46,17 @@ export interface Machine<State, Command, Result> {
  */
 export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
 
-const PROPERTIES: Record<keyof CheckedMachine, true> = {
-  initial: true,
-  apply: true,
-  version: true,
-  migrate: true,
-};
+const PROPERTIES: Record<keyof CheckedMachine, true> = { initial: true, apply: true, version: true, migrate: true };
 
 /**
  * Validates a machine and fills in its defaults.
  * @throws TypeError that names the invalid property.
  */
-export function checkedMachine<State, Command, Result>(
-  machine: Machine<State, Command, Result>,
-): CheckedMachine {
+export function checkedMachine<State, Command, Result>(machine: Machine<State, Command, Result>): CheckedMachine {
   // If a misspelled `migrate` were ignored, the old state would be stored under the new version for good.
   checkOptionNames(machine, PROPERTIES);
   // The cast is safe because the functions only receive states and commands of this same machine.
-  const {
-    initial,
-    apply,
-    version = 1,
-    migrate = (state) => state,
-  } = machine as Machine<unknown, unknown, unknown>;
+  const { initial, apply, version = 1, migrate = (state) => state } = machine as Machine<unknown, unknown, unknown>;
   for (const [name, given] of Object.entries({ apply, migrate })) {
     if (typeof given !== "function" || types.isAsyncFunction(given)) {
       throw new TypeError(`${name} must be a synchronous function`);
@@ -103,11 +91,7 @@ export function upgraded(root: Root, machine: CheckedMachine): unknown {
  * A copy of a stored state in the machine's format, or of the part that `select` chooses.
  * @throws QuorateError `refused` if the state is too new, or if `migrate` or `select` fails
  */
-export function readState(
-  machine: CheckedMachine,
-  root: Root,
-  select?: (state: unknown) => unknown,
-): unknown {
+export function readState(machine: CheckedMachine, root: Root, select?: (state: unknown) => unknown): unknown {
   // If neither `select` nor `migrate` has to run, copy the state directly. Copying it through a change-recording proxy
   // is slower.
   if (select === undefined && root.version === machine.version) return toJson(root.state);

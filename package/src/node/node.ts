@@ -90,17 +90,14 @@ export class Node {
   ): Replicated<State, Command, Result> {
     const checked = checkedMachine(machine);
     const id = idOf(name);
-    if (this.node.started !== undefined)
-      throw new RangeError("replicate must be called before start");
-    if (this.machines.has(id))
-      throw new RangeError(`${name} collides with another machine: choose another name`);
+    if (this.node.started !== undefined) throw new RangeError("replicate must be called before start");
+    if (this.machines.has(id)) throw new RangeError(`${name} collides with another machine: choose another name`);
     const { name: self, dataDir } = this.node.settings;
     const listeners = new ChangeListeners(checked);
     this.machines.set(id, { id, name, self, dataDir, machine: checked, listeners });
     const replicated: Replicated<unknown, unknown, unknown> = {
       execute: (command) => this.running.get(name)?.caller.execute(command) ?? notStarted(),
-      read: (select?: (state: unknown) => unknown) =>
-        this.running.get(name)?.read(select) ?? notStarted(),
+      read: (select?: (state: unknown) => unknown) => this.running.get(name)?.read(select) ?? notStarted(),
       on: (event: string, listener) => {
         if (event !== "change" || typeof listener !== "function") {
           throw new TypeError('on needs the event "change" and a function');
@@ -121,9 +118,7 @@ export class Node {
    */
   async start(): Promise<void> {
     const beforeStart = (node: RunningNode, onError: (error: unknown) => void): void => {
-      const send = hostForwarding(node, onError, (message) =>
-        this.running.get(message.machine)?.onMessage(message),
-      );
+      const send = hostForwarding(node, onError, (message) => this.running.get(message.machine)?.onMessage(message));
       for (const options of this.machines.values()) {
         this.running.set(options.name, new Replication(node, send, onError, options));
       }

@@ -13,11 +13,7 @@ import { checkedMachine, upgraded } from "./machine.ts";
 const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));
 
-async function start<State, Command, Result>(
-  t: TestContext,
-  data: string,
-  machine: Machine<State, Command, Result>,
-) {
+async function start<State, Command, Result>(t: TestContext, data: string, machine: Machine<State, Command, Result>) {
   const node = new Node({ name: "n1", dataDir: path.join(directory, data) });
   t.after(() => node.stop());
   const replicated = node.replicate("machine", machine);
@@ -59,10 +55,7 @@ test("a command that fails, or makes what JSON does not preserve, is refused and
 test("a machine that cannot work is rejected at once", async (t) => {
   const { node } = await start(t, "invalid", adding(1));
   const apply = async () => await Promise.resolve();
-  assert.throws(
-    () => node.replicate("a", { initial: {}, apply }),
-    /TypeError: apply must be a sync/,
-  );
+  assert.throws(() => node.replicate("a", { initial: {}, apply }), /TypeError: apply must be a sync/);
   assert.throws(() => node.replicate("b", { initial: new Map(), apply() {} }), /initial is a Map/);
   assert.throws(() => node.replicate("c", { initial: 0, apply() {} }), /initial must be an object/);
   assert.throws(() => node.replicate("d", { ...adding(1), version: 0 }), /version is 0/);
@@ -71,10 +64,7 @@ test("a machine that cannot work is rejected at once", async (t) => {
 });
 
 test("reads and results are copies", async (t) => {
-  const { execute, read } = await start(t, "copies", {
-    initial: { list: [1, 2, 3] },
-    apply: ({ list }) => list,
-  });
+  const { execute, read } = await start(t, "copies", { initial: { list: [1, 2, 3] }, apply: ({ list }) => list });
   (await execute(null)).pop();
   (await read()).list.pop();
   assert.equal(await read(({ list }) => list.pop()), 3);
@@ -86,10 +76,7 @@ test("new code does not alter acknowledged commands, after a stop or a crash", a
   assert.deepEqual([await old.execute(null), await old.execute(null)], [10, 20]);
   // Copy the files as a crash would leave them.
   const filter = (file: string): boolean => !/lock/i.test(path.basename(file));
-  cpSync(path.join(directory, "stopped"), path.join(directory, "crashed"), {
-    recursive: true,
-    filter,
-  });
+  cpSync(path.join(directory, "stopped"), path.join(directory, "crashed"), { recursive: true, filter });
   await old.node.stop();
   for (const data of ["stopped", "crashed"]) {
     const { read, execute } = await start(t, data, { ...adding(1), initial: { n: 500 } });
@@ -144,9 +131,7 @@ test("change events have the changes of each command, and the state right after 
     // A listener that modifies its event must affect neither the state nor other listeners.
     for (const change of changes) if (change.type === "set") (change.value as number[]).pop();
   });
-  const stop = on("change", (event) =>
-    events.push([event.changes, event.read(({ jobs }) => jobs.length)]),
-  );
+  const stop = on("change", (event) => events.push([event.changes, event.read(({ jobs }) => jobs.length)]));
   await Promise.all([1, 2, 0, -1].map((id) => execute(id)));
   stop();
   await execute(3);

@@ -47,12 +47,7 @@ export class Replication {
   private forwarded: Request | undefined;
 
   /** Adds the machine to a node that has not started. */
-  constructor(
-    node: RunningNode,
-    send: Send,
-    onFatal: (error: unknown) => void,
-    options: ReplicationOptions,
-  ) {
+  constructor(node: RunningNode, send: Send, onFatal: (error: unknown) => void, options: ReplicationOptions) {
     const { id, name, self, dataDir, machine, listeners } = options;
     this.options = options;
     this.send = send;
@@ -68,17 +63,8 @@ export class Replication {
     const applier = new Applier(this.state, () => fileSpool(dataDir));
     const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
     this.applier = applier;
-    this.replica = new RunningReplica({
-      name: self,
-      group,
-      applier,
-      stop: () => node.stop(),
-      onFatal,
-    });
-    this.runner = new Runner(machine, {
-      head: () => this.state.head,
-      propose: (json) => this.replica.execute(json),
-    });
+    this.replica = new RunningReplica({ name: self, group, applier, stop: () => node.stop(), onFatal });
+    this.runner = new Runner(machine, { head: () => this.state.head, propose: (json) => this.replica.execute(json) });
     this.caller = new Caller({
       receipt: () => this.state.head.receipts.get(self),
       send: (request) => this.submit({ ...request, from: self, release: this.release }),

@@ -14,10 +14,7 @@ import { JsonMachine } from "./json-machine.ts";
 import { checkedMachine } from "./machine.ts";
 import { Runner } from "./runner.ts";
 
-const journal = checkedMachine({
-  initial: [] as string[],
-  apply: (lines, line: string) => lines.push(line),
-});
+const journal = checkedMachine({ initial: [] as string[], apply: (lines, line: string) => lines.push(line) });
 
 interface Entry {
   readonly json: string;
@@ -40,8 +37,7 @@ class Instance {
     });
     this.runner = new Runner(journal, {
       head: () => this.machine.head,
-      propose: (json) =>
-        new Promise((resolve, reject) => propose({ json, by: this, resolve, reject })),
+      propose: (json) => new Promise((resolve, reject) => propose({ json, by: this, resolve, reject })),
     });
     this.caller = new Caller({
       receipt: () => this.machine.head.receipts.get(name),
@@ -83,9 +79,7 @@ test("a command is applied once and in order, whoever runs its request and howev
     (at, step) => {
       const line = `${"abc"[at]} ${step}`;
       const record = (outcome: unknown) => outcomes.set(line, outcome);
-      void instances[at]!.caller.execute(line).then(record, (error: QuorateError) =>
-        record(error.outcome),
-      );
+      void instances[at]!.caller.execute(line).then(record, (error: QuorateError) => record(error.outcome));
     },
     // Requests are duplicated, delayed and lost, and every instance believes that it is the leader.
     (at) => requests.length > 0 && instances[at]!.runner.run(pick(requests.slice(-6)), false),
@@ -112,8 +106,7 @@ test("a command is applied once and in order, whoever runs its request and howev
   const lines = toJson(last.machine.head.root.state) as string[];
   assert.equal(new Set(lines).size, lines.length, "no command was applied twice");
   for (const [line, outcome] of outcomes) {
-    if (outcome !== "unknown")
-      assert.equal(lines.indexOf(line) + 1, outcome === "never" ? 0 : outcome, line);
+    if (outcome !== "unknown") assert.equal(lines.indexOf(line) + 1, outcome === "never" ? 0 : outcome, line);
   }
   for (const name of "abc") {
     const own = lines.filter((line) => line.startsWith(name)).map((line) => Number(line.slice(2)));
@@ -122,12 +115,8 @@ test("a command is applied once and in order, whoever runs its request and howev
       own.toSorted((a, b) => a - b),
     );
   }
-  const count = (kind: string) =>
-    [...outcomes.values()].filter((each) => each === kind || typeof each === kind).length;
-  assert.ok(
-    count("number") > 200 && count("unknown") > 5 && count("never") > 5,
-    "all outcomes have occurred",
-  );
+  const count = (kind: string) => [...outcomes.values()].filter((each) => each === kind || typeof each === kind).length;
+  assert.ok(count("number") > 200 && count("unknown") > 5 && count("never") > 5, "all outcomes have occurred");
 });
 
 test("the leader's proposals for three instances are under way together, and none is rejected", async () => {

@@ -12,14 +12,7 @@ import { randomBytes } from "node:crypto";
 import { createDraft } from "../json/draft.ts";
 import { applyEdits, type Edit } from "../json/edits.ts";
 import type { Request } from "./forwarding.ts";
-import {
-  advance,
-  type Answer,
-  type Head,
-  type MachineEvent,
-  type Proposal,
-  type Root,
-} from "./json-machine.ts";
+import { advance, type Answer, type Head, type MachineEvent, type Proposal, type Root } from "./json-machine.ts";
 import { type CheckedMachine, messageOf, resultCopy, upgraded } from "./machine.ts";
 
 /**
@@ -126,11 +119,7 @@ export class Runner {
   }
 
   /** Runs as many of a request's commands as fit into one proposal. Each command sees the edits of the earlier ones. */
-  private execute(
-    head: Head,
-    request: Request,
-    isGuest: boolean,
-  ): { proposal: Proposal; json: string } {
+  private execute(head: Head, request: Request, isGuest: boolean): { proposal: Proposal; json: string } {
     const steps: Step[] = [];
     const endMs = performance.now() + BATCH_MS;
     let { root } = head;
@@ -144,18 +133,11 @@ export class Runner {
     }
     const id = `${this.idPrefix}${++this.proposals}`;
     const fields = { id, parent: head.id, from: request.from, request: request.id, isGuest };
-    const proposal = {
-      ...fields,
-      answers: steps.map((each) => each.answer),
-      edits: steps.map((each) => each.edits),
-    };
+    const proposal = { ...fields, answers: steps.map((each) => each.answer), edits: steps.map((each) => each.edits) };
     // Assemble the JSON by hand, because the answers and edits, which are the large parts, are already encoded.
     const answers = steps.map((each) => each.answerJson).join();
     const edits = steps.map((each) => each.editsJson).join();
-    return {
-      proposal,
-      json: `${JSON.stringify(fields).slice(0, -1)},"answers":[${answers}],"edits":[${edits}]}`,
-    };
+    return { proposal, json: `${JSON.stringify(fields).slice(0, -1)},"answers":[${answers}],"edits":[${edits}]}` };
   }
 }
 
@@ -178,9 +160,7 @@ function runCommand(machine: CheckedMachine, root: Root, command: string): Step 
     const draft = createDraft(root);
     // The cast is safe because the proxy has the same properties as `root`.
     const state = upgraded(draft.view as Root, machine);
-    const result = resultCopy(
-      machine.apply(state, command === "" ? undefined : JSON.parse(command)),
-    );
+    const result = resultCopy(machine.apply(state, command === "" ? undefined : JSON.parse(command)));
     const step = stepOf({ result }, draft.edits());
     if (step.bytes <= COMMAND_BYTES) return step;
     throw new RangeError(`a command may change and return at most ${COMMAND_BYTES >> 20} MiB`);

@@ -32,9 +32,7 @@ const FLAGS = { documentsUnloadMs: 5000, documentsRefreshMs: 2000 };
 export function scratchFor(options: Hooks & Pick<NodeOptions, "cluster" | "flags">): Scratch {
   const { load, change, cluster, flags = {} } = options;
   if (cluster ?? flags["cluster"] ?? flags["join"]) {
-    throw new TypeError(
-      "a member of a cluster needs a dataDir; instances without one share only your database",
-    );
+    throw new TypeError("a member of a cluster needs a dataDir; instances without one share only your database");
   }
   if (!(load ?? flags["documentsLoadUrl"]) || !(change ?? flags["documentsChangeUrl"])) {
     throw new TypeError(

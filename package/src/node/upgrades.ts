@@ -26,14 +26,12 @@ export function interceptUpgrades(
   let isActive = true;
   server.emit = (event: string, ...values: unknown[]): boolean => {
     // The cast is safe, because these are the arguments of an HTTP server's `upgrade` event.
-    if (isActive && event === "upgrade" && take(...(values as Parameters<typeof take>)))
-      return true;
+    if (isActive && event === "upgrade" && take(...(values as Parameters<typeof take>))) return true;
     return emit(event, ...values);
   };
   // Node emits `upgrade` only if there is a listener. This one refuses the paths that nobody else will answer.
   const fallback = (_request: IncomingMessage, socket: Duplex): void => {
-    if (socket.writableEnded || !server.listeners("upgrade").every((each) => fallbacks.has(each)))
-      return;
+    if (socket.writableEnded || !server.listeners("upgrade").every((each) => fallbacks.has(each))) return;
     socket.on("error", () => {}).end(NOT_FOUND, () => socket.destroy());
   };
   fallbacks.add(fallback);

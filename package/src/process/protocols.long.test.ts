@@ -36,13 +36,7 @@ class Member extends Program {
 async function startAll(t: TestContext, protocol: string) {
   const [host, directory] = [ownAddress(), temporaryDirectory(t)];
   const start = async (name: string): Promise<Member> => {
-    const member = new Member(process.execPath, [
-      FIXTURE,
-      protocol,
-      name,
-      host,
-      path.join(directory, name),
-    ]);
+    const member = new Member(process.execPath, [FIXTURE, protocol, name, host, path.join(directory, name)]);
     atEnd(t, () => member.killed());
     await member.prints(/started/);
     return member;
@@ -104,11 +98,7 @@ describe("across processes", { concurrency: 2 }, () => {
       const restarted = await start("c");
       await restarted.insists(join, b, report("join"));
       if (protocol === "Swim") return;
-      await b.insists(
-        { type: "userEvent", name: "deploy", payload: "", coalesce: false },
-        a,
-        /"userEvent".*"deploy"/,
-      );
+      await b.insists({ type: "userEvent", name: "deploy", payload: "", coalesce: false }, a, /"userEvent".*"deploy"/);
       const query = {
         type: "query",
         name: "load",

@@ -16,13 +16,7 @@ import {
   type VocabularyOf,
 } from "./index.ts";
 
-type V = VocabularyOf<{
-  Message: number;
-  Record: unknown;
-  Request: unknown;
-  Response: number;
-  Output: number;
-}>;
+type V = VocabularyOf<{ Message: number; Record: unknown; Request: unknown; Response: number; Output: number }>;
 
 /** Counts its requests durably, and outputs the count at each start. */
 class Counter implements Process<V> {
@@ -42,12 +36,7 @@ class Counter implements Process<V> {
 }
 
 function alone() {
-  return {
-    name: "a",
-    members: ["a"],
-    transport: broadcastChannelTransport(randomUUID()),
-    storage: memoryStorage(),
-  };
+  return { name: "a", members: ["a"], transport: broadcastChannelTransport(randomUUID()), storage: memoryStorage() };
 }
 
 async function start(t: TestContext, options: Partial<RunOptions<V>> = {}) {
@@ -68,10 +57,7 @@ test("a process recovers, and its first output may use the result of run", async
   await first.close();
   await assert.rejects(first.request("two"), { code: "closed", outcome: "never" });
   const outputs: string[] = [];
-  const second = await start(t, {
-    storage,
-    onOutput: (count) => outputs.push(`${second.name} ${count}`),
-  });
+  const second = await start(t, { storage, onOutput: (count) => outputs.push(`${second.name} ${count}`) });
   assert.equal(await until(() => outputs[0]), "a 1");
 });
 
@@ -97,19 +83,14 @@ test("a process that has lost its records is refused, unless it may forget them"
     await b.close();
     heard.length = 0;
     await join("b").catch((error: unknown) => heard.push(error));
-    await until(() =>
-      mayForget ? heard.includes("a") : /lost its votes.*its latest storage/.test(heard.join()),
-    );
+    await until(() => (mayForget ? heard.includes("a") : /lost its votes.*its latest storage/.test(heard.join())));
     assert.equal(heard.includes("a"), mayForget);
   }
 });
 
 test("a request without a reply has an unknown outcome, after its timeout or at the end", async (t) => {
   const member = await start(t);
-  await assert.rejects(member.request("ignore", { timeoutMs: 1 }), {
-    code: "unavailable",
-    outcome: "unknown",
-  });
+  await assert.rejects(member.request("ignore", { timeoutMs: 1 }), { code: "unavailable", outcome: "unknown" });
   const pending = assert.rejects(member.request("ignore"), { code: "closed", outcome: "unknown" });
   await member.close();
   await pending;
@@ -122,9 +103,7 @@ test("an async handler is named, also if it only returns a promise", async (t) =
   }
   await assert.rejects(start(t, { process: new Eager() }), /Eager\.onMessage is async/);
   const errors: unknown[] = [];
-  const process = Object.assign(new Counter(), {
-    onRequest: () => Promise.reject(new Error("later")),
-  });
+  const process = Object.assign(new Counter(), { onRequest: () => Promise.reject(new Error("later")) });
   const member = await start(t, { process, onFatal: (error) => errors.push(error) });
   await assert.rejects(member.request(1), { code: "closed" });
   assert.match(String(await until(() => errors[0])), /Counter\.onRequest is async/);

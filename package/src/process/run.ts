@@ -1,13 +1,7 @@
 /** Runs one protocol `Process` on the same driver that a node uses, behind a promise-based API. */
 
 import { QuorateError } from "@quorate/calls";
-import {
-  createPortableNode,
-  type Driver,
-  HOST_OPTIONS,
-  type HostOptions,
-  soon,
-} from "@quorate/host/portable";
+import { createPortableNode, type Driver, HOST_OPTIONS, type HostOptions, soon } from "@quorate/host/portable";
 import type { Codec, Process, Vocabulary } from "@quorate/kernel";
 
 import { checkOptionNames } from "../option-names.ts";
@@ -37,9 +31,7 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
    * Receives each `ctx.output` of the process, in order and outside of any step. It is never called before `run` has
    * resolved. It may be `async`, but the next output does not wait for it. If it fails, the error is printed.
    */
-  readonly onOutput?:
-    | NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown>
-    | undefined;
+  readonly onOutput?: NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown> | undefined;
   /**
    * Receives each `ctx.note` of the process, under the same rules as `onOutput`. Notes are meant for logs and metrics.
    */
@@ -66,10 +58,7 @@ export interface RunningProcess<V extends Vocabulary, P = Process<V>> {
    * @example
    * const { tx } = await member.request({ type: "begin" });
    */
-  request(
-    request: V["Request"],
-    options?: { readonly timeoutMs?: number | undefined },
-  ): Promise<V["Response"]>;
+  request(request: V["Request"], options?: { readonly timeoutMs?: number | undefined }): Promise<V["Response"]>;
   /**
    * Stops the process, and releases its port and its storage. It may be called twice.
    *
@@ -173,26 +162,18 @@ function ask<V extends Vocabulary>(
   request: V["Request"],
   timeoutMs: number,
 ): Promise<V["Response"]> {
-  if (!(timeoutMs > 0))
-    throw new RangeError(`timeoutMs must be a positive number, but is ${timeoutMs}`);
+  if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be a positive number, but is ${timeoutMs}`);
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
       () => {
         driver.forget(id);
-        reject(
-          new QuorateError(
-            "unavailable",
-            `the process has not replied within ${timeoutMs} ms`,
-            "unknown",
-          ),
-        );
+        reject(new QuorateError("unavailable", `the process has not replied within ${timeoutMs} ms`, "unknown"));
       },
       Math.min(timeoutMs, MAX_TIMEOUT_MS),
     );
     const id = driver.request(request, (response) => {
       clearTimeout(timer);
-      if (response === STOPPED)
-        reject(new QuorateError("closed", `${driver.self} has stopped`, "unknown"));
+      if (response === STOPPED) reject(new QuorateError("closed", `${driver.self} has stopped`, "unknown"));
       else resolve(response);
     });
   });
@@ -220,14 +201,9 @@ class Callbacks {
   }
 }
 
-function checkCodecs<V extends Vocabulary>(
-  { messages, records }: Partial<Codecs<V>> = {},
-  process: Process<V>,
-): void {
+function checkCodecs<V extends Vocabulary>({ messages, records }: Partial<Codecs<V>> = {}, process: Process<V>): void {
   if (!isCodec(messages) || (records !== undefined && !isCodec(records))) {
-    throw new TypeError(
-      "`codecs` must say how to encode messages and records: { messages: json(), records: json() }",
-    );
+    throw new TypeError("`codecs` must say how to encode messages and records: { messages: json(), records: json() }");
   }
   if (process.recover !== undefined && records === undefined) lacksRecords();
 }
@@ -237,9 +213,7 @@ function isCodec(codec: Codec<unknown> | undefined): boolean {
 }
 
 function lacksRecords(): never {
-  throw new TypeError(
-    "this process persists records, so it needs `codecs.records`, and `dataDir` or `storage`",
-  );
+  throw new TypeError("this process persists records, so it needs `codecs.records`, and `dataDir` or `storage`");
 }
 
 function printFatal(error: Error): void {

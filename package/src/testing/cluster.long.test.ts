@@ -138,10 +138,7 @@ test("a key space can be moved to another consensus protocol", async (t) => {
   await cluster.leader("keyspace-a");
   const response = await fetch(`http://${cluster.address("n1", "http")}/consensus/move`, {
     method: "POST",
-    headers: {
-      "Content-Type": "application/json",
-      ...operatorHeaders(cluster.address("n1", "http")),
-    },
+    headers: { "Content-Type": "application/json", ...operatorHeaders(cluster.address("n1", "http")) },
     body: JSON.stringify({ group: "keyspace-a", to: "zab" }),
   });
   const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };

@@ -54,8 +54,7 @@ export class Cluster {
     if (unknown !== undefined) {
       throw new RangeError(`${unknown} is not an option; settings of the nodes belong in flags`);
     }
-    if (!Number.isInteger(nodes) || nodes < 1)
-      throw new RangeError("nodes must be a whole number, at least 1");
+    if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes must be a whole number, at least 1");
     const own = OWN_FLAGS.find((flag) => flag in flags);
     if (own !== undefined)
       throw new RangeError(`flags must not contain ${own}: the test cluster sets it for each node`);
@@ -305,8 +304,7 @@ export class Cluster {
 
   private node(name: string): TestNode {
     const node = this.byName.get(name);
-    if (node === undefined)
-      throw new RangeError(`no node ${name}; there are ${this.nodes.join(", ")}`);
+    if (node === undefined) throw new RangeError(`no node ${name}; there are ${this.nodes.join(", ")}`);
     return node;
   }
 }

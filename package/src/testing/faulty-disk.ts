@@ -3,14 +3,7 @@
  * not survive a crash of the machine.
  */
 
-import {
-  type Disk,
-  type DiskFile,
-  type Done,
-  type Got,
-  type OpenMode,
-  unsyncedDisk,
-} from "@quorate/storage";
+import { type Disk, type DiskFile, type Done, type Got, type OpenMode, unsyncedDisk } from "@quorate/storage";
 
 /** The fault to inject. On a `stalled` disk operations neither succeed nor fail, and on a `full` one writes fail. */
 export type DiskState = "well" | "stalled" | "full";

@@ -64,20 +64,13 @@ export class TestNode {
     const plan: NodePlan = {
       // Give the node the operator token file from the environment, because clients in this process use that same
       // token.
-      flags: {
-        operatorTokenFile: process.env["QUORATE_OPERATOR_TOKEN_FILE"],
-        ...flags,
-        name: this.name,
-        dataDir,
-      },
+      flags: { operatorTokenFile: process.env["QUORATE_OPERATOR_TOKEN_FILE"], ...flags, name: this.name, dataDir },
       addresses: this.addresses,
     };
     const file = new URL("../../bin/node-worker.mjs", import.meta.url);
     // Do not pass on the test process's Node options, such as loaders, or its Quorate settings. Keep the other
     // variables, which may hold database passwords.
-    const variables = Object.entries(process.env).filter(
-      ([name]) => !/^(NODE|QUORATE)_/.test(name),
-    );
+    const variables = Object.entries(process.env).filter(([name]) => !/^(NODE|QUORATE)_/.test(name));
     const env = Object.fromEntries(variables);
     const worker = new Worker(file, { workerData: plan, execArgv: threadArguments(), env });
     this.worker = worker;

@@ -20,10 +20,7 @@ export function endsEpoch(height: number, epochBlocks: number): boolean {
  * Whether a vote would change the signer set; only such votes are counted. A vote to remove the last signer never
  * counts, because the chain could not continue.
  */
-export function isUseful(
-  signers: readonly Address[],
-  { candidate, authorize }: SignerVote,
-): boolean {
+export function isUseful(signers: readonly Address[], { candidate, authorize }: SignerVote): boolean {
   const isLast = signers.length === 1 && signers[0] === candidate;
   return signers.includes(candidate) !== authorize && !isLast;
 }
@@ -32,20 +29,13 @@ export function isUseful(
  * Records a ballot in place of the voter's earlier one on the same candidate. A ballot that does not count only
  * withdraws the earlier one.
  */
-export function withBallot(
-  ballots: readonly Ballot[],
-  ballot: Ballot,
-  counts: boolean,
-): readonly Ballot[] {
+export function withBallot(ballots: readonly Ballot[], ballot: Ballot, counts: boolean): readonly Ballot[] {
   const others = ballots.filter((each) => !isOn(each, ballot.voter, ballot.candidate));
   return counts ? [...others, ballot] : others;
 }
 
 /** Adds an operator's vote to those that a node wants to cast, in place of an earlier one on the same candidate. */
-export function withOwnVote(
-  votes: readonly SignerVote[],
-  { candidate, authorize }: SignerVote,
-): readonly SignerVote[] {
+export function withOwnVote(votes: readonly SignerVote[], { candidate, authorize }: SignerVote): readonly SignerVote[] {
   return [...votes.filter((vote) => vote.candidate !== candidate), { candidate, authorize }];
 }
 

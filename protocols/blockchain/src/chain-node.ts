@@ -27,13 +27,7 @@ import {
 import { BlockSources } from "./block-sources.ts";
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
-import type {
-  Engine,
-  EngineOutput,
-  EngineRequest,
-  EngineResponse,
-  EngineVocabulary,
-} from "./engine.ts";
+import type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
 import { type Block, type BlockId, firstBatch, type Header } from "./block.ts";
 import type { Validator } from "./seals.ts";
 import type { Address, Hash } from "./crypto.ts";
@@ -48,10 +42,7 @@ import { stateAfter } from "./verification.ts";
 export type Ctx = Context<EngineVocabulary>;
 
 /** The requests about producing this node's own blocks, which each engine handles in its own way. */
-export type OwnRequest = Extract<
-  EngineRequest,
-  { readonly type: "built" | "propose" | "vote" | "mined" }
->;
+export type OwnRequest = Extract<EngineRequest, { readonly type: "built" | "propose" | "vote" | "mined" }>;
 export type OwnTimer = Exclude<Timer, "status" | "fetch">;
 export type Verdict = Extract<EngineRequest, { readonly type: "verdict" }>;
 
@@ -433,11 +424,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return stateAfter(this.rules, crypto, { ...parent, header: parent.block }, block);
   }
 
-  private place(
-    ctx: Ctx,
-    parent: Entry<S>,
-    found: Pick<Entry<S>, "hash" | "block" | "state">,
-  ): void {
+  private place(ctx: Ctx, parent: Entry<S>, found: Pick<Entry<S>, "hash" | "block" | "state">): void {
     const entry = { ...found, updates: [], isValid: false, isStored: false };
     this.tree.add(entry);
     if (parent.isValid) this.validate(ctx, entry);
@@ -555,9 +542,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   private onArchived(ctx: Ctx, height: number): void {
     const { root, final } = this.tree;
-    const entry = this.tree
-      .chain(root.block.height + 1, Math.min(height, final.block.height))
-      .at(-1);
+    const entry = this.tree.chain(root.block.height + 1, Math.min(height, final.block.height)).at(-1);
     if (entry === undefined) return;
     this.tree.prune(entry.hash);
     this.write(ctx, { type: "archived", hash: entry.hash });

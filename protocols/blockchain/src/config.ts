@@ -72,10 +72,7 @@ export interface ChainCheckpoint {
   readonly updates: readonly Validator[];
 }
 
-export const CHAIN_DEFAULTS: Omit<
-  ChainConfig,
-  "crypto" | "signer" | "genesis" | "checkpoint" | "peers"
-> = {
+export const CHAIN_DEFAULTS: Omit<ChainConfig, "crypto" | "signer" | "genesis" | "checkpoint" | "peers"> = {
   finalityDepth: 64,
   maxAheadMs: 15_000,
   statusMs: 1_000,

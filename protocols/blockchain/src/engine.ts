@@ -114,12 +114,7 @@ export type EngineRequest =
    */
   | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint }
   /** The answer to `build`, with its `parent` and `timestamp`. */
-  | {
-      readonly type: "built";
-      readonly parent: Hash;
-      readonly timestamp: number;
-      readonly payload: Uint8Array;
-    }
+  | { readonly type: "built"; readonly parent: Hash; readonly timestamp: number; readonly payload: Uint8Array }
   /**
    * The answer to `validate`. Under proof of stake, `updates` lists the new voting power of each validator that the
    * payload changes; 0 removes a validator. The changes take effect two blocks later, and only for accounts that the

@@ -33,8 +33,7 @@ test("the nodes of the README's example have one chain", () => {
         const { parent, timestamp } = output;
         ask(node, { type: "built", parent, timestamp, payload: new Uint8Array() });
       }
-      if (output.type === "validate")
-        ask(node, { type: "verdict", hash: output.hash, isValid: true });
+      if (output.type === "validate") ask(node, { type: "verdict", hash: output.hash, isValid: true });
     },
   });
   const ask = (node: string, request: EngineRequest) => simulation.request(node, request, () => {});

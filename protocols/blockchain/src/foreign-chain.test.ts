@@ -16,19 +16,9 @@ test("the log of a chain with other validators or another engine is refused as s
   const genesis = authorityGenesis(fakeCrypto, ["a"], FIRST);
   const other = authorityGenesis(fakeCrypto, ["b"], FIRST);
   const first = { ...other, height: 1, parent: hashOf(fakeCrypto, other) };
-  const stake = new ProofOfStake({
-    ...COMMON,
-    genesis: stakeGenesis(fakeCrypto, [{ address: "a", power: 1 }], FIRST),
-  });
+  const stake = new ProofOfStake({ ...COMMON, genesis: stakeGenesis(fakeCrypto, [{ address: "a", power: 1 }], FIRST) });
   const { block, state, updates } = stake.tree.root;
-  const vote = {
-    kind: "prevote",
-    height: 1,
-    round: 0,
-    hash: "",
-    voter: "a",
-    signature: "",
-  } as const;
+  const vote = { kind: "prevote", height: 1, round: 0, hash: "", voter: "a", signature: "" } as const;
   const records: readonly Record[] = [
     { type: "block", block: first, updates: [] },
     { type: "root", block, state, updates },

@@ -4,13 +4,7 @@ export {
   authorityGenesis,
   ProofOfAuthority,
 } from "./authority/proof-of-authority.ts";
-export type {
-  Engine,
-  EngineOutput,
-  EngineRequest,
-  EngineResponse,
-  EngineVocabulary,
-} from "./engine.ts";
+export type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
 export type { Ballot } from "./ballots.ts";
 export type { Block, BlockId, Header, Proof } from "./block.ts";
 export type { Validator } from "./seals.ts";
@@ -30,14 +24,7 @@ export {
   type ObservedVotes,
   stakeInvariants,
 } from "./invariants.ts";
-export {
-  consistencyProof,
-  inclusionProof,
-  isConsistent,
-  isIncluded,
-  leafHash,
-  merkleRoot,
-} from "./merkle.ts";
+export { consistencyProof, inclusionProof, isConsistent, isIncluded, leafHash, merkleRoot } from "./merkle.ts";
 export { PeerFaults } from "./peer-faults.ts";
 export type { Rules } from "./rules.ts";
 export type { ConsensusState } from "./state.ts";

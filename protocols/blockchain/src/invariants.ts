@@ -106,9 +106,7 @@ class HeadIsHeaviest implements Invariant<ObservedChain> {
 }
 
 function isSame(a: Block, b: Block): boolean {
-  return (
-    a.proposer === b.proposer && a.timestamp === b.timestamp && a.payloadHash === b.payloadHash
-  );
+  return a.proposer === b.proposer && a.timestamp === b.timestamp && a.payloadHash === b.payloadHash;
 }
 
 /**
@@ -154,9 +152,7 @@ class LocksAreKept implements Invariant<ObservedVotes> {
   /** For each height, round and block, the correct validators that have prevoted for it. */
   private readonly prevotes: BoundedMap<string, readonly Address[]> = new BoundedMap(BLOCKS_MAX);
   /** The last precommit of each validator, by height. */
-  private readonly locks: BoundedMap<string, Pick<Vote, "hash" | "round">> = new BoundedMap(
-    BLOCKS_MAX,
-  );
+  private readonly locks: BoundedMap<string, Pick<Vote, "hash" | "round">> = new BoundedMap(BLOCKS_MAX);
 
   checkMessage(node: NodeId, message: Message, { validators }: ObservedVotes): string | undefined {
     for (const vote of ownVotes(node, message)) {
@@ -181,11 +177,7 @@ class LocksAreKept implements Invariant<ObservedVotes> {
    * Whether the block in `vote` may have received a quorum of prevotes in round `since` or later. The check cannot see
    * faulty validators' votes, so it assumes that they all voted for the block.
    */
-  private hadQuorum(
-    { height, round, hash }: Vote,
-    since: number,
-    validators: readonly Validator[],
-  ): boolean {
+  private hadQuorum({ height, round, hash }: Vote, since: number, validators: readonly Validator[]): boolean {
     for (let earlier = since; earlier < round; earlier++) {
       const voters = this.prevotes.get(`${height}/${earlier} ${hash}`) ?? [];
       if (hasCorrect(validators, ({ address }) => voters.includes(address))) return true;
@@ -217,8 +209,7 @@ class MajoritiesAdmit implements Invariant<ObservedAdmission> {
     const { vote } = block.seal;
     if (vote !== undefined) {
       const voters = this.supporters.get(vote.candidate) ?? new Set();
-      if (vote.authorize === before.admitted.includes(vote.candidate))
-        voters.delete(block.proposer);
+      if (vote.authorize === before.admitted.includes(vote.candidate)) voters.delete(block.proposer);
       else this.supporters.set(vote.candidate, voters.add(block.proposer));
     }
     const outsider = state.validators.find(({ address }) => !state.admitted.includes(address));

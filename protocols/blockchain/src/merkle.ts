@@ -44,11 +44,7 @@ export function merkleRoot(hash: BytesHash, leaves: readonly Uint8Array[]): Uint
  * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
  * inclusionProof(sha256, leaves, 2).length; // 1
  */
-export function inclusionProof(
-  hash: BytesHash,
-  leaves: readonly Uint8Array[],
-  index: number,
-): readonly Uint8Array[] {
+export function inclusionProof(hash: BytesHash, leaves: readonly Uint8Array[], index: number): readonly Uint8Array[] {
   if (leaves.length <= 1) return [];
   const size = leftSize(leaves.length);
   const [left, right] = [leaves.slice(0, size), leaves.slice(size)];
@@ -136,12 +132,7 @@ export function consistencyProof(
  * const [before, after] = [2, 3].map((size) => ({ size, root: merkleRoot(sha256, leaves.slice(0, size)) }));
  * isConsistent(sha256, before, after, consistencyProof(sha256, leaves, 2)); // true
  */
-export function isConsistent(
-  hash: BytesHash,
-  before: Tree,
-  after: Tree,
-  proof: readonly Uint8Array[],
-): boolean {
+export function isConsistent(hash: BytesHash, before: Tree, after: Tree, proof: readonly Uint8Array[]): boolean {
   if (!(before.size > 0 && before.size <= after.size)) return false;
   const roots = bothRoots(hash, before.size, after.size, before.root, proof);
   return roots !== undefined && isSame(roots[0], before.root) && isSame(roots[1], after.root);

@@ -31,12 +31,8 @@ type Node = ProofOfAuthority | ProofOfStake | ProofOfWork;
 
 const ENGINES: { readonly [name: string]: (self: string, checkpoint?: ChainCheckpoint) => Node } = {
   "proof of authority": (self, checkpoint) =>
-    new ProofOfAuthority({
-      ...common(self, checkpoint),
-      genesis: authorityGenesis(fakeCrypto, NODES, FIRST),
-    }),
-  "proof of stake": (self, checkpoint) =>
-    new ProofOfStake({ ...common(self, checkpoint), genesis: STAKE_GENESIS }),
+    new ProofOfAuthority({ ...common(self, checkpoint), genesis: authorityGenesis(fakeCrypto, NODES, FIRST) }),
+  "proof of stake": (self, checkpoint) => new ProofOfStake({ ...common(self, checkpoint), genesis: STAKE_GENESIS }),
   "proof of work": (self, checkpoint) =>
     new ProofOfWork({
       ...common(self, checkpoint),

@@ -70,8 +70,7 @@ export function beginAt<S extends ConsensusState>(
 ): Verified<S> | string {
   const hash = hashOf(crypto, header);
   if (hash !== trusted) return "the header has another hash than the trusted one";
-  if (header.stateHash !== stateHashOf(crypto, before))
-    return "the state is not that of the header";
+  if (header.stateHash !== stateHashOf(crypto, before)) return "the state is not that of the header";
   const state = rules.next(before, header);
   return typeof state === "string" ? state : { hash, header, state };
 }

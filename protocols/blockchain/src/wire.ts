@@ -68,10 +68,7 @@ const HEADER = {
   payloadHash: text,
   stateHash: text,
   seal: sealCodec,
-  proof: struct<Proof>({
-    round: NUMBER,
-    signatures: list(struct<Signed>({ signer: text, signature: text })),
-  }),
+  proof: struct<Proof>({ round: NUMBER, signatures: list(struct<Signed>({ signer: text, signature: text })) }),
 };
 
 export const blockCodec: Codec<Block> = struct<Block>({ ...HEADER, payload: bytes });
@@ -87,23 +84,12 @@ const BIG: Codec<bigint> = {
 };
 
 export const stateCodec: Codec<ConsensusState> = union<ConsensusState>({
-  authority: [
-    1,
-    {
-      weight: uint,
-      timestamp: NUMBER,
-      signers: list(text),
-      recent: list(text),
-      ballots: BALLOTS,
-    },
-  ],
+  authority: [1, { weight: uint, timestamp: NUMBER, signers: list(text), recent: list(text), ballots: BALLOTS }],
   stake: [
     2,
     {
       height: NUMBER,
-      validators: list(
-        struct<Seat>({ address: text, power: POWER, priority: int, missed: NUMBER }),
-      ),
+      validators: list(struct<Seat>({ address: text, power: POWER, priority: int, missed: NUMBER })),
       admitted: list(text),
       ballots: BALLOTS,
       expelled: list(text),

@@ -50,16 +50,9 @@ function short(vector: VersionVector): string {
   }
   const tick = ({ name, vector, lamport }: Member, title: string) => {
     const stamps = { vector: vector.tick(), lamport: lamport.tick() };
-    return {
-      ...stamps,
-      mark: run.event(name, title, `${stamps.lamport.time} ${short(stamps.vector)}`),
-    };
+    return { ...stamps, mark: run.event(name, title, `${stamps.lamport.time} ${short(stamps.vector)}`) };
   };
-  const receive = (
-    sent: ReturnType<typeof tick>,
-    { name, vector, lamport }: Member,
-    title: string,
-  ) => {
+  const receive = (sent: ReturnType<typeof tick>, { name, vector, lamport }: Member, title: string) => {
     const stamps = { vector: vector.receive(sent.vector), lamport: lamport.receive(sent.lamport) };
     run.receive(sent.mark, name, title, `${stamps.lamport.time} ${short(stamps.vector)}`);
   };
@@ -78,9 +71,7 @@ function short(vector: VersionVector): string {
   const run = new Recorder(["alice", "s1", "s2", "bob"]);
   let [s1, s2] = [new DottedSet<string>(), new DottedSet<string>()];
   const show = (set: DottedSet<string>): string =>
-    set.entries
-      .map(({ actor, counter, values }) => `${actor}:${counter}{${values.join(",")}}`)
-      .join(" ");
+    set.entries.map(({ actor, counter, values }) => `${actor}:${counter}{${values.join(",")}}`).join(" ");
   const first = run.event("alice", "put milk", "context {}");
   s1 = s1.write(VersionVector.empty, "s1", "milk");
   run.receive(first, "s1", "write", show(s1));
@@ -95,18 +86,13 @@ function short(vector: VersionVector): string {
   const settled = run.receive(read, "s2", "write both", show(s2));
   s1 = s1.sync(s2);
   run.receive(settled, "s1", "sync", show(s1));
-  check(
-    "dotted-set",
-    "Two blind writes through one server are siblings until a write has seen both",
-    run,
-  );
+  check("dotted-set", "Two blind writes through one server are siblings until a write has seen both", run);
 }
 
 {
   const run = new Recorder(["a", "b"]);
   const clocks = { a: new HybridClock("a"), b: new HybridClock("b") };
-  const show = (wallMs: number, { ms, count }: HybridStamp): string =>
-    `wall ${wallMs} → ${ms}.${count}`;
+  const show = (wallMs: number, { ms, count }: HybridStamp): string => `wall ${wallMs} → ${ms}.${count}`;
   const sent = clocks.a.tick(105, noDisk);
   const mark = run.event("a", "send", show(105, sent));
   run.receive(mark, "b", "receive", show(100, clocks.b.receive(sent, 100, noDisk)));

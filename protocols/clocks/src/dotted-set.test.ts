@@ -18,9 +18,7 @@ const setCodec = dottedSetCodec(uint);
 type Known = ReadonlyMap<number, ReadonlySet<number>>;
 
 function maximal(known: Known): readonly number[] {
-  const overwritten = new Set(
-    [...known].flatMap(([value, read]) => [...read].filter((one) => one !== value)),
-  );
+  const overwritten = new Set([...known].flatMap(([value, read]) => [...read].filter((one) => one !== value)));
   return [...known.keys()].filter((value) => !overwritten.has(value)).toSorted((a, b) => a - b);
 }
 
@@ -93,11 +91,7 @@ test("a hundred clients that read before they write leave one sibling", () => {
   for (let round = 1; round <= 100; round++) {
     const { context } = set;
     set = set.write(context, "r", round).write(context, "r", -round);
-    assert.equal(
-      set.values.length,
-      2,
-      "two writers at a time leave two siblings, not more each round",
-    );
+    assert.equal(set.values.length, 2, "two writers at a time leave two siblings, not more each round");
   }
   assert.equal(set.entries.length, 1);
 });

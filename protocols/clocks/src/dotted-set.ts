@@ -91,9 +91,7 @@ export class DottedSet<T> {
    */
   discard(context: VersionVector): DottedSet<T> {
     const changed = this.time + 1;
-    return new DottedSet(
-      this.zip(context, (name, mine, read) => overwrite(name, mine, read, changed)),
-    );
+    return new DottedSet(this.zip(context, (name, mine, read) => overwrite(name, mine, read, changed)));
   }
 
   /** Merges two sets. The result keeps every value that neither side has overwritten. */
@@ -178,9 +176,7 @@ export class DottedSet<T> {
   ): readonly DottedEntry<T>[] {
     const mine = new Map(this.entries.map((entry) => [entry.actor, entry]));
     const actors = new Set([...mine.keys(), ...context.actors, ...also]);
-    return [...actors]
-      .toSorted(compareActors)
-      .map((actor) => make(actor, mine.get(actor), context.get(actor)));
+    return [...actors].toSorted(compareActors).map((actor) => make(actor, mine.get(actor), context.get(actor)));
   }
 }
 
@@ -188,12 +184,7 @@ export class DottedSet<T> {
  * Returns the entry without the values that a new write overwrites. The writer had seen the actor's first `read`
  * writes, so their values are dropped.
  */
-function overwrite<T>(
-  actor: Actor,
-  entry: DottedEntry<T> | undefined,
-  read: number,
-  changed: number,
-): DottedEntry<T> {
+function overwrite<T>(actor: Actor, entry: DottedEntry<T> | undefined, read: number, changed: number): DottedEntry<T> {
   if (entry === undefined) return { actor, counter: read, values: [], changed };
   const values = entry.values.slice(0, Math.max(0, entry.counter - read));
   if (values.length === entry.values.length && read <= entry.counter) return entry;
@@ -211,12 +202,7 @@ function syncEntries<T>(left: DottedEntry<T>, right: DottedEntry<T>): DottedEntr
 
 export function dottedSetCodec<T>(value: Codec<T>): Codec<DottedSet<T>> {
   const entries = list(
-    struct<DottedEntry<T>>({
-      actor: actorCodec,
-      counter: counterCodec,
-      values: list(value),
-      changed: uint,
-    }),
+    struct<DottedEntry<T>>({ actor: actorCodec, counter: counterCodec, values: list(value), changed: uint }),
   );
   return {
     write: (writer, set) => entries.write(writer, set.entries),

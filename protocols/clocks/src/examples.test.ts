@@ -3,14 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  DottedSet,
-  HybridClock,
-  IntervalStamp,
-  noDisk,
-  VectorClock,
-  VersionVector,
-} from "./index.ts";
+import { DottedSet, HybridClock, IntervalStamp, noDisk, VectorClock, VersionVector } from "./index.ts";
 
 test("the vector clock of the README distinguishes concurrent from ordered events", () => {
   // region: vector

@@ -67,9 +67,7 @@ function play(script: readonly Step[]): readonly Event[] {
       history: process.history,
       lamport: message ? process.lamport.receive(message.lamport) : process.lamport.tick(),
       vector: message ? process.vector.receive(message.vector) : process.vector.tick(),
-      hybrid: message
-        ? process.hybrid.receive(message.hybrid, wallMs, noDisk)
-        : process.hybrid.tick(wallMs, noDisk),
+      hybrid: message ? process.hybrid.receive(message.hybrid, wallMs, noDisk) : process.hybrid.tick(wallMs, noDisk),
     };
     if (kind === "send") sent.push(event);
     return event;
@@ -138,9 +136,7 @@ function union(a: History, b: History): History {
 }
 
 /** Runs forks, joins, events and messages with at most eight identities. */
-function playIntervals(
-  script: readonly (typeof change extends fc.Arbitrary<infer T> ? T : never)[],
-) {
+function playIntervals(script: readonly (typeof change extends fc.Arbitrary<infer T> ? T : never)[]) {
   const holders: Holder[] = [{ stamp: IntervalStamp.seed, history: new Set() }];
   for (const [id, step] of script.entries()) {
     const at = step.at % holders.length;
@@ -193,10 +189,7 @@ test("interval tree stamps are ordered as the sets of their events", () => {
 test("all identities together are the whole interval, and they do not overlap", () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (script) => {
-      const all = playIntervals(script).reduce(
-        (sum, { stamp }) => sum.join(stamp),
-        new IntervalStamp(0, 0),
-      );
+      const all = playIntervals(script).reduce((sum, { stamp }) => sum.join(stamp), new IntervalStamp(0, 0));
       assert.equal(all.identity, 1);
     }),
     { numRuns: RUNS },

@@ -60,10 +60,7 @@ export interface HybridOptions {
   readonly reserveMs: number;
 }
 
-export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({
-  maxAheadMs: 60_000,
-  reserveMs: 1_000,
-});
+export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({ maxAheadMs: 60_000, reserveMs: 1_000 });
 
 /**
  * The hybrid logical clock of one actor. It is mutable, plain data.
@@ -126,11 +123,7 @@ export class HybridClock {
   }
 
   /** Creates the first stamp, at `ms` or later, that follows both the clock's last stamp and `remote`. */
-  private advance(
-    ms: number,
-    disk: Disk<CeilingRecord>,
-    remote: HybridStamp | undefined,
-  ): HybridStamp {
+  private advance(ms: number, disk: Disk<CeilingRecord>, remote: HybridStamp | undefined): HybridStamp {
     let count = 0;
     if (ms === this.ms) count = this.count + 1;
     if (ms === remote?.ms) count = Math.max(count, remote.count + 1);
@@ -174,12 +167,6 @@ const countCodec: Codec<number> = {
   },
 };
 
-export const hybridCodec: Codec<HybridStamp> = struct<HybridStamp>({
-  ms: uint,
-  count: countCodec,
-  actor: actorCodec,
-});
+export const hybridCodec: Codec<HybridStamp> = struct<HybridStamp>({ ms: uint, count: countCodec, actor: actorCodec });
 
-export const ceilingCodec: Codec<CeilingRecord> = union<CeilingRecord>({
-  ceiling: [1, { ms: uint }],
-});
+export const ceilingCodec: Codec<CeilingRecord> = union<CeilingRecord>({ ceiling: [1, { ms: uint }] });

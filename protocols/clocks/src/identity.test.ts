@@ -1,14 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  type Context,
-  decode,
-  encode,
-  type Process,
-  type RequestId,
-  type VocabularyOf,
-} from "@quorate/kernel";
+import { type Context, decode, encode, type Process, type RequestId, type VocabularyOf } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
 import { incarnationCodec, type IncarnationRecord, Incarnations, nodeOf } from "./identity.ts";
@@ -72,12 +65,7 @@ test("records are decoded to themselves", () => {
   assert.deepEqual(decode(incarnationCodec, encode(incarnationCodec, record)), record);
 });
 
-type TestVocabulary = VocabularyOf<{
-  Record: IncarnationRecord;
-  Request: "act";
-  Response: string;
-  Output: string;
-}>;
+type TestVocabulary = VocabularyOf<{ Record: IncarnationRecord; Request: "act"; Response: string; Output: string }>;
 
 /** Counts events in memory only, so an actor name must never be reused after a restart. */
 class Actor implements Process<TestVocabulary> {

@@ -1,12 +1,4 @@
-export {
-  type Actor,
-  actorCodec,
-  compareActors,
-  counterCodec,
-  type Dot,
-  dotCodec,
-  type Order,
-} from "./actor.ts";
+export { type Actor, actorCodec, compareActors, counterCodec, type Dot, dotCodec, type Order } from "./actor.ts";
 export { type DottedEntry, DottedSet, dottedSetCodec } from "./dotted-set.ts";
 export { ClockError, type ClockErrorCode } from "./errors.ts";
 export {

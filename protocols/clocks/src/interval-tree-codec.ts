@@ -6,13 +6,7 @@
 import { type Codec, MalformedInput, uint } from "@quorate/kernel";
 
 import { ClockError } from "./errors.ts";
-import {
-  type Events,
-  type Identity,
-  IntervalStamp,
-  normalEvents,
-  normalIdentity,
-} from "./interval-tree.ts";
+import { type Events, type Identity, IntervalStamp, normalEvents, normalIdentity } from "./interval-tree.ts";
 
 /** Maximum depth of a decoded tree. Each fork increases the depth by one, and joins reduce it. */
 export const MAX_DEPTH = 256;
@@ -87,10 +81,7 @@ export const intervalCodec: Codec<IntervalStamp> = {
 export function intervalFromJSON(json: unknown): IntervalStamp {
   if (!Array.isArray(json) || json.length !== 2) throw malformed();
   const [identity, events] = json as readonly unknown[];
-  return new IntervalStamp(
-    identityFromJSON(identity, MAX_DEPTH),
-    eventsFromJSON(events, MAX_DEPTH),
-  );
+  return new IntervalStamp(identityFromJSON(identity, MAX_DEPTH), eventsFromJSON(events, MAX_DEPTH));
 }
 
 function identityFromJSON(json: unknown, depth: number): Identity {
@@ -101,13 +92,8 @@ function identityFromJSON(json: unknown, depth: number): Identity {
 
 function eventsFromJSON(json: unknown, depth: number): Events {
   if (isCount(json)) return json;
-  if (depth === 0 || !Array.isArray(json) || json.length !== 3 || !isCount(json[0]))
-    throw malformed();
-  return normalEvents(
-    json[0],
-    eventsFromJSON(json[1], depth - 1),
-    eventsFromJSON(json[2], depth - 1),
-  );
+  if (depth === 0 || !Array.isArray(json) || json.length !== 3 || !isCount(json[0])) throw malformed();
+  return normalEvents(json[0], eventsFromJSON(json[1], depth - 1), eventsFromJSON(json[2], depth - 1));
 }
 
 function isCount(json: unknown): json is number {

@@ -67,10 +67,7 @@ export class IntervalStamp {
    * @throws ClockError `overlap` for overlapping identities
    */
   join(other: IntervalStamp): IntervalStamp {
-    return new IntervalStamp(
-      sum(this.identity, other.identity),
-      joinEvents(this.events, other.events),
-    );
+    return new IntervalStamp(sum(this.identity, other.identity), joinEvents(this.events, other.events));
   }
 
   /** Whether all events of `other` are included here. */
@@ -121,10 +118,7 @@ function sum(a: Identity, b: Identity): Identity {
   if (a === 0) return b;
   if (b === 0) return a;
   if (a === 1 || b === 1) {
-    throw new ClockError(
-      "overlap",
-      "two stamps own the same part: one is a copy and must not be used",
-    );
+    throw new ClockError("overlap", "two stamps own the same part: one is a copy and must not be used");
   }
   return normalIdentity(sum(a[0], b[0]), sum(a[1], b[1]));
 }
@@ -167,11 +161,7 @@ function joinEvents(a: Events, b: Events): Events {
   const right: Exclude<Events, number> = typeof b === "number" ? [b, 0, 0] : b;
   if (left[0] > right[0]) return joinEvents(right, left);
   const by = right[0] - left[0];
-  return normalEvents(
-    left[0],
-    joinEvents(left[1], raise(right[1], by)),
-    joinEvents(left[2], raise(right[2], by)),
-  );
+  return normalEvents(left[0], joinEvents(left[1], raise(right[1], by)), joinEvents(left[2], raise(right[2], by)));
 }
 
 /** Whether `a` plus `x` is at most `b` plus `y` everywhere. */
@@ -182,9 +172,7 @@ function leq(a: Events, x: number, b: Events, y: number): boolean {
     return n + x <= b + y && leq(left, n + x, b, y) && leq(right, n + x, b, y);
   }
   const [m, otherLeft, otherRight] = b;
-  return (
-    n + x <= m + y && leq(left, n + x, otherLeft, m + y) && leq(right, n + x, otherRight, m + y)
-  );
+  return n + x <= m + y && leq(left, n + x, otherLeft, m + y) && leq(right, n + x, otherRight, m + y);
 }
 
 /**
@@ -216,10 +204,7 @@ const NEW_NODE = 1_000;
  * The paper's `grow`: raises the event tree by 1 at the cheapest point of the owned interval. It prefers a point that
  * needs no new node, and then one close to the root.
  */
-function grow(
-  identity: Identity,
-  events: Events,
-): { readonly events: Events; readonly cost: number } {
+function grow(identity: Identity, events: Events): { readonly events: Events; readonly cost: number } {
   if (identity === 1 && typeof events === "number") {
     return { events: countable(events + 1), cost: 0 };
   }

@@ -17,9 +17,7 @@ function text(json: unknown): string {
 
 const lamport = { time: 3, actor: "a" };
 const hybrid = { ms: 1, count: 2, actor: "a" };
-const set = new DottedSet<string>()
-  .write(VersionVector.empty, "r", "x")
-  .write(VersionVector.empty, "s", "y");
+const set = new DottedSet<string>().write(VersionVector.empty, "r", "x").write(VersionVector.empty, "s", "y");
 
 test("clocks are decoded to themselves from JSON", () => {
   assert.deepEqual(lamportFromJSON(through(lamport)), lamport);

@@ -62,7 +62,4 @@ export function compareLamport(a: LamportStamp, b: LamportStamp): number {
   return a.time - b.time || compareActors(a.actor, b.actor);
 }
 
-export const lamportCodec: Codec<LamportStamp> = struct<LamportStamp>({
-  time: uint,
-  actor: actorCodec,
-});
+export const lamportCodec: Codec<LamportStamp> = struct<LamportStamp>({ time: uint, actor: actorCodec });

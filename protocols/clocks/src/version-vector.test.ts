@@ -35,10 +35,7 @@ test("merge is the union of the sets, meet the intersection", () => {
   fc.assert(
     fc.property(vectors, vectors, (a, b) => {
       assert.deepEqual(events(a.merge(b)), new Set([...events(a), ...events(b)]));
-      assert.deepEqual(
-        events(a.meet(b)),
-        new Set([...events(a)].filter((one) => events(b).has(one))),
-      );
+      assert.deepEqual(events(a.meet(b)), new Set([...events(a)].filter((one) => events(b).has(one))));
     }),
   );
 });

@@ -72,10 +72,7 @@ export class VersionVector {
       return new VersionVector(this.actors.toSpliced(at, 1), this.counters.toSpliced(at, 1));
     }
     if (known === 1) return new VersionVector(this.actors, this.counters.with(at, counter));
-    return new VersionVector(
-      this.actors.toSpliced(at, 0, actor),
-      this.counters.toSpliced(at, 0, counter),
-    );
+    return new VersionVector(this.actors.toSpliced(at, 0, actor), this.counters.toSpliced(at, 0, counter));
   }
 
   /** Adds one event of `actor`. @throws ClockError `overflow` */
@@ -142,10 +139,7 @@ export class VersionVector {
    */
   static fromJSON(json: unknown): VersionVector {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
-      throw new ClockError(
-        "malformed",
-        "a version vector must be an object that maps actors to counters",
-      );
+      throw new ClockError("malformed", "a version vector must be an object that maps actors to counters");
     }
     for (const [actor, counter] of Object.entries(json)) {
       if (actor === "" || !Number.isSafeInteger(counter) || (counter as number) < 0) {

@@ -59,11 +59,7 @@ export class Acceptor {
    * Paxos phase 2: accepts values. Returns all values accepted in this ballot so far, or `undefined` if a higher ballot
    * was promised.
    */
-  accept(
-    tx: TxId,
-    participants: readonly NodeId[],
-    { ballot, prepared }: Accepted,
-  ): Accepted | undefined {
+  accept(tx: TxId, participants: readonly NodeId[], { ballot, prepared }: Accepted): Accepted | undefined {
     const instances = this.instancesOf(tx, participants);
     if (instances === undefined || isLower(ballot, instances.promised)) return undefined;
     const before = ballot.round === 0 ? instances.accepted.prepared : [];

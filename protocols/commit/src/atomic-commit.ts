@@ -32,10 +32,7 @@ export type CommitResponse =
   | { readonly type: "outcome"; readonly tx: TxId; readonly outcome: Outcome }
   | { readonly type: "noted" }
   /** The request definitely had no effect. `overloaded` means that this node has too many unfinished transactions. */
-  | {
-      readonly type: "rejected";
-      readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded";
-    };
+  | { readonly type: "rejected"; readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded" };
 
 /** Instructions for the node's local resource, such as its database. They may be repeated, especially after a crash. */
 export type CommitOutput =

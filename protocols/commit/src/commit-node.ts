@@ -11,14 +11,7 @@
  * Three-phase commit adds two more between `prepared` and the outcomes.
  */
 
-import {
-  type Context,
-  invariant,
-  MalformedInput,
-  type NodeId,
-  type RequestId,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, invariant, MalformedInput, type NodeId, type RequestId, unreachable } from "@quorate/kernel";
 
 import { Announcements } from "./announcements.ts";
 import type { AtomicCommit, CommitRequest, CommitVocabulary } from "./atomic-commit.ts";
@@ -254,13 +247,7 @@ export abstract class CommitNode implements AtomicCommit {
     this.announce(ctx, tx, outcome, poll, bound);
   }
 
-  protected announce(
-    ctx: Ctx,
-    tx: TxId,
-    outcome: Outcome,
-    poll: Poll | undefined,
-    bound: readonly NodeId[],
-  ): void {
+  protected announce(ctx: Ctx, tx: TxId, outcome: Outcome, poll: Poll | undefined, bound: readonly NodeId[]): void {
     if (poll !== undefined) ctx.reply(poll.request, { type: "outcome", tx, outcome });
     for (const node of bound) ctx.send(node, { type: "decide", tx, outcome });
   }

@@ -161,10 +161,7 @@ test("requests about unknown transactions are rejected", () => {
   simulation.runFor(100);
   assert.deepEqual(
     answers,
-    ["unknown", "noParticipants", "unknown", "unknown", "unknown"].map((reason) => ({
-      type: "rejected",
-      reason,
-    })),
+    ["unknown", "noParticipants", "unknown", "unknown", "unknown"].map((reason) => ({ type: "rejected", reason })),
   );
 });
 
@@ -215,8 +212,5 @@ test("an abandoned transaction does not prevent participants from removing recor
 });
 
 test("the error for an invalid setting names it", () => {
-  assert.throws(
-    () => new TwoPhaseCommit({ voteMs: 0, retryMs: 1, checkpointRecords: 1 }),
-    /commit.voteMs is 0/,
-  );
+  assert.throws(() => new TwoPhaseCommit({ voteMs: 0, retryMs: 1, checkpointRecords: 1 }), /commit.voteMs is 0/);
 });

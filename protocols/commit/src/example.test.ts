@@ -15,8 +15,7 @@ test("the example of the README commits", () => {
     onOutput(node, output) {
       // This resource votes yes, and applies outcomes at once.
       const { tx } = output;
-      const answer =
-        output.type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx };
+      const answer = output.type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx };
       simulation.request(node, answer as CommitRequest, () => {});
     },
   });

@@ -30,8 +30,7 @@ export class Agreement {
   record(tx: TxId, outcome: Outcome): void {
     const known = this.outcomes.get(tx);
     if (known === undefined) this.outcomes.set(tx, outcome);
-    else if (known !== outcome)
-      this.broken ??= `${tx} was ${known} at one node and ${outcome} at another`;
+    else if (known !== outcome) this.broken ??= `${tx} was ${known} at one node and ${outcome} at another`;
   }
 }
 
@@ -40,11 +39,7 @@ class YesIsDurable implements Invariant<Observed> {
   readonly name = "commit-P1";
   readonly sentence = "a participant persists its yes vote before it sends it";
 
-  checkMessage(
-    node: NodeId,
-    message: CommitVocabulary["Message"],
-    { branches, ended }: Observed,
-  ): string | undefined {
+  checkMessage(node: NodeId, message: CommitVocabulary["Message"], { branches, ended }: Observed): string | undefined {
     if (message.type !== "vote" || message.vote !== "yes") return undefined;
     if (branches.has(message.tx) || ended.fateOf(message.tx) !== undefined) return undefined;
     return `${node} votes yes on ${message.tx}, which is not on its disk`;
@@ -59,11 +54,7 @@ class StateIsDurable implements Invariant<Observed> {
   readonly name = "commit-T3";
   readonly sentence = "a participant persists its state before it reports it";
 
-  checkMessage(
-    node: NodeId,
-    message: CommitVocabulary["Message"],
-    { branches }: Observed,
-  ): string | undefined {
+  checkMessage(node: NodeId, message: CommitVocabulary["Message"], { branches }: Observed): string | undefined {
     if (message.type !== "state" || message.state === "prepared") return undefined;
     // The participant may have reached an outcome since it sent this report, so any later state on disk is fine. Only
     // `prepared` shows that the reported state was not saved.

@@ -10,12 +10,7 @@ export type Message =
    * Phase 1: asks a participant to prepare. `floor` tells the participant which old transactions it may forget. Those
    * that this coordinator began since its last restart, with a sequence number below `floor`, have all ended.
    */
-  | {
-      readonly type: "prepare";
-      readonly tx: TxId;
-      readonly participants: readonly NodeId[];
-      readonly floor: number;
-    }
+  | { readonly type: "prepare"; readonly tx: TxId; readonly participants: readonly NodeId[]; readonly floor: number }
   | { readonly type: "vote"; readonly tx: TxId; readonly vote: Vote }
   /** The outcome of a transaction. */
   | { readonly type: "decide"; readonly tx: TxId; readonly outcome: Outcome }
@@ -31,18 +26,8 @@ export type Message =
    * Paxos Commit: the four Paxos messages. Each can cover all instances of a transaction at once. `floor` means the
    * same as in `prepare`.
    */
-  | {
-      readonly type: "phase1a";
-      readonly tx: TxId;
-      readonly participants: readonly NodeId[];
-      readonly ballot: Ballot;
-    }
-  | {
-      readonly type: "phase1b";
-      readonly tx: TxId;
-      readonly ballot: Ballot;
-      readonly accepted: Accepted;
-    }
+  | { readonly type: "phase1a"; readonly tx: TxId; readonly participants: readonly NodeId[]; readonly ballot: Ballot }
+  | { readonly type: "phase1b"; readonly tx: TxId; readonly ballot: Ballot; readonly accepted: Accepted }
   | ({
       readonly type: "phase2a";
       readonly tx: TxId;
@@ -75,12 +60,7 @@ export type Record =
   /** Presumed commit: the coordinator is about to ask for votes. */
   | { readonly type: "collecting"; readonly tx: TxId; readonly participants: readonly NodeId[] }
   /** This node has decided; `participants` have to acknowledge the outcome. */
-  | {
-      readonly type: "decided";
-      readonly tx: TxId;
-      readonly outcome: Outcome;
-      readonly participants: readonly NodeId[];
-    }
+  | { readonly type: "decided"; readonly tx: TxId; readonly outcome: Outcome; readonly participants: readonly NodeId[] }
   /** Every participant has acknowledged. */
   | { readonly type: "acknowledged"; readonly tx: TxId }
   /** This participant voted yes. */
@@ -97,19 +77,9 @@ export type Record =
    * Only in checkpoints: what a participant knows about one coordinator. `epoch` is the coordinator's restart count,
    * and its transactions with a sequence number below `floor` have ended.
    */
-  | {
-      readonly type: "memory";
-      readonly coordinator: NodeId;
-      readonly epoch: number;
-      readonly floor: number;
-    }
+  | { readonly type: "memory"; readonly coordinator: NodeId; readonly epoch: number; readonly floor: number }
   /** Paxos Commit: this acceptor has promised to ignore all ballots lower than this one. */
-  | {
-      readonly type: "promised";
-      readonly tx: TxId;
-      readonly participants: readonly NodeId[];
-      readonly ballot: Ballot;
-    }
+  | { readonly type: "promised"; readonly tx: TxId; readonly participants: readonly NodeId[]; readonly ballot: Ballot }
   /**
    * Paxos Commit: this acceptor has accepted these values. Transactions of the same epoch with sequence numbers below
    * `floor` have ended.

@@ -32,10 +32,7 @@ export interface PaxosCommitConfig extends CommitConfig {
   readonly fast: boolean;
 }
 
-export const PAXOS_COMMIT_DEFAULTS: Omit<PaxosCommitConfig, "acceptors"> = {
-  ...COMMIT_DEFAULTS,
-  fast: false,
-};
+export const PAXOS_COMMIT_DEFAULTS: Omit<PaxosCommitConfig, "acceptors"> = { ...COMMIT_DEFAULTS, fast: false };
 
 /** An in-doubt participant waits longer after each ballot. The wait stops growing after this many ballots. */
 const ROUNDS_MAX = 10;
@@ -215,8 +212,7 @@ export class PaxosCommit extends CommitNode {
     const { coordinator } = parseTxId(tx)!;
     // Normally a ballot's leader announces the outcome. The first ballot has no leader, so the coordinator does that,
     // and any other node just applies the outcome itself.
-    if (ballot.round === 0 && coordinator !== ctx.self)
-      this.onDecide(ctx, coordinator, tx, outcome);
+    if (ballot.round === 0 && coordinator !== ctx.self) this.onDecide(ctx, coordinator, tx, outcome);
     else this.decide(ctx, tx, outcome, { participants, bound: participants });
   }
 
@@ -278,8 +274,7 @@ export class PaxosCommit extends CommitNode {
     const accepted = this.acceptor.accept(tx, participants, { ballot, prepared });
     if (this.acceptor.latestEpochOf(tx) !== undefined) this.probeLater(ctx, [tx]);
     if (accepted === undefined) return;
-    const isRepeated =
-      before?.prepared.length === accepted.prepared.length && isSameBallot(before.ballot, ballot);
+    const isRepeated = before?.prepared.length === accepted.prepared.length && isSameBallot(before.ballot, ballot);
     if (!isRepeated) this.write(ctx, { type: "accepted", tx, participants, floor, ...accepted });
     const isFirst = ballot.round === 0;
     if (isFirst && accepted.prepared.length < participants.length) return;

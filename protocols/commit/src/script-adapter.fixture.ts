@@ -29,11 +29,7 @@ function parseRequest([verb, tx = "", ...rest]: readonly string[]): CommitReques
 }
 
 /** Creates a node from a script's settings: the protocol, such as `protocol=two-phase`, and that protocol's options. */
-function create(
-  _id: NodeId,
-  _nodes: readonly NodeId[],
-  settings: ReadonlyMap<string, string>,
-): CommitNode {
+function create(_id: NodeId, _nodes: readonly NodeId[], settings: ReadonlyMap<string, string>): CommitNode {
   const protocol = settings.get("protocol") ?? "two-phase";
   switch (protocol) {
     case "two-phase":

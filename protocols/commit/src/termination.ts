@@ -49,8 +49,7 @@ export function quorumMove(states: States, participants: number, isComplete: boo
   if (preAborted >= abortQuorum) return { type: "decide", outcome: "aborted" };
   const to = nodesIn(states, "prepared");
   if (!isComplete) return WAIT;
-  if (preCommitted > 0 && preCommitted + to.length >= commitQuorum)
-    return { type: "preCommit", to };
+  if (preCommitted > 0 && preCommitted + to.length >= commitQuorum) return { type: "preCommit", to };
   if (preAborted + to.length >= abortQuorum) return { type: "preAbort", to };
   return WAIT;
 }

@@ -163,9 +163,7 @@ export class ThreePhaseCommit extends CommitNode {
   }
 
   protected nextMove(states: States, participants: number, isComplete: boolean): Move {
-    return this.quorum
-      ? quorumMove(states, participants, isComplete)
-      : skeenMove(states, isComplete);
+    return this.quorum ? quorumMove(states, participants, isComplete) : skeenMove(states, isComplete);
   }
 
   /** Phase 3: stops leading, then records and announces the outcome. */

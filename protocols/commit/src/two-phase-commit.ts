@@ -39,11 +39,7 @@ export interface TwoPhaseConfig extends CommitConfig {
   readonly cooperative: boolean;
 }
 
-export const TWO_PHASE_DEFAULTS: TwoPhaseConfig = {
-  ...COMMIT_DEFAULTS,
-  presumption: "abort",
-  cooperative: false,
-};
+export const TWO_PHASE_DEFAULTS: TwoPhaseConfig = { ...COMMIT_DEFAULTS, presumption: "abort", cooperative: false };
 
 /**
  * Two-phase commit. Prepared participants wait while the coordinator is down.

@@ -54,8 +54,7 @@ export const recordCodec: Codec<Record> = union<Record>({
 });
 
 /** The codecs of all three commit protocols, for `run` of `quorate/process`. */
-export const commitCodecs: { readonly messages: Codec<Message>; readonly records: Codec<Record> } =
-  {
-    messages: messageCodec,
-    records: recordCodec,
-  };
+export const commitCodecs: { readonly messages: Codec<Message>; readonly records: Codec<Record> } = {
+  messages: messageCodec,
+  records: recordCodec,
+};

@@ -47,8 +47,7 @@ function draw(script: string): string {
       const room = right! - left! - 1;
       const label = ` ${message} `;
       const side = "-".repeat(Math.max(0, room - label.length - 2));
-      const arrow =
-        column(to) > column(from) ? `--${label}${side}`.slice(0, -1) + ">" : `<-${label}${side}`;
+      const arrow = column(to) > column(from) ? `--${label}${side}`.slice(0, -1) + ">" : `<-${label}${side}`;
       put(row, left! + 1, arrow.slice(0, room));
     } else if (event !== null && nodes.includes(event[1]!) && !line.startsWith("    ")) {
       put(row, column(event[1]!) + 2, event[2]!);

@@ -12,11 +12,7 @@ import { zabEngine } from "./zab/engine.ts";
 
 export type EngineName = "raft" | "paxos" | "zab";
 
-export const engines: Readonly<Record<EngineName, Engine>> = {
-  raft: raftEngine,
-  paxos: paxosEngine,
-  zab: zabEngine,
-};
+export const engines: Readonly<Record<EngineName, Engine>> = { raft: raftEngine, paxos: paxosEngine, zab: zabEngine };
 
 export function isEngineName(name: string): name is EngineName {
   return Object.hasOwn(engines, name);
@@ -35,10 +31,7 @@ export function virtualLog(
   // Only Zab supports hierarchical quorums, so a log with a hierarchy cannot switch to another engine.
   const usable = settings.hierarchy === undefined ? engines : { zab: zabEngine };
   const made = Object.entries<Engine>(usable).map(([name, row]) => {
-    return [
-      name,
-      { ...row, create: (given: InitialMembers) => row.create(given, settings) },
-    ] as const;
+    return [name, { ...row, create: (given: InitialMembers) => row.create(given, settings) }] as const;
   });
   return new VirtualLog({ engines: Object.fromEntries(made), engine, initial, firstCandidate });
 }

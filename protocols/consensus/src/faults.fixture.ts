@@ -17,9 +17,7 @@ export interface SimulatedLog<L extends LogVocabulary, P extends OrderedLog<L>> 
   /** A learner with a disk that may be wiped at any time. Not every engine supports that. */
   readonly learner?: NodeId;
   /** @param recovered - Returns a node as it would recover from its disk now. */
-  checker(recovered: (node: NodeId) => P): {
-    check(nodes: readonly (readonly [NodeId, P])[]): string | undefined;
-  };
+  checker(recovered: (node: NodeId) => P): { check(nodes: readonly (readonly [NodeId, P])[]): string | undefined };
   dataAt(log: P, index: number): Uint8Array;
 }
 
@@ -77,8 +75,7 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
       if (node === learner && random.chance(1, 2)) simulation.wipe(node);
       simulation.start(node);
     } else if (random.chance(1, 25)) simulation.crash(node);
-    else if (random.chance(1, 40))
-      simulation.request(node, { type: "transfer", to: undefined }, () => {});
+    else if (random.chance(1, 40)) simulation.request(node, { type: "transfer", to: undefined }, () => {});
     else {
       const data = `x${i}`;
       simulation.request(node, { type: "propose", data: command(data) }, (response) => {
@@ -93,8 +90,7 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
     if (random.chance(1, 60)) simulation.sever(node, voters[random.below(voters.length)]!);
     if (random.chance(1, 20)) simulation.heal();
     const until = simulation.now + random.below(80);
-    while (simulation.now < until && simulation.step())
-      assert.equal(checker.check(up()), undefined);
+    while (simulation.now < until && simulation.step()) assert.equal(checker.check(up()), undefined);
   }
   simulation.heal();
   for (const id of everyone) if (simulation.process(id) === undefined) simulation.start(id);
@@ -118,18 +114,13 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
  * While messages are lost, a leader may lose its quorum at any time. So in the second half of that minute, the logs
  * only have to agree 80% of the time.
  */
-function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
-  simulation: Simulation<L, P>,
-): void {
+function recover<L extends LogVocabulary, P extends OrderedLog<L>>(simulation: Simulation<L, P>): void {
   // Limit the number of steps. All nodes retry within seconds, so a run that exceeds the limit is in a livelock.
   const budget = simulation.steps + 200_000;
   const runFor = (ms: number, onStep: () => void = () => {}): void => {
     const until = simulation.now + ms;
     while (simulation.now < until && simulation.steps < budget && simulation.step()) onStep();
-    assert.ok(
-      simulation.steps < budget,
-      "a healed run ends within its steps: there is no livelock",
-    );
+    assert.ok(simulation.steps < budget, "a healed run ends within its steps: there is no livelock");
   };
   runFor(30_000);
   let agreedMs = 0;
@@ -138,19 +129,14 @@ function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
     if (last.agrees) agreedMs += simulation.now - last.atMs;
     last = { atMs: simulation.now, agrees: agree(simulation.processes) };
   });
-  assert.ok(
-    agreedMs > 24_000,
-    `one leader and equal logs for only ${agreedMs} ms of 30 s with losses`,
-  );
+  assert.ok(agreedMs > 24_000, `one leader and equal logs for only ${agreedMs} ms of 30 s with losses`);
   simulation.choices.calm();
   runFor(10_000);
 }
 
 function agree<L extends LogVocabulary>(logs: readonly OrderedLog<L>[]): boolean {
   const [leader, rival] = logs.filter(({ role }) => role === "leader");
-  return (
-    rival === undefined && logs.every(({ commitIndex }) => commitIndex === leader?.commitIndex)
-  );
+  return rival === undefined && logs.every(({ commitIndex }) => commitIndex === leader?.commitIndex);
 }
 
 /** A summary of a run, which must be the same for the same seed. */

@@ -64,10 +64,7 @@ export class LogHarness<
     return found;
   }
 
-  allTo<T extends L["Message"]["type"]>(
-    to: NodeId,
-    type: T,
-  ): readonly Extract<L["Message"], { type: T }>[] {
+  allTo<T extends L["Message"]["type"]>(to: NodeId, type: T): readonly Extract<L["Message"], { type: T }>[] {
     // The filter removes all other types of messages.
     return this.sent
       .filter((one) => one.to === to && one.message.type === type)

@@ -1,18 +1,6 @@
 export { type Engine, type LogSettings } from "./engine.ts";
-export {
-  changeFoundation,
-  type Foundation,
-  foundingRecords,
-  type NewGroup,
-  openFoundation,
-} from "./founding.ts";
-export {
-  type EngineName,
-  engines,
-  isEngineName,
-  virtualLog,
-  virtualLogPlaceholder,
-} from "./engines.ts";
+export { changeFoundation, type Foundation, foundingRecords, type NewGroup, openFoundation } from "./founding.ts";
+export { type EngineName, engines, isEngineName, virtualLog, virtualLogPlaceholder } from "./engines.ts";
 export type { LeaderNote } from "./leader/context.ts";
 export { LEADER_TIMES, type LeaderSettings } from "./leader/settings.ts";
 export { VirtualLog } from "./virtual-log/virtual-log.ts";
@@ -30,12 +18,7 @@ export type {
   PeerStatus,
   Role,
 } from "./log/ordered-log.ts";
-export {
-  type ChangeProblem,
-  type InitialMembers,
-  type MembershipChange,
-  traitsOf,
-} from "./membership/changes.ts";
+export { type ChangeProblem, type InitialMembers, type MembershipChange, traitsOf } from "./membership/changes.ts";
 export type { Hierarchy } from "./membership/hierarchy.ts";
 export { isQuorum, members, reachedByQuorum } from "./membership/quorum.ts";
 export { ComparingReplica } from "./replica/comparing-replica.ts";
@@ -50,13 +33,7 @@ export {
 } from "./replica/snapshot-format.ts";
 export { replicaFormat } from "./replica/format.ts";
 export { Replica } from "./replica/replica.ts";
-export type {
-  Applied,
-  SnapshotSink,
-  SnapshotSource,
-  Preview,
-  StateMachine,
-} from "./replica/state-machine.ts";
+export type { Applied, SnapshotSink, SnapshotSource, Preview, StateMachine } from "./replica/state-machine.ts";
 export { replicaMessageCodec, replicaRecordCodec, replicaPlaceholder } from "./replica/wire.ts";
 export type {
   Once,
@@ -67,13 +44,7 @@ export type {
   ReplicaVocabulary,
 } from "./replica/messages.ts";
 export { Slices, type Work } from "./replica/slices.ts";
-export {
-  type ValueDisk,
-  type ValueFile,
-  ValueLost,
-  type ValueRef,
-  type ValueSizes,
-} from "./values/value-disk.ts";
+export { type ValueDisk, type ValueFile, ValueLost, type ValueRef, type ValueSizes } from "./values/value-disk.ts";
 export type { ValueName } from "./replica/state-machine.ts";
 export { copyOf, restoreValue } from "./replica/value-repair.ts";
 export { isValuePiece, omittedBy, type OnLost } from "./values/value-pieces.ts";

@@ -16,9 +16,7 @@ import { Zab } from "./zab/zab.ts";
 export type Logs = Simulation<LogVocabulary, OrderedLog<LogVocabulary>>;
 
 /** Creates a node of each engine. */
-export const logs: Readonly<
-  Record<string, (voters: readonly NodeId[]) => OrderedLog<LogVocabulary>>
-> = {
+export const logs: Readonly<Record<string, (voters: readonly NodeId[]) => OrderedLog<LogVocabulary>>> = {
   Raft: (voters) => new Raft(leaderDefaults({ voters })),
   "Multi-Paxos": (voters) => new MultiPaxos(multiPaxosDefaults({ voters })),
   Zab: (voters) => new Zab(zabDefaults({ voters })),

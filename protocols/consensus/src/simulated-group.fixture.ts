@@ -55,8 +55,7 @@ export class SimulatedGroup {
       seed,
       nodes,
       bytesPerMs,
-      create: () =>
-        new LossyMember(virtualLog(engine, { voters: nodes }, {}), new Journal(), config),
+      create: () => new LossyMember(virtualLog(engine, { voters: nodes }, {}), new Journal(), config),
       latencyMs: [1, 5],
       lossPermille: seed === 0 ? 0 : 10,
       syncMs: [1, seed === 0 ? 2 : 40],

@@ -20,10 +20,7 @@ export function plain<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arb
   return fc.record(fields, { noNullPrototype: true });
 }
 
-export function tagged<Name extends string, T>(
-  type: Name,
-  fields: { [K in keyof T]: fc.Arbitrary<T[K]> },
-) {
+export function tagged<Name extends string, T>(type: Name, fields: { [K in keyof T]: fc.Arbitrary<T[K]> }) {
   return plain<{ type: Name } & T>({ type: fc.constant(type), ...fields } as never);
 }
 
@@ -63,9 +60,7 @@ export const meta = plain<SnapshotMeta>({
 
 export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<T>): void {
   test(`${title} are decoded to themselves`, () => {
-    fc.assert(
-      fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)),
-    );
+    fc.assert(fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)));
   });
 
   test(`truncated ${title}, and those with extra bytes, are rejected`, () => {

@@ -71,9 +71,7 @@ const record: fc.Arbitrary<Record> = fc.oneof(
 const checksum = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const transfer = { epoch: number, stream: number };
 const end = fc.option(plain<SnapshotEnd>({ meta, checksum }), { nil: undefined });
-const origin = fc.option(plain<TransferId>({ node: name, ...transfer }), {
-  nil: undefined,
-});
+const origin = fc.option(plain<TransferId>({ node: name, ...transfer }), { nil: undefined });
 
 const about = { address: fc.option(name, { nil: undefined }), priority: fc.constant(3) };
 const leaderRequest: fc.Arbitrary<LeaderRequest> = fc.oneof(
@@ -83,11 +81,7 @@ const leaderRequest: fc.Arbitrary<LeaderRequest> = fc.oneof(
     basedOn: fc.option(number, { nil: undefined }),
     changes: fc.array(
       fc.oneof(
-        tagged("add", {
-          node: name,
-          as: fc.constantFrom("learner" as const, "voter" as const),
-          ...about,
-        }),
+        tagged("add", { node: name, as: fc.constantFrom("learner" as const, "voter" as const), ...about }),
         tagged("remove", { node: name }),
         tagged("promote", { node: name }),
         tagged("demote", { node: name }),
@@ -101,10 +95,7 @@ const answer: fc.Arbitrary<LeaderResponse> = fc.oneof(
   tagged("transferred", { leader: name }),
   tagged("sealed", { index: number, term: number }),
   tagged("reconfigured", { index: number, configuration }),
-  tagged("changeRefused", {
-    problem: fc.constant("pending" as const),
-    node: fc.constant(undefined),
-  }),
+  tagged("changeRefused", { problem: fc.constant("pending" as const), node: fc.constant(undefined) }),
   tagged("rejected", { reason: fc.constant("stale" as const), leader: name, definite: flag }),
 );
 

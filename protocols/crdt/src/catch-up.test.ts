@@ -18,9 +18,7 @@ test("catching up by version gives the same state as merging the whole state", (
       history.step();
       if (i % 25 === 0) history.restart();
       const [from, to] = [history.one(), history.one()];
-      const [partial, whole] = ["x", "y"].map((actor) =>
-        Replica.decode(LATEST, actor, to.encode()),
-      );
+      const [partial, whole] = ["x", "y"].map((actor) => Replica.decode(LATEST, actor, to.encode()));
       assert.equal(partial!.merge(from.encode(to.version)), whole!.merge(from.encode()));
       assert.deepEqual(partial!.encode(), whole!.encode(), `seed ${seed}, step ${i}`);
     }

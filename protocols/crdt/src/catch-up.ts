@@ -24,8 +24,7 @@ export function changesSince(type: AnyType, state: State, version: VersionVector
     known.addRange(state.indexes.get(actor)!, 1, after.counters[i]!);
   }
   const removals = state.removals.since(known);
-  const omitted =
-    removals === undefined ? unchangedDots(type, state.root, known) : known.minus(setOf(removals));
+  const omitted = removals === undefined ? unchangedDots(type, state.root, known) : known.minus(setOf(removals));
   const context = state.context.minus(omitted);
   const taken = state.taken.minus(known);
   return { context, taken, written: state, after, touched: pathsTo(context, state.root) };
@@ -54,8 +53,7 @@ export function recordRemovals(state: State, { context, taken, unchanged }: Inco
 function unchangedDots(rootType: AnyType, root: Store, known: CausalContext): CausalContext {
   const dots: PackedDot[] = [];
   const visit = (type: AnyType, store: Store): void => {
-    if (!(store instanceof Leaf))
-      return store.children.forEach((child, key) => visit(type.child(key), child));
+    if (!(store instanceof Leaf)) return store.children.forEach((child, key) => visit(type.child(key), child));
     for (const [i, dot] of store.dots.entries()) {
       if (known.has(dot) && type.isAmended?.(store.items[i]) !== true) dots.push(dot);
     }

@@ -123,24 +123,14 @@ class StoreWriter {
   private readonly only: CausalContext | undefined;
   private readonly latest: Written;
 
-  constructor(
-    writer: Writer,
-    places: readonly number[],
-    only: CausalContext | undefined,
-    latest: Written,
-  ) {
+  constructor(writer: Writer, places: readonly number[], only: CausalContext | undefined, latest: Written) {
     this.latest = latest;
     this.writer = writer;
     this.places = places;
     this.only = only;
   }
 
-  write(
-    type: AnyType,
-    store: Store | undefined,
-    touched: Touched | undefined,
-    used: UsedFields,
-  ): void {
+  write(type: AnyType, store: Store | undefined, touched: Touched | undefined, used: UsedFields): void {
     if (type.leaf) this.writeLeaf(type, store as Leaf | undefined);
     else this.writeNode(type, store as Node | undefined, touched, used);
   }
@@ -174,12 +164,7 @@ class StoreWriter {
     return this.places[indexOf(a)]! - this.places[indexOf(b)]! || a - b;
   }
 
-  private writeNode(
-    type: AnyType,
-    node: Node | undefined,
-    touched: Touched | undefined,
-    used: UsedFields,
-  ): void {
+  private writeNode(type: AnyType, node: Node | undefined, touched: Touched | undefined, used: UsedFields): void {
     const { writer } = this;
     const delta = this.only !== undefined;
     const keys = [...((delta ? touched?.children : node?.children)?.keys() ?? [])];
@@ -394,8 +379,7 @@ function readKey(reader: Reader, before: string): Key {
   const header = uint.read(reader);
   if (header % 2 === 1) return (header - 1) / 2;
   const shared = header / 2;
-  if (shared > before.length)
-    throw new MalformedInput("a key shares more than the previous key has");
+  if (shared > before.length) throw new MalformedInput("a key shares more than the previous key has");
   if (isHighSurrogate(before.charCodeAt(shared - 1))) {
     throw new MalformedInput("a key splits a surrogate pair");
   }

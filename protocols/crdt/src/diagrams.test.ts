@@ -51,11 +51,7 @@ class RecordedReplicas<Value, Handle> {
 }
 
 {
-  const recorded = new RecordedReplicas(
-    set.string,
-    ["a", "b"],
-    (value) => `{${[...value].join(", ")}}`,
-  );
+  const recorded = new RecordedReplicas(set.string, ["a", "b"], (value) => `{${[...value].join(", ")}}`);
   const added = recorded.edit("a", "add x", (s) => s.add("x"));
   recorded.merge(added, "b");
   const removed = recorded.edit("a", "remove x", (s) => s.remove("x"));
@@ -76,11 +72,7 @@ class RecordedReplicas<Value, Handle> {
   recorded.merge(five, "c", "merge +5, late");
   recorded.merge(two, "b");
   recorded.merge(reset, "a");
-  check(
-    "counter-reset",
-    "A reset takes away what its maker had seen, in any order of arrival",
-    recorded.run,
-  );
+  check("counter-reset", "A reset takes away what its maker had seen, in any order of arrival", recorded.run);
 }
 
 {
@@ -104,9 +96,7 @@ class RecordedReplicas<Value, Handle> {
 
 {
   const show = (nodes: readonly TreeNode<string | undefined>[]): string =>
-    nodes
-      .map(({ value, children }) => (children.length > 0 ? `${value}(${show(children)})` : value))
-      .join(" ");
+    nodes.map(({ value, children }) => (children.length > 0 ? `${value}(${show(children)})` : value)).join(" ");
   const recorded = new RecordedReplicas(tree(lww.string), ["a", "b"], show);
   let [x, y] = ["", ""];
   const made = recorded.edit("a", "make x, y", (t) => {

@@ -62,9 +62,7 @@ test("the to-do list in the README is ordered, edited and typed", () => {
 test("the process in the README keeps replicas equal over an unreliable network", () => {
   type Likes = ReturnType<typeof counter.handle>;
   type LikesSync = DeltaSync<number, Likes, number>;
-  const editor: Editor<Likes, number> = Object.freeze({
-    apply: (likes: Likes, by: number) => likes.increment(by),
-  });
+  const editor: Editor<Likes, number> = Object.freeze({ apply: (likes: Likes, by: number) => likes.increment(by) });
   const nodes = ["a", "b", "c"];
   const simulation = new Simulation<SyncVocabulary<number, number>, LikesSync>({
     seed: 1,

@@ -39,9 +39,7 @@ class Author {
 test("a new position is between its neighbours and unique, for any actor", () => {
   fc.assert(
     fc.property(
-      fc.array(fc.record({ at: fc.nat(), author: fc.nat(2), remove: fc.nat(4) }), {
-        maxLength: 120,
-      }),
+      fc.array(fc.record({ at: fc.nat(), author: fc.nat(2), remove: fc.nat(4) }), { maxLength: 120 }),
       (steps) => {
         const authors = ["a", "b:%", "ü"].map((name) => new Author(name));
         const seen = new Set<string>();
@@ -108,18 +106,7 @@ test("positions stay short: runs in either direction, two alternating actors, an
 
 test("invalid positions are rejected", () => {
   const step = "a.1:n0";
-  for (const wrong of [
-    "",
-    "x",
-    step,
-    `${step}0`,
-    `${step}3`,
-    `:n01`,
-    `a:`,
-    `${step}1${step}1`,
-    "a:n-1",
-    "a:z1",
-  ]) {
+  for (const wrong of ["", "x", step, `${step}0`, `${step}3`, `:n01`, `a:`, `${step}1${step}1`, "a:n-1", "a:z1"]) {
     assert.ok(!isPosition(wrong), wrong);
   }
   assert.ok(isPosition(`${step}0${step}1`));

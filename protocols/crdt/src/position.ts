@@ -66,15 +66,8 @@ export function between(
   own.set(branch, { low: 0, high: 0 });
   const start = step(branch, 0, HERE);
   const before = right !== undefined && (left === undefined || isBelow(right, left, RIGHT));
-  const above = before
-    ? right.slice(0, -1) + LEFT
-    : left === undefined
-      ? ""
-      : left.slice(0, -1) + RIGHT;
-  invariant(
-    above.length + start.length <= MAX_POSITION,
-    "a position is at most as long as others accept",
-  );
+  const above = before ? right.slice(0, -1) + LEFT : left === undefined ? "" : left.slice(0, -1) + RIGHT;
+  invariant(above.length + start.length <= MAX_POSITION, "a position is at most as long as others accept");
   return above + start;
 }
 
@@ -111,11 +104,7 @@ function extendRight(
  * Tries to create the new position at the start of one of this actor's own runs of positions (branches). This works if
  * `right` is the first position of such a branch.
  */
-function extendLeft(
-  left: string | undefined,
-  right: string | undefined,
-  own: Map<string, Extent>,
-): string | undefined {
+function extendLeft(left: string | undefined, right: string | undefined, own: Map<string, Extent>): string | undefined {
   if (right === undefined) return undefined;
   const steps = parse(right);
   const { branch, offset } = steps.at(-1)!;

@@ -148,22 +148,11 @@ function editAny(type: AnyType, handle: unknown, random: Random): void {
     const [entries, key] = [handle as HandleOf<MapOfType<AnyType>>, pick(random, WORDS)];
     if (random.chance(1, 5)) entries.remove(key);
     else editAny(type.entries, random.chance(1, 4) ? entries.create(key) : entries.at(key), random);
-  } else if (type instanceof ListType)
-    editList(type, handle as HandleOf<ListType<AnyType>>, random);
+  } else if (type instanceof ListType) editList(type, handle as HandleOf<ListType<AnyType>>, random);
   else if (type instanceof TreeType) editTree(type, handle as HandleOf<TreeType<AnyType>>, random);
   else if (type === jsonDocument) editJson(handle as HandleOf<typeof jsonDocument>, random);
   else {
-    const methods = [
-      "increment",
-      "decrement",
-      "reset",
-      "set",
-      "clear",
-      "enable",
-      "disable",
-      "add",
-      "remove",
-    ];
+    const methods = ["increment", "decrement", "reset", "set", "clear", "enable", "disable", "add", "remove"];
     const method = pick(
       random,
       methods.filter((name) => typeof Reflect.get(handle as object, name) === "function"),
@@ -173,11 +162,7 @@ function editAny(type: AnyType, handle: unknown, random: Random): void {
   }
 }
 
-function editList(
-  type: ListType<AnyType>,
-  items: HandleOf<ListType<AnyType>>,
-  random: Random,
-): void {
+function editList(type: ListType<AnyType>, items: HandleOf<ListType<AnyType>>, random: Random): void {
   const choice = items.length === 0 ? 0 : random.below(8);
   const index = (): number => random.below(items.length);
   if (choice < 2) editAny(type.elements, items.insert(random.below(items.length + 1)), random);
@@ -186,11 +171,7 @@ function editList(
   else editAny(type.elements, items.at(index()), random);
 }
 
-function editTree(
-  type: TreeType<AnyType>,
-  nodes: HandleOf<TreeType<AnyType>>,
-  random: Random,
-): void {
+function editTree(type: TreeType<AnyType>, nodes: HandleOf<TreeType<AnyType>>, random: Random): void {
   const names: NodeName[] = [ROOT];
   for (const name of names) names.push(...nodes.children(name));
   const [node, parent] = [pick(random, names), pick(random, names)];
@@ -205,14 +186,9 @@ const JSON_VALUES: readonly Json[] = [1, null, [], {}, [1, [2, 3], { a: 4 }], { 
 
 function editJson(document: HandleOf<typeof jsonDocument>, random: Random): void {
   const path: (string | number)[] = [];
-  for (
-    let part = document.value;
-    typeof part === "object" && part !== null;
-    part = document.get(path)
-  ) {
+  for (let part = document.value; typeof part === "object" && part !== null; part = document.get(path)) {
     const length = Array.isArray(part) ? part.length : undefined;
-    if (length !== undefined && length > 1 && random.chance(1, 4))
-      return document.move(path, 0, length - 1);
+    if (length !== undefined && length > 1 && random.chance(1, 4)) return document.move(path, 0, length - 1);
     if (length !== undefined && (length === 0 || random.chance(1, 3))) {
       return document.insert(path, random.below(length + 1), pick(random, JSON_VALUES));
     }

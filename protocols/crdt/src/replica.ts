@@ -45,12 +45,7 @@ export interface Limits {
   readonly aheadMs: number;
 }
 
-export const LIMITS: Limits = Object.freeze({
-  actors: 16_384,
-  gaps: 4_096,
-  aheadCounters: 2 ** 32,
-  aheadMs: 60_000,
-});
+export const LIMITS: Limits = Object.freeze({ actors: 16_384, gaps: 4_096, aheadCounters: 2 ** 32, aheadMs: 60_000 });
 
 /**
  * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
@@ -77,10 +72,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    invariant(
-      actor !== "" && wellFormed(actor) === actor,
-      "an actor has a non-empty name without unpaired surrogates",
-    );
+    invariant(actor !== "" && wellFormed(actor) === actor, "an actor has a non-empty name without unpaired surrogates");
     this.limits = { ...LIMITS, ...limits };
     invariant(this.limits.actors <= INDEXES, "a replica has at most 65,536 actors");
     this.type = type;

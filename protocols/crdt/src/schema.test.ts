@@ -84,9 +84,7 @@ test("damaged bytes with unknown fields are rejected without an effect, or are a
   for (let i = 0; i < 300 * SEEDS; i++) {
     const old = new Replica(RELEASES[0]!, "old");
     try {
-      old.merge(
-        bytes.with(random.below(bytes.length), random.below(random.chance(1, 2) ? 30 : 256)),
-      );
+      old.merge(bytes.with(random.below(bytes.length), random.below(random.chance(1, 2) ? 30 : 256)));
     } catch (error) {
       assert.ok(error instanceof CrdtError, String(error));
       assert.deepEqual(old.encode(), empty);

@@ -89,11 +89,7 @@ export function writeSchema(writer: Writer, type: AnyType, used: UsedFields): vo
  * @param path - The way from the root to this type, for error messages: field names, and `*` for any element or key.
  * @throws CrdtError `wrongType`
  */
-export function readSchema(
-  reader: Reader,
-  known: AnyType | undefined,
-  path: readonly string[] = [],
-): Schema {
+export function readSchema(reader: Reader, known: AnyType | undefined, path: readonly string[] = []): Schema {
   if (path.length > MAX_DEPTH) throw new MalformedInput("a schema is nested too deeply");
   const kind = KINDS[reader.byte()];
   if (kind === undefined) throw new MalformedInput("unknown type");
@@ -124,11 +120,7 @@ function readMap(reader: Reader, known: AnyType | undefined, path: readonly stri
   return { type, fields: [...fields.values()] };
 }
 
-function mismatch(
-  path: readonly string[],
-  here: (typeof KINDS)[number],
-  there: (typeof KINDS)[number],
-): CrdtError {
+function mismatch(path: readonly string[], here: (typeof KINDS)[number], there: (typeof KINDS)[number]): CrdtError {
   const subject = path.length === 0 ? "the value" : `the field "${path.join(".")}"`;
   return new CrdtError(
     "wrongType",

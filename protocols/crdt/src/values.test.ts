@@ -43,9 +43,7 @@ test("an unpaired surrogate becomes U+FFFD, locally and at other replicas", () =
   b.merge(a.delta());
   assert.deepEqual(a.value, b.value);
   const [c, d] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
-  c.mutate((elements) =>
-    ["\ud83d\ude00", "\ud83d\ude01", "\ud83d"].forEach((e) => elements.add(e)),
-  );
+  c.mutate((elements) => ["\ud83d\ude00", "\ud83d\ude01", "\ud83d"].forEach((e) => elements.add(e)));
   d.merge(c.encode());
   assert.deepEqual(d.value, c.value);
   assert.deepEqual(d.encode(), c.encode());

@@ -3,13 +3,7 @@
 import { bool, type Codec, int, MalformedInput, text, uint } from "@quorate/kernel";
 
 /** JSON values. `undefined` is excluded. */
-export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** A kind of plain value that a register can hold, such as strings or numbers. */
 export interface Scalar<T> {
@@ -102,8 +96,7 @@ function readJson(reader: Parameters<typeof jsonCodec.read>[0], depth: number): 
       return text.read(reader);
     case TAGS.array: {
       const values: Json[] = [];
-      for (let left = readLength(reader); left > 0; left--)
-        values.push(readJson(reader, depth - 1));
+      for (let left = readLength(reader); left > 0; left--) values.push(readJson(reader, depth - 1));
       return Object.freeze(values);
     }
     case TAGS.object: {
@@ -170,14 +163,6 @@ export const number: Keyed<number> = Object.freeze({
   },
 });
 
-export const boolean: Scalar<boolean> = Object.freeze({
-  name: "boolean",
-  codec: bool,
-  normal: itself<boolean>,
-});
+export const boolean: Scalar<boolean> = Object.freeze({ name: "boolean", codec: bool, normal: itself<boolean> });
 
-export const json: Scalar<Json> = Object.freeze({
-  name: "json",
-  codec: jsonCodec,
-  normal: normalJson,
-});
+export const json: Scalar<Json> = Object.freeze({ name: "json", codec: jsonCodec, normal: normalJson });

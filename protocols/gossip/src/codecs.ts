@@ -3,19 +3,7 @@
  * Serf service uses memberlist's encoding instead, because it talks to real Serf agents.
  */
 
-import {
-  bool,
-  bytes,
-  type Codec,
-  demand,
-  list,
-  oneOf,
-  option,
-  struct,
-  text,
-  uint,
-  union,
-} from "@quorate/kernel";
+import { bool, bytes, type Codec, demand, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { type Coordinate, DIMENSIONS } from "./coordinates/coordinate.ts";
 import type { ViewMessage } from "./hyparview/messages.ts";
@@ -59,10 +47,7 @@ const coordinate = struct<Coordinate>({
   adjustment: float,
   height: float,
 });
-const filter = union<QueryFilter>({
-  nodes: [1, { names: list(text) }],
-  tag: [2, { tag: text, expression: text }],
-});
+const filter = union<QueryFilter>({ nodes: [1, { names: list(text) }], tag: [2, { tag: text, expression: text }] });
 
 const RELAYED = {
   leave: [1, { ltime: uint, node: text, prune: bool }],
@@ -92,10 +77,7 @@ const RELAYED = {
  */
 const serfMessage = union<SerfMessage>({
   ...RELAYED,
-  relay: [
-    6,
-    { destination: text, destinationName: text, body: union<Exclude<SerfMessage, Relay>>(RELAYED) },
-  ],
+  relay: [6, { destination: text, destinationName: text, body: union<Exclude<SerfMessage, Relay>>(RELAYED) }],
 });
 
 const statusLTime: Codec<readonly [string, number]> = {
@@ -111,9 +93,7 @@ const serfState = struct<SerfState>({
   statusLTimes: list(statusLTime),
   left: list(text),
   eventLTime: uint,
-  events: list(
-    struct<PastEvents>({ ltime: uint, events: list(struct({ name: text, payload: bytes })) }),
-  ),
+  events: list(struct<PastEvents>({ ltime: uint, events: list(struct({ name: text, payload: bytes })) })),
   queryLTime: uint,
 });
 
@@ -152,10 +132,7 @@ const view = union<ViewMessage>({
 export const swimCodecs: { readonly messages: Codec<Message> } = {
   messages: union<Message>({
     packet: [1, { parts: list(part), checksum: bool }],
-    pushPull: [
-      2,
-      { exchange: uint, reply: bool, join: bool, members: list(member), state: option(serfState) },
-    ],
+    pushPull: [2, { exchange: uint, reply: bool, join: bool, members: list(member), state: option(serfState) }],
     streamPing: [3, { exchange: uint, seq: uint, node: text, source }],
     streamAck: [4, { exchange: uint, seq: uint }],
     streamError: [5, { exchange: uint, text }],

@@ -17,25 +17,16 @@ const NODES: readonly NodeId[] = ["a", "b", "c", "d", "e", "f"];
 
 type Detector<V extends Vocabulary> = Process<V> & FailureDetector;
 
-function conforms<V extends Vocabulary>(
-  title: string,
-  create: (name: NodeId) => Detector<V>,
-): void {
-  const open = () =>
-    new Simulation<V, Detector<V>>({ seed: 1, nodes: NODES, create, latencyMs: [1, 20] });
+function conforms<V extends Vocabulary>(title: string, create: (name: NodeId) => Detector<V>): void {
+  const open = () => new Simulation<V, Detector<V>>({ seed: 1, nodes: NODES, create, latencyMs: [1, 20] });
   const opinions = (simulation: Simulation<V, Detector<V>>, about: NodeId) =>
-    new Set(
-      NODES.filter((node) => node !== about).flatMap(
-        (node) => simulation.process(node)?.opinionOf(about) ?? [],
-      ),
-    );
+    new Set(NODES.filter((node) => node !== about).flatMap((node) => simulation.process(node)?.opinionOf(about) ?? []));
 
   test(`${title}: without faults all nodes are always present`, () => {
     const simulation = open();
     for (let i = 0; i < 120; i++) {
       simulation.runFor(1000);
-      for (const about of NODES)
-        assert.deepEqual(opinions(simulation, about), new Set(["present"]));
+      for (const about of NODES) assert.deepEqual(opinions(simulation, about), new Set(["present"]));
     }
   });
 
@@ -45,8 +36,7 @@ function conforms<V extends Vocabulary>(
     simulation.crash("c");
     simulation.runFor(60_000);
     assert.deepEqual(opinions(simulation, "c"), new Set(["gone"]));
-    for (const about of ["a", "b", "d"])
-      assert.deepEqual(opinions(simulation, about), new Set(["present"]));
+    for (const about of ["a", "b", "d"]) assert.deepEqual(opinions(simulation, about), new Set(["present"]));
   });
 
   test(`${title}: a restarted node is present again`, () => {
@@ -69,9 +59,6 @@ function conforms<V extends Vocabulary>(
 conforms(
   "SWIM",
   (name) =>
-    new Swim({
-      ...lan({ name, wire: plainWire, initialMembers: aliveMembers(NODES) }),
-      gossipToTheDeadMs: 600_000,
-    }),
+    new Swim({ ...lan({ name, wire: plainWire, initialMembers: aliveMembers(NODES) }), gossipToTheDeadMs: 600_000 }),
 );
 conforms("phi accrual", () => new PhiAccrual({ ...PHI_DEFAULTS, peers: NODES }));

@@ -21,8 +21,7 @@ test("nodes join, send an event, and detect a crash", () => {
   const cluster = new Simulation<SerfVocabulary, Serf>({
     seed: 1,
     nodes: ["a", "b", "c"],
-    create: (name) =>
-      new Serf(serfDefaults(lan({ name, wire: plainWire }), { tags: { role: "web" } })),
+    create: (name) => new Serf(serfDefaults(lan({ name, wire: plainWire }), { tags: { role: "web" } })),
     onOutput: (node, output) => log.push(`${node}: ${output.type}`),
   });
   for (const node of ["b", "c"]) {

@@ -34,10 +34,7 @@ function open(seed: number, onOutput: (node: string, output: SerfOutput) => void
     lossPermille: [0, 20, 100][(seed >> 1) % 3]!,
     duplicatePermille: [0, 50][(seed >> 2) % 2]!,
     freeze: true,
-    observer: {
-      output: onOutput,
-      stepped: (node, process) => assert.equal(checker.stepped(node, process), undefined),
-    },
+    observer: { output: onOutput, stepped: (node, process) => assert.equal(checker.stepped(node, process), undefined) },
   });
 }
 
@@ -200,10 +197,7 @@ test("the same seed gives the same run", () => {
     simulation.runFor(5000);
     simulation.crash("c");
     simulation.runFor(20_000);
-    return [
-      simulation.steps,
-      simulation.processes.map((node) => [node.swim.states.self, node.swim.coordinate]),
-    ];
+    return [simulation.steps, simulation.processes.map((node) => [node.swim.states.self, node.swim.coordinate])];
   };
   assert.deepEqual(run(), run());
 });

@@ -24,10 +24,7 @@ export function aliveMessage(node: Name, incarnation = 1, changes: Partial<Alive
 export type SwimHarness = Harness<SwimVocabulary, Swim>;
 export type SerfHarness = Harness<SerfVocabulary, Serf>;
 
-export class Harness<
-  V extends SwimVocabulary | SerfVocabulary,
-  P extends Process<V>,
-> implements Context<V> {
+export class Harness<V extends SwimVocabulary | SerfVocabulary, P extends Process<V>> implements Context<V> {
   readonly self: NodeId = "a";
   now = 0;
   readonly node: P;
@@ -134,13 +131,9 @@ export class Harness<
     return this.notes.filter((note) => note.type === type) as (V["Note"] & { readonly type: T })[];
   }
 
-  outputsOf<T extends V["Output"]["type"]>(
-    type: T,
-  ): readonly (V["Output"] & { readonly type: T })[] {
+  outputsOf<T extends V["Output"]["type"]>(type: T): readonly (V["Output"] & { readonly type: T })[] {
     // The filter guarantees this type.
-    return this.outputs.filter((output) => output.type === type) as (V["Output"] & {
-      readonly type: T;
-    })[];
+    return this.outputs.filter((output) => output.type === type) as (V["Output"] & { readonly type: T })[];
   }
 
   // The `Context` that the node runs in.
@@ -197,10 +190,7 @@ export class Harness<
 }
 
 /** A SWIM node `a` that knows the other members named. */
-export function swimHarness(
-  others: readonly Name[],
-  settings: Partial<SwimConfig> = {},
-): SwimHarness {
+export function swimHarness(others: readonly Name[], settings: Partial<SwimConfig> = {}): SwimHarness {
   const swim = new Swim(lan({ name: "a", wire: plainWire, ...settings }));
   const harness = new Harness<SwimVocabulary, Swim>(swim, swim);
   harness.addMembers(...others);
@@ -208,10 +198,7 @@ export function swimHarness(
   return harness;
 }
 
-export function serfHarness(
-  others: readonly Name[],
-  settings: Partial<SerfConfig> = {},
-): SerfHarness {
+export function serfHarness(others: readonly Name[], settings: Partial<SerfConfig> = {}): SerfHarness {
   const serf = new Serf(serfDefaults(lan({ name: "a", wire: plainWire }), settings));
   const harness = new Harness<SerfVocabulary, Serf>(serf, serf.swim);
   harness.addMembers(...others);

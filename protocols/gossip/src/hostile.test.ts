@@ -20,14 +20,8 @@ const count = fc.oneof(
 );
 const bytes = fc.uint8Array({ maxLength: 40 });
 const address = name;
-const versions = fc.constantFrom(
-  VERSIONS,
-  [0, 0, 0, 0, 0, 0] as const,
-  [9, 9, 9, 9, 9, 9] as const,
-);
-const source = fc.option(fc.record({ name, address }, { noNullPrototype: true }), {
-  nil: undefined,
-});
+const versions = fc.constantFrom(VERSIONS, [0, 0, 0, 0, 0, 0] as const, [9, 9, 9, 9, 9, 9] as const);
+const source = fc.option(fc.record({ name, address }, { noNullPrototype: true }), { nil: undefined });
 const state = fc.constantFrom("alive", "suspect", "dead", "left" as const);
 const filters = fc.array(
   fc.oneof(
@@ -40,13 +34,7 @@ const filters = fc.array(
 const plainBody: fc.Arbitrary<SerfMessage> = fc.oneof(
   fc.record({ type: fc.constant("leave" as const), ltime: count, node: name, prune: fc.boolean() }),
   fc.record({ type: fc.constant("join" as const), ltime: count, node: name }),
-  fc.record({
-    type: fc.constant("userEvent" as const),
-    ltime: count,
-    name,
-    payload: bytes,
-    coalesce: fc.boolean(),
-  }),
+  fc.record({ type: fc.constant("userEvent" as const), ltime: count, name, payload: bytes, coalesce: fc.boolean() }),
   fc.record({
     type: fc.constant("query" as const),
     ltime: count,
@@ -73,12 +61,7 @@ const plainBody: fc.Arbitrary<SerfMessage> = fc.oneof(
 
 const body: fc.Arbitrary<SerfMessage> = fc.oneof(
   plainBody,
-  fc.record({
-    type: fc.constant("relay" as const),
-    destination: address,
-    destinationName: name,
-    body: plainBody,
-  }),
+  fc.record({ type: fc.constant("relay" as const), destination: address, destinationName: name, body: plainBody }),
 );
 
 const part: fc.Arbitrary<Part> = fc.oneof(
@@ -95,14 +78,7 @@ const part: fc.Arbitrary<Part> = fc.oneof(
   fc.record({ type: fc.constant("nack" as const), seq: count }),
   fc.record({ type: fc.constant("suspect" as const), node: name, incarnation: count, from: name }),
   fc.record({ type: fc.constant("dead" as const), node: name, incarnation: count, from: name }),
-  fc.record({
-    type: fc.constant("alive" as const),
-    node: name,
-    address,
-    incarnation: count,
-    meta: bytes,
-    versions,
-  }),
+  fc.record({ type: fc.constant("alive" as const), node: name, address, incarnation: count, meta: bytes, versions }),
   fc.record({ type: fc.constant("user" as const), body }),
 );
 
@@ -117,20 +93,16 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     exchange: fc.integer({ min: 0, max: 3 }),
     reply: fc.boolean(),
     join: fc.boolean(),
-    members: fc.array(
-      fc.record({ name, address, incarnation: count, meta: bytes, versions, state }),
-      { maxLength: 8 },
-    ),
+    members: fc.array(fc.record({ name, address, incarnation: count, meta: bytes, versions, state }), { maxLength: 8 }),
     state: fc.option(
       fc.record({
         ltime: count,
         statusLTimes: fc.array(fc.tuple(name, count)),
         left: fc.array(name),
         eventLTime: count,
-        events: fc.array(
-          fc.record({ ltime: count, events: fc.array(fc.record({ name, payload: bytes })) }),
-          { maxLength: 4 },
-        ),
+        events: fc.array(fc.record({ ltime: count, events: fc.array(fc.record({ name, payload: bytes })) }), {
+          maxLength: 4,
+        }),
         queryLTime: count,
       }),
       { nil: undefined },
@@ -149,40 +121,33 @@ const message: fc.Arbitrary<Message> = fc.oneof(
 
 test("arbitrary well-formed messages neither stop a node nor exceed its limits", () => {
   fc.assert(
-    fc.property(
-      fc.array(fc.tuple(message, fc.integer({ min: 0, max: 3000 })), { maxLength: 60 }),
-      (messages) => {
-        const harness = serfHarness(["b", "c"], {
-          membersMax: MEMBERS_MAX,
-          intentsMax: 5,
-          queriesMax: 5,
-          broadcastsMax: 20,
-          eventBuffer: 8,
-          queryBuffer: 8,
-          snapshot: true,
-        });
-        harness.request({ type: "userEvent", name: "own", payload: NOTHING, coalesce: false });
-        for (const [received, pauseMs] of messages) {
-          harness.receiveStream("x", received);
-          harness.runFor(pauseMs);
-          harness.take();
-          const { node } = harness;
-          assert.ok(node.swim.members.known <= MEMBERS_MAX);
-          assert.ok(node.memberList().length <= MEMBERS_MAX);
-          assert.equal(
-            node.swim.states.self.state,
-            "alive",
-            "other nodes cannot declare this node dead",
-          );
-          assert.equal(node.swim.states.self.address, "a");
-          assert.ok(node.swim.health >= 0 && node.swim.health <= 7);
-          assert.ok(node.swim.states.broadcasts.members.size <= 20);
-          assert.ok(Number.isSafeInteger(node.swim.states.self.incarnation));
-          assert.ok(node.clockTimes.every((time) => time < 2 ** 53));
-        }
-        assert.ok(harness.timers.size < 200, `${harness.timers.size} timers`);
-      },
-    ),
+    fc.property(fc.array(fc.tuple(message, fc.integer({ min: 0, max: 3000 })), { maxLength: 60 }), (messages) => {
+      const harness = serfHarness(["b", "c"], {
+        membersMax: MEMBERS_MAX,
+        intentsMax: 5,
+        queriesMax: 5,
+        broadcastsMax: 20,
+        eventBuffer: 8,
+        queryBuffer: 8,
+        snapshot: true,
+      });
+      harness.request({ type: "userEvent", name: "own", payload: NOTHING, coalesce: false });
+      for (const [received, pauseMs] of messages) {
+        harness.receiveStream("x", received);
+        harness.runFor(pauseMs);
+        harness.take();
+        const { node } = harness;
+        assert.ok(node.swim.members.known <= MEMBERS_MAX);
+        assert.ok(node.memberList().length <= MEMBERS_MAX);
+        assert.equal(node.swim.states.self.state, "alive", "other nodes cannot declare this node dead");
+        assert.equal(node.swim.states.self.address, "a");
+        assert.ok(node.swim.health >= 0 && node.swim.health <= 7);
+        assert.ok(node.swim.states.broadcasts.members.size <= 20);
+        assert.ok(Number.isSafeInteger(node.swim.states.self.incarnation));
+        assert.ok(node.clockTimes.every((time) => time < 2 ** 53));
+      }
+      assert.ok(harness.timers.size < 200, `${harness.timers.size} timers`);
+    }),
     { numRuns: Number(process.env["QUORATE_SEEDS"] ?? 60) },
   );
 });

@@ -6,9 +6,7 @@ import { pushPullScale } from "./swim/push-pull.ts";
 
 test("the logarithm equals that of the host except for the last bits", () => {
   for (const value of [1e-9, 0.1, 0.75, 1, 1.5, 2, 3, 10, 12_345, 1e12]) {
-    assert.ok(
-      Math.abs(ln(value) - Math.log(value)) <= 1e-14 * Math.max(1, Math.abs(Math.log(value))),
-    );
+    assert.ok(Math.abs(ln(value) - Math.log(value)) <= 1e-14 * Math.max(1, Math.abs(Math.log(value))));
   }
   assert.ok(Math.abs(log10(1000) - 3) < 1e-14);
 });

@@ -94,12 +94,7 @@ const memberCodec = struct<FlatMember>({
   versions: versionsCodec,
 });
 const keyCodec = struct<{ key: Uint8Array }>({ key: bytes });
-const answerCodec = struct<KeyAnswer>({
-  result: bool,
-  message: text,
-  keys: list(text),
-  primaryKey: text,
-});
+const answerCodec = struct<KeyAnswer>({ result: bool, message: text, keys: list(text), primaryKey: text });
 
 function packTags(tags: Tags): Uint8Array {
   return encode(

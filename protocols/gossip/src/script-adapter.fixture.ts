@@ -49,8 +49,7 @@ function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   for (const [field, value] of settings) {
     if (typeof swim[field] === "number") swim[field] = Number(value);
   }
-  const admission: SerfConfig["admission"] =
-    cluster === undefined ? { type: "any" } : { type: "tagged", tags };
+  const admission: SerfConfig["admission"] = cluster === undefined ? { type: "any" } : { type: "tagged", tags };
   // The cast is safe because the loop above does not change the type of any field.
   const base = swim as unknown as ReturnType<typeof lan>;
   return new Serf(serfDefaults(base, { coordinates: false, tags, admission }));

@@ -76,8 +76,7 @@ export class AntiEntropy {
       // The sender has pruned a different set of actors than this member, so fetch its full state. That is unnecessary
       // if the sender is merely one step behind and already proposes our set. It will soon prune those actors by
       // itself.
-      if (theirs.round === 0 || theirs.proposal !== replica.generation.id)
-        this.transfer.start(ctx, from);
+      if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.transfer.start(ctx, from);
       return;
     }
     pruning.weight = Math.max(pruning.weight, theirs.weight);
@@ -99,10 +98,7 @@ export class AntiEntropy {
   ): void {
     if (generation !== replica.generation.id) return;
     const missing = replica.since(version);
-    ctx.sendEagerly(
-      from,
-      missing === undefined ? { type: "offer" } : { type: "changes", ...missing },
-    );
+    ctx.sendEagerly(from, missing === undefined ? { type: "offer" } : { type: "changes", ...missing });
     const lacks = version.actors.some((actor) => replica.counterOf(actor) < version.get(actor));
     if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
   }

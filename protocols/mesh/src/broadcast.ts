@@ -57,8 +57,7 @@ class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
 
   override sendEagerly(to: NodeId, message: TreeMessage): void {
     // Messages from `publish` are forwarded at once, because users notice their latency.
-    if (message.type === "gossip" && !message.id.startsWith(PUBLISHED))
-      this.held.push({ to, message });
+    if (message.type === "gossip" && !message.id.startsWith(PUBLISHED)) this.held.push({ to, message });
     else super.sendEagerly(to, message);
   }
 }

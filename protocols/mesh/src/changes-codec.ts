@@ -39,8 +39,7 @@ export const changesCodec: Codec<readonly Change[]> = {
     for (const change of changes) {
       const { actor, counter } = change.dot;
       const run = runs.at(-1);
-      if (run?.actor === actor && run.counter + run.changes.length === counter)
-        run.changes.push(change);
+      if (run?.actor === actor && run.counter + run.changes.length === counter) run.changes.push(change);
       else runs.push({ actor, counter, changes: [change] });
     }
     runsCodec.write(writer, runs);

@@ -12,19 +12,7 @@ import {
   type SwimVocabulary,
   VERSIONS,
 } from "@quorate/gossip";
-import {
-  bool,
-  bytes,
-  type Codec,
-  demand,
-  list,
-  oneOf,
-  option,
-  struct,
-  text,
-  uint,
-  union,
-} from "@quorate/kernel";
+import { bool, bytes, type Codec, demand, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
@@ -39,10 +27,7 @@ function constant<T>(value: T): Codec<T> {
 
 /** A codec that converts a value to another type and encodes that. */
 function via<T, U>(codec: Codec<U>, to: (value: T) => U, from: (value: U) => T): Codec<T> {
-  return {
-    write: (writer, value) => codec.write(writer, to(value)),
-    read: (reader) => from(codec.read(reader)),
-  };
+  return { write: (writer, value) => codec.write(writer, to(value)), read: (reader) => from(codec.read(reader)) };
 }
 
 const source = option(struct<Source>({ name: text, address: text }));
@@ -59,18 +44,11 @@ const part = union<Exclude<Part, { type: "user" }>>({
   dead: [7, accusation],
 });
 
-const record = struct<MemberRecord>({
-  name: text,
-  ...member,
-  state: oneOf(["alive", "suspect", "dead", "left"]),
-});
+const record = struct<MemberRecord>({ name: text, ...member, state: oneOf(["alive", "suspect", "dead", "left"]) });
 
 const swim = union<Extract<SwimVocabulary["Message"], { type: "packet" | "pushPull" }>>({
   packet: [1, { parts: list<Part>(part), checksum: constant(false) }],
-  pushPull: [
-    2,
-    { exchange: uint, reply: bool, join: bool, members: list(record), state: constant(undefined) },
-  ],
+  pushPull: [2, { exchange: uint, reply: bool, join: bool, members: list(record), state: constant(undefined) }],
 });
 
 type TreeMessage = BroadcastVocabulary["Message"];
@@ -139,33 +117,14 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   resent: [22, { publisher: actorCodec, dropped: uint, batches: list(messageBatchCodec) }],
   digest: [
     3,
-    {
-      isReply: bool,
-      generation: uint,
-      proposal: uint,
-      round: uint,
-      weight: uint,
-      version: uint,
-      isQuiet: bool,
-    },
+    { isReply: bool, generation: uint, proposal: uint, round: uint, weight: uint, version: uint, isQuiet: bool },
   ],
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
   changes: [6, { changes: changesCodec, isComplete: bool }],
   offer: [7, {}],
   pull: [8, { id: uint, offset: uint }],
-  piece: [
-    9,
-    {
-      id: uint,
-      nonce: uint,
-      offset: uint,
-      total: uint,
-      header: option(header),
-      weight: uint,
-      rows,
-    },
-  ],
+  piece: [9, { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows }],
   confirm: [10, { dot: dotCodec, mustFetch: bool }],
   confirmed: [11, { dot: dotCodec }],
 });

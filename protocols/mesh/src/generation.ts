@@ -64,14 +64,9 @@ export function successor(
   pruned: VersionVector,
   known: readonly Actor[],
 ): Generation {
-  const horizonMs = pruned.actors.reduce(
-    (ms, actor) => Math.max(ms, bornMs(actor)),
-    parent.horizonMs,
-  );
+  const horizonMs = pruned.actors.reduce((ms, actor) => Math.max(ms, bornMs(actor)), parent.horizonMs);
   const kept = keptOf(
-    known.filter(
-      (actor) => bornMs(actor) <= horizonMs && pruned.get(actor) === 0 && !isPruned(parent, actor),
-    ),
+    known.filter((actor) => bornMs(actor) <= horizonMs && pruned.get(actor) === 0 && !isPruned(parent, actor)),
   );
   const id = fingerprint([parent.id, round, kept, pruned.actors, pruned.counters]);
   return Object.freeze({ id, parent: parent.id, round, horizonMs, kept, pruned });
@@ -90,7 +85,5 @@ export function follows(later: Generation, earlier: Generation): boolean {
  * from a pruned actor than the generation keeps.
  */
 export function keepsAll(generation: Generation, { actors, counters }: VersionVector): boolean {
-  return actors.every(
-    (actor, at) => !isPruned(generation, actor) || counters[at]! <= generation.pruned.get(actor),
-  );
+  return actors.every((actor, at) => !isPruned(generation, actor) || counters[at]! <= generation.pruned.get(actor));
 }

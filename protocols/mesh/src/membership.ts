@@ -26,15 +26,7 @@ import {
 } from "@quorate/kernel";
 
 import { bornMs } from "./generation.ts";
-import type {
-  Ctx,
-  Member,
-  MeshConfig,
-  MeshMessage,
-  MeshNote,
-  MeshVocabulary,
-  Tags,
-} from "./vocabulary.ts";
+import type { Ctx, Member, MeshConfig, MeshMessage, MeshNote, MeshVocabulary, Tags } from "./vocabulary.ts";
 
 /** Maximum number of failed members whose addresses are remembered and retried. */
 const FAILED_MAX = 32;
@@ -119,8 +111,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     if (earlier !== undefined) this.onLeave(earlier.self);
     this.swim.onStart(part);
     for (const record of earlier?.table.all() ?? []) {
-      if (this.members.has(record.name))
-        this.swim.states.onRecord(part, { ...record, state: "alive" });
+      if (this.members.has(record.name)) this.swim.states.onRecord(part, { ...record, state: "alive" });
     }
   }
 
@@ -140,8 +131,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   reconnect(ctx: Ctx): void {
     if (this.swim!.states.leaving) return;
     const absent = [...this.seeds, ...this.failed].filter((at) => !this.actors.has(at));
-    const address =
-      absent[ctx.choose(Math.max(absent.length, RETRY_INTERVALS * this.members.size))];
+    const address = absent[ctx.choose(Math.max(absent.length, RETRY_INTERVALS * this.members.size))];
     if (address === undefined) return;
     this.request(ctx, RETRY, { type: "join", addresses: [address], replay: false });
   }

@@ -190,8 +190,7 @@ export class MeshNode implements Process<MeshVocabulary> {
         }
         return this.confirmations.onConfirm(from, message.dot);
       case "confirmed":
-        if (message.dot.actor === this.actor)
-          this.confirmations.onConfirmed(from, message.dot.counter);
+        if (message.dot.actor === this.actor) this.confirmations.onConfirmed(from, message.dot.counter);
         return;
       default:
         return unreachable(message);
@@ -234,16 +233,9 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.flush(ctx);
     this.broadcast.release(ctx);
     this.sendPublished(ctx);
-    this.confirmations.settle(
-      ctx,
-      this.actor,
-      replica,
-      membership,
-      this.broadcast.pacing.isHolding,
-    );
+    this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
     const isComplete = antiEntropy.hasCaughtUp || antiEntropy.hasFoundNoData(this.answered);
-    if (isComplete && this.messaging.hasAnswer && this.members.size > 1)
-      this.endJoin(ctx, { type: "done" });
+    if (isComplete && this.messaging.hasAnswer && this.members.size > 1) this.endJoin(ctx, { type: "done" });
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }
@@ -287,8 +279,7 @@ export class MeshNode implements Process<MeshVocabulary> {
    * member's writes.
    */
   private onLeave(ctx: Ctx, id: RequestId): void {
-    for (const entry of this.tracked())
-      this.write(ctx, { ...entry, type: "write", value: undefined });
+    for (const entry of this.tracked()) this.write(ctx, { ...entry, type: "write", value: undefined });
     this.flush(ctx);
     this.sendPublished(ctx);
     const heirs = this.membership.sample(ctx, HEIRS);
@@ -433,8 +424,7 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   private onProposal(proposal: Generation, ageMs: number): void {
     const { pruning } = this;
-    if (proposal.parent !== this.replica.generation.id || proposal.id === pruning.proposal.id)
-      return;
+    if (proposal.parent !== this.replica.generation.id || proposal.id === pruning.proposal.id) return;
     if (!pruning.outranks(proposal.round, proposal.id)) pruning.adopt(proposal, ageMs);
   }
 
@@ -474,12 +464,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     antiEntropy.onCaughtUp();
   }
 
-  private onState(
-    ctx: Ctx,
-    header: StateHeader,
-    weight: number,
-    decision: "join" | "rebase",
-  ): void {
+  private onState(ctx: Ctx, header: StateHeader, weight: number, decision: "join" | "rebase"): void {
     const { replica, pruning } = this;
     const tracked = this.tracked();
     const { generation } = header;
@@ -504,8 +489,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.pruning.adopt(FIRST, 0);
     const previous = this.antiEntropy.hasCaughtUp ? undefined : this.previous;
     const actors = [this.actor, previous ?? this.actor];
-    if (!hasDiscarded && !actors.some((actor) => isPruned(generation, actor)))
-      return this.save(ctx);
+    if (!hasDiscarded && !actors.some((actor) => isPruned(generation, actor))) return this.save(ctx);
     this.previous = undefined;
     this.confirmations.abort(ctx);
     ctx.outputEagerly({ type: "pruned" });

@@ -47,8 +47,7 @@ class Cluster {
       observer: {
         output: (node, output) => {
           if (output.type === "pruned") this.pruned.push(node);
-          if (output.type === "change")
-            this.most.keys = Math.max(this.most.keys, output.keys.length);
+          if (output.type === "change") this.most.keys = Math.max(this.most.keys, output.keys.length);
         },
         sent: (_from, _to, message) => {
           const bytes = encode(meshMessageCodec, message);
@@ -209,12 +208,7 @@ test("metadata stays bounded although no process lives for a period", () => {
     cluster.write(node, `u${run}`, "{}", ROOM);
     cluster.wait(0.175);
     const { actors, generation, store } = cluster.at(node);
-    most = Math.max(
-      most,
-      actors.length,
-      Object.keys(generation.kept).length,
-      store.entries().length / 2,
-    );
+    most = Math.max(most, actors.length, Object.keys(generation.kept).length, store.entries().length / 2);
   }
   cluster.expect(60, "");
   // Four actors exit in each pruning period, and each is pruned within two periods and a few intervals.
@@ -277,19 +271,10 @@ test("expired data leaves the memory of every member by its own clock, and does 
   const { simulation } = cluster;
   const expiresMs = 1e9 + simulation.now + 500;
   for (const collection of [USERS, ROOM, collectionOf("register", "cart")]) {
-    simulation.request(
-      "a",
-      { type: "write", collection, key: "", value: "1", expiresMs },
-      () => {},
-    );
+    simulation.request("a", { type: "write", collection, key: "", value: "1", expiresMs }, () => {});
   }
-  simulation.request(
-    "a",
-    { type: "increment", collection: VISITS, amount: 1, expiresMs },
-    () => {},
-  );
-  const entries = (): number[] =>
-    cluster.nodes.map((node) => cluster.at(node).store.entries().length);
+  simulation.request("a", { type: "increment", collection: VISITS, amount: 1, expiresMs }, () => {});
+  const entries = (): number[] => cluster.nodes.map((node) => cluster.at(node).store.entries().length);
   simulation.runFor(400);
   assert.deepEqual(entries(), [4, 4, 4]);
   simulation.partition(["c"]);

@@ -56,8 +56,7 @@ export class MessageStore {
     if (this.batches.has(key)) return;
     const bytes = batch.messages.reduce((sum, each) => sum + publicationBytes(each), 0);
     // When the buffer is full, free a quarter of it at once, so that the next batches fit without another eviction.
-    if (this.bytes + bytes > this.limitBytes)
-      this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
+    if (this.bytes + bytes > this.limitBytes) this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
     this.batches.set(key, { batch, bytes, storedAt: now });
     this.bytes += bytes;
   }
@@ -72,8 +71,7 @@ export class MessageStore {
     if (this.get(publisher, after + 1) !== undefined) return after + 1;
     let lowest = Infinity;
     for (const { batch } of this.batches.values()) {
-      if (batch.publisher === publisher && batch.first > after)
-        lowest = Math.min(lowest, batch.first);
+      if (batch.publisher === publisher && batch.first > after) lowest = Math.min(lowest, batch.first);
     }
     return lowest;
   }

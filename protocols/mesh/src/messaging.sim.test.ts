@@ -71,8 +71,7 @@ class Deployment {
     for (const node of nodes) simulation.request(node, replicate, () => confirmed.push(node));
     while (nodes.some((node) => simulation.isUp(node))) {
       simulation.runFor(1);
-      for (const node of confirmed.splice(0))
-        simulation.request(node, { type: "leave" }, () => left.push(node));
+      for (const node of confirmed.splice(0)) simulation.request(node, { type: "leave" }, () => left.push(node));
       for (const node of left.splice(0)) this.kill(node);
     }
   }

@@ -17,13 +17,7 @@
 import { type Actor, VersionVector } from "@quorate/clocks";
 import type { NodeId } from "@quorate/kernel";
 
-import {
-  lastOf,
-  type MessageBatch,
-  MessageStore,
-  type Publication,
-  publicationBytes,
-} from "./message-store.ts";
+import { lastOf, type MessageBatch, MessageStore, type Publication, publicationBytes } from "./message-store.ts";
 import type { Ctx, Member, MeshConfig, MessagingMessage } from "./vocabulary.ts";
 
 /** What this member knows about one publisher's messages. */

@@ -30,7 +30,6 @@ test("when a member joins, only the keys that it takes move", () => {
 });
 
 test("only members with all the wanted tags own keys", () => {
-  for (const key of KEYS.slice(0, 100))
-    assert.equal(ownerOf(key, MEMBERS, { role: "worker" })?.tags["role"], "worker");
+  for (const key of KEYS.slice(0, 100)) assert.equal(ownerOf(key, MEMBERS, { role: "worker" })?.tags["role"], "worker");
   assert.equal(ownerOf("key", MEMBERS, { role: "worker", zone: "a" }), undefined);
 });

@@ -31,9 +31,7 @@ function without(actor: string): Replica {
  */
 function decisions(leadMs: number): readonly string[] {
   const sides = [without("1-a"), without("2-b")];
-  return sides
-    .map((side, at) => new Pruning(CONFIG).decide(side, sides[1 - at]!.snapshot(), leadMs))
-    .toSorted();
+  return sides.map((side, at) => new Pruning(CONFIG).decide(side, sides[1 - at]!.snapshot(), leadMs)).toSorted();
 }
 
 test("one of two equal sides prevails, although each sees the other one some ticks ahead", () => {
@@ -55,9 +53,7 @@ test("only one side gives way, also if the weights differ by about the head star
     for (let round = 0; round < 20 && !found.includes("rebase"); round++) {
       // Each side overestimates the other's lead, because it hears of its own members' weight late.
       const weights = prunings.map(({ weight }) => weight + 5000);
-      found = prunings.map((pruning, at) =>
-        pruning.decide(sides[at]!, sides[1 - at]!.snapshot(), weights[1 - at]!),
-      );
+      found = prunings.map((pruning, at) => pruning.decide(sides[at]!, sides[1 - at]!.snapshot(), weights[1 - at]!));
     }
     assert.deepEqual(found.toSorted(), ["ignore", "rebase"], `a lead of ${eighths}/8 periods`);
   }

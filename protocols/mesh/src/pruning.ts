@@ -12,15 +12,7 @@
 
 import { type Actor, VersionVector } from "@quorate/clocks";
 
-import {
-  bornMs,
-  FIRST,
-  follows,
-  type Generation,
-  isPruned,
-  keepsAll,
-  successor,
-} from "./generation.ts";
+import { bornMs, FIRST, follows, type Generation, isPruned, keepsAll, successor } from "./generation.ts";
 import type { Replica, StateHeader } from "./replica.ts";
 import type { MeshConfig, Progress } from "./vocabulary.ts";
 
@@ -76,8 +68,7 @@ export class Pruning implements Progress {
     this.weight += elapsedMs * members.size;
     // Do not prune an actor whose start time is far in the future, as after a start with a wrong clock. Pruning an
     // actor also prunes all unknown actors that started before it. That would include members that have yet to start.
-    const isAbsent = (actor: Actor): boolean =>
-      !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
+    const isAbsent = (actor: Actor): boolean => !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
     if (this.proposal.pruned.size > 0) return this.amend(replica, members, isAbsent);
     const absent = this.ageMs < this.waitMs ? [] : replica.actors.filter(isAbsent);
     if (absent.length === 0) return;

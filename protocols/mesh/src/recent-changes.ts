@@ -46,10 +46,7 @@ export class RecentChanges {
     this.openBytes += bytesOf(change);
     if (this.openBytes < pieceBytes(this.limitBytes) / 8) return;
     const encoded = encode(changesCodec, this.open).slice();
-    this.chunks.push({
-      encoded,
-      last: new Map(this.open.map(({ dot }) => [dot.actor, dot.counter])),
-    });
+    this.chunks.push({ encoded, last: new Map(this.open.map(({ dot }) => [dot.actor, dot.counter])) });
     this.chunksBytes += encoded.length;
     this.open = [];
     this.openBytes = 0;
@@ -75,8 +72,7 @@ export class RecentChanges {
    * @param counters - This replica's version. Changes of other actors are left out, because those were pruned.
    */
   since(version: VersionVector, counters: ReadonlyMap<Actor, number>): Missing | undefined {
-    const lacks = (actor: Actor, counter: number): boolean =>
-      counters.has(actor) && !version.has(actor, counter);
+    const lacks = (actor: Actor, counter: number): boolean => counters.has(actor) && !version.has(actor, counter);
     const lacksAny = (last: ReadonlyMap<Actor, number>): boolean =>
       [...last].some(([actor, counter]) => lacks(actor, counter));
     const isMissing = ({ dot }: Change): boolean => lacks(dot.actor, dot.counter);

@@ -42,8 +42,7 @@ for (const send of [sendChanges, sendState]) {
 test("writes that happen while a state arrives in pieces survive the join", () => {
   const [a, b] = [new Replica(10_000), new Replica(10_000)];
   a.increment("1-a", { collection: HITS, amount: 100 });
-  for (const key of ["early", "late", "kept"])
-    a.write("1-a", { collection: USERS, key, value: "" });
+  for (const key of ["early", "late", "kept"]) a.write("1-a", { collection: USERS, key, value: "" });
   const changes = a.takeUnsent();
   a.increment("1-a", { collection: HITS, amount: 10 });
   const snapshot = a.snapshot();

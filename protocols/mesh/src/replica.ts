@@ -79,11 +79,7 @@ export class Replica {
     const { collection, key } = write;
     const dots = this.store.at(collection, key).map(({ dot }) => dot);
     const isPerActor = isOfType(collection, "presence");
-    return this.replace(
-      actor,
-      write,
-      isPerActor ? dots.filter((dot) => dot.actor === actor) : dots,
-    );
+    return this.replace(actor, write, isPerActor ? dots.filter((dot) => dot.actor === actor) : dots);
   }
 
   /** Removes all entries of a key, whoever wrote them. Returns the change, or `undefined` if there were none. */
@@ -103,8 +99,7 @@ export class Replica {
     const target = (window ?? (expiresMs === NEVER ? entries[0] : undefined))?.dot;
     const last = this.unsent.at(-1);
     // Consecutive unsent increments of the same entry are merged into one change.
-    const isMerged =
-      last !== undefined && target !== undefined && sameDot(last.target ?? last.dot, target);
+    const isMerged = last !== undefined && target !== undefined && sameDot(last.target ?? last.dot, target);
     const change: Change = {
       dot: isMerged ? last.dot : this.nextDot(actor),
       collection,
@@ -173,8 +168,7 @@ export class Replica {
     this.store.join({
       seenHere: (dot) => this.hasSeen(dot),
       seenThere: ({ actor, counter }) => version.has(actor, counter) || isPruned(generation, actor),
-      isNewerThere: (actor) =>
-        version.get(actor) > this.counterOf(actor) || isPruned(generation, actor),
+      isNewerThere: (actor) => version.get(actor) > this.counterOf(actor) || isPruned(generation, actor),
     });
     for (const actor of version.actors) this.skipTo(actor, version.get(actor));
     this.enter(generation);
@@ -237,8 +231,7 @@ export class Replica {
     if (value === undefined && removes.length === 0) return undefined;
     // Consecutive unsent writes to the same key are merged into one change.
     const last = this.unsent.at(-1);
-    const isMerged =
-      last?.collection === collection && last.key === key && last.target === undefined;
+    const isMerged = last?.collection === collection && last.key === key && last.target === undefined;
     const dot = isMerged ? last.dot : this.nextDot(actor);
     const change = { dot, collection, key, value, expiresMs, removes, target: undefined };
     this.store.apply(change);

@@ -31,11 +31,7 @@ export function addTo(value: string, creator: Actor, actor: Actor, amount: numbe
 }
 
 /** Merges two replicas' copies of one entry. Each share comes from the replica that has more of its actor's changes. */
-export function mergeShares(
-  mine: Entry,
-  theirs: Entry,
-  isNewerThere: (actor: Actor) => boolean,
-): Entry {
+export function mergeShares(mine: Entry, theirs: Entry, isNewerThere: (actor: Actor) => boolean): Entry {
   const isTheirs = (actor: Actor): boolean => actor === PRUNED || isNewerThere(actor);
   return withShares(mine, [
     ...sharesOf(mine).filter(([actor]) => !isTheirs(actor)),
@@ -64,8 +60,6 @@ function sharesOf({ dot, value }: Entry): Share[] {
 
 function withShares(entry: Entry, shares: readonly Share[]): Entry {
   const creator = shares.find(([actor]) => actor === entry.dot.actor);
-  const others = shares
-    .filter((share) => share !== creator)
-    .map(([actor, sum]) => `${actor}:${sum}`);
+  const others = shares.filter((share) => share !== creator).map(([actor, sum]) => `${actor}:${sum}`);
   return { ...entry, value: [creator?.[1] ?? 0, ...others].join(",") };
 }

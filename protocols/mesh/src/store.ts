@@ -20,16 +20,7 @@ import {
   typeOf,
 } from "./change.ts";
 import { addTo, foldShares, mergeShares, sumOf } from "./shares.ts";
-import {
-  earliestOf,
-  pack,
-  type Packed,
-  ROW,
-  type Rows,
-  Table,
-  unpack,
-  withValue,
-} from "./table.ts";
+import { earliestOf, pack, type Packed, ROW, type Rows, Table, unpack, withValue } from "./table.ts";
 
 /** What a join needs to know about the versions of the two replicas. */
 interface Versions {
@@ -81,8 +72,7 @@ export class Store {
 
   /** Whether the collection has any data. */
   has(collection: Collection, nowMs: number = 0): boolean {
-    for (const packed of this.table.keys(collection).values())
-      if (isLive(packed, nowMs)) return true;
+    for (const packed of this.table.keys(collection).values()) if (isLive(packed, nowMs)) return true;
     return false;
   }
 
@@ -98,8 +88,7 @@ export class Store {
   /** The keys of a collection that have at least one entry. */
   keys(collection: Collection, nowMs: number = 0): string[] {
     const found: string[] = [];
-    for (const [key, packed] of this.table.keys(collection))
-      if (isLive(packed, nowMs)) found.push(key);
+    for (const [key, packed] of this.table.keys(collection)) if (isLive(packed, nowMs)) found.push(key);
     return found;
   }
 
@@ -138,9 +127,7 @@ export class Store {
   apply({ dot, collection, key, value, expiresMs, removes, target }: Change): void {
     const packed = this.table.get(collection, key);
     if (target === undefined) {
-      const entries = unpack(packed).filter(
-        (entry) => !removes.some((removed) => sameDot(removed, entry.dot)),
-      );
+      const entries = unpack(packed).filter((entry) => !removes.some((removed) => sameDot(removed, entry.dot)));
       if (value !== undefined) entries.push({ dot, value, expiresMs });
       this.put(collection, key, entries);
     } else {
@@ -272,19 +259,12 @@ export class Store {
 
   private put(collection: Collection, key: string, entries: readonly Entry[]): void {
     this.table.set(collection, key, pack(entries));
-    if (entries.length === 0 && this.staged !== undefined)
-      add(this.staged.removed, collection, key);
+    if (entries.length === 0 && this.staged !== undefined) add(this.staged.removed, collection, key);
   }
 }
 
-function joinEntries(
-  mine: readonly Entry[],
-  theirs: readonly Entry[],
-  versions: Versions,
-): Entry[] {
-  const joined = theirs.filter(
-    ({ dot }) => !versions.seenHere(dot) && !mine.some((entry) => sameDot(entry.dot, dot)),
-  );
+function joinEntries(mine: readonly Entry[], theirs: readonly Entry[], versions: Versions): Entry[] {
+  const joined = theirs.filter(({ dot }) => !versions.seenHere(dot) && !mine.some((entry) => sameDot(entry.dot, dot)));
   for (const entry of mine) {
     const other = theirs.find(({ dot }) => sameDot(dot, entry.dot));
     if (other === undefined && versions.seenThere(entry.dot)) continue;

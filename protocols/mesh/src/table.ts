@@ -73,9 +73,7 @@ export function pack(entries: readonly Entry[]): Packed | undefined {
   if (entries.length === 0) return undefined;
   // `join` makes one flat string, whereas `+` would make a tree that keeps all of its parts in memory.
   return (entries.length === 1 ? entries : entries.toSorted(compareEntries))
-    .map(({ dot, value, expiresMs }) =>
-      [expiresMs === NEVER ? "" : expiresMs, dot.actor, dot.counter, value].join(" "),
-    )
+    .map(({ dot, value, expiresMs }) => [expiresMs === NEVER ? "" : expiresMs, dot.actor, dot.counter, value].join(" "))
     .join("\n");
 }
 

@@ -96,11 +96,7 @@ export type MessagingMessage =
    * The sequence number that the sender has reached for each publisher. A joining member sends a `question`, and
    * starts at the numbers in the `answer`.
    */
-  | {
-      readonly type: "cursors";
-      readonly purpose: "gossip" | "question" | "answer";
-      readonly cursors: VersionVector;
-    }
+  | { readonly type: "cursors"; readonly purpose: "gossip" | "question" | "answer"; readonly cursors: VersionVector }
   /** Asks for a publisher's messages that follow the sequence number `after`. */
   | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
   | {

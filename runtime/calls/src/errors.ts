@@ -58,10 +58,7 @@ export class QuorateError extends Error {
     outcome: CallOutcome = "never",
     options?: { readonly cause?: unknown },
   ) {
-    super(
-      outcome === "never" ? reason : `${reason}; it is unknown whether it was executed`,
-      options,
-    );
+    super(outcome === "never" ? reason : `${reason}; it is unknown whether it was executed`, options);
     this.summary = reason;
     this.code = code;
     this.outcome = outcome;

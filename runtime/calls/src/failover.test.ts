@@ -6,10 +6,7 @@ import { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 import { notConnected } from "./node/no-answer.ts";
 
 /** Makes one call to a list of fake nodes. Each node's name is the way in which it fails. */
-function call(
-  effect: RunOptions["effect"],
-  ...nodes: readonly (NodeFailure["type"] | "serving")[]
-): Promise<string> {
+function call(effect: RunOptions["effect"], ...nodes: readonly (NodeFailure["type"] | "serving")[]): Promise<string> {
   const attempt = async (endpoint: string): Promise<string> => {
     const type = nodes.find((node) => node === endpoint)!;
     if (type === "serving") return type;

@@ -90,10 +90,7 @@ export class Failover {
    * @throws QuorateError `unavailable` if no node served the call or the signal aborted, or `closed`. An attempt's
    *   error is passed on unless it is a `NodeFailure`.
    */
-  async run<T>(
-    attempt: (endpoint: string, leftMs: number) => Promise<T>,
-    options: RunOptions,
-  ): Promise<T> {
+  async run<T>(attempt: (endpoint: string, leftMs: number) => Promise<T>, options: RunOptions): Promise<T> {
     const { effect, deadline = Infinity, signal } = options;
     let failures: Failures | undefined;
     while (!this.isClosed) {

@@ -1,12 +1,5 @@
 export { Connections, type Route } from "./connections.ts";
-export {
-  type CallOutcome,
-  closed,
-  hasCode,
-  helpAt,
-  QuorateError,
-  type QuorateErrorCode,
-} from "./errors.ts";
+export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
 export type { ClientTls } from "./tls.ts";

@@ -9,13 +9,7 @@ function broken(): never {
   throw new Error("a span processor has failed");
 }
 
-const span = {
-  setAttributes: broken,
-  addEvent: broken,
-  setStatus: broken,
-  recordException: broken,
-  end: broken,
-};
+const span = { setAttributes: broken, addEvent: broken, setStatus: broken, recordException: broken, end: broken };
 type Start = (name: string, options: object, work: (started: object) => unknown) => unknown;
 const starting = (startActiveSpan: Start) => ({ getTracer: () => ({ startActiveSpan }) });
 const PROVIDERS = {

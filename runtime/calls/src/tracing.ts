@@ -39,9 +39,7 @@ interface Tracer {
 const REGISTRY = Symbol.for("opentelemetry.js.api.1");
 
 /** The global object with OpenTelemetry's registry, which exists once the application has registered something. */
-const globals: object & {
-  readonly [REGISTRY]?: { readonly trace?: { getTracer(name: string): Tracer } };
-} = globalThis;
+const globals: object & { readonly [REGISTRY]?: { readonly trace?: { getTracer(name: string): Tracer } } } = globalThis;
 
 /** Values of OpenTelemetry's `SpanKind` and `SpanStatusCode`. */
 const KIND = { internal: 0, client: 2 };
@@ -59,11 +57,7 @@ export function isTracing(): boolean {
  * The application's span processors run inside the tracer's methods, and may throw. Such errors are ignored, because
  * they would otherwise make a committed write look as if it had failed.
  */
-export function traced<T>(
-  name: string,
-  options: SpanOptions,
-  work: (span?: Span) => Promise<T>,
-): Promise<T> {
+export function traced<T>(name: string, options: SpanOptions, work: (span?: Span) => Promise<T>): Promise<T> {
   const provider = globals[REGISTRY]?.trace;
   if (provider === undefined) return work();
   const { isRequest = false, isRoot: root = false, attributes = {} } = options;

@@ -112,12 +112,8 @@ export class ClusterClock implements TimeSource {
  */
 function medianOf(peers: readonly Bounds[]): Bounds {
   const middle = Math.floor(peers.length / 2);
-  const sorted = (bound: keyof Bounds) =>
-    peers.map((each) => each[bound]).toSorted((a, b) => a - b);
-  return {
-    leastMs: sorted("leastMs")[middle - 1] ?? -Infinity,
-    mostMs: sorted("mostMs")[middle] ?? Infinity,
-  };
+  const sorted = (bound: keyof Bounds) => peers.map((each) => each[bound]).toSorted((a, b) => a - b);
+  return { leastMs: sorted("leastMs")[middle - 1] ?? -Infinity, mostMs: sorted("mostMs")[middle] ?? Infinity };
 }
 
 function clamp(ms: number, { leastMs, mostMs }: Bounds): number {

@@ -116,9 +116,7 @@ test("commands from every node are executed once, in one order", async () => {
   await withCluster(async (cluster) => {
     const names = [...cluster.addresses.keys()];
     const results = await Promise.all(
-      Array.from({ length: 300 }, (_, i) =>
-        cluster.member(names[i % 3]!).group.execute(bytes(`line ${i}`)),
-      ),
+      Array.from({ length: 300 }, (_, i) => cluster.member(names[i % 3]!).group.execute(bytes(`line ${i}`))),
     );
     assert.equal(new Set(results).size, 300);
     await converged(cluster, 300);
@@ -144,9 +142,7 @@ test("a stopped leader is replaced, and catches up from a snapshot when it retur
     const { group } = cluster.member(survivor);
     for (let i = 0; i < 40; i++) {
       await Promise.all(
-        Array.from({ length: 20 }, (_, j) =>
-          group.execute(bytes(`after ${i} ${j} ${"x".repeat(50)}`)),
-        ),
+        Array.from({ length: 20 }, (_, j) => group.execute(bytes(`after ${i} ${j} ${"x".repeat(50)}`))),
       );
     }
     await cluster.start(old);

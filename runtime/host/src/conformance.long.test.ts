@@ -254,10 +254,7 @@ class RealCluster implements Cluster {
   }
 }
 
-const production: ConformanceDriver = {
-  holdsDisk: true,
-  open: (nodes, create) => RealCluster.open(nodes, create),
-};
+const production: ConformanceDriver = { holdsDisk: true, open: (nodes, create) => RealCluster.open(nodes, create) };
 
 /**
  * Copies a log's files. The log may still be finishing a checkpoint, so the copy is repeated until the list of files

@@ -248,8 +248,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    */
   receive(from: NodeId, message: V["Message"]): void {
     if (!this.running) {
-      if (this.early !== undefined && this.early.length < MAX_DEFERRED)
-        this.early.push({ from, message });
+      if (this.early !== undefined && this.early.length < MAX_DEFERRED) this.early.push({ from, message });
       return;
     }
     this.begin();
@@ -400,12 +399,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.options.onFatal(error);
   }
 
-  private hold(
-    kind: Held<V>["kind"],
-    to: NodeId,
-    request: RequestId,
-    value: Held<V>["value"],
-  ): void {
+  private hold(kind: Held<V>["kind"], to: NodeId, request: RequestId, value: Held<V>["value"]): void {
     // If the disk hangs, drop messages instead of queueing them without limit. Protocols tolerate lost messages (K3).
     if (kind === "send" && this.held.size >= MAX_HELD) return;
     this.held.hold({ position: this.persisted, kind, to, request, value });

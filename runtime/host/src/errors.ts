@@ -7,12 +7,7 @@ export type HostErrorData =
    * A peer has refused this node. `isDataLost` means that this node's data directory was wiped, replaced or rolled
    * back.
    */
-  | {
-      readonly code: "refused";
-      readonly peer: string;
-      readonly reason: string;
-      readonly isDataLost: boolean;
-    }
+  | { readonly code: "refused"; readonly peer: string; readonly reason: string; readonly isDataLost: boolean }
   /** The data directory was rolled back, replaced or damaged, and must never be used in the cluster again. */
   | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
   | { readonly code: "configuration"; readonly reason: string }
@@ -31,18 +26,13 @@ export type HostErrorData =
   | { readonly code: "timeout"; readonly afterMs: number }
   | { readonly code: "sessionLost" }
   /** A membership change, or a switch to another consensus protocol, was rejected. */
-  | {
-      readonly code: "changeRefused";
-      readonly problem: ChangeProblem;
-      readonly node: string | undefined;
-    }
+  | { readonly code: "changeRefused"; readonly problem: ChangeProblem; readonly node: string | undefined }
   | { readonly code: "rejected"; readonly reason: string; readonly definite: boolean };
 
 const CHANGE_PROBLEMS: { readonly [P in ChangeProblem]: (node: string) => string } = {
   unknownMember: (node) => `${node} is not a member`,
   alreadyMember: (node) => `${node} already has that role`,
-  usedName: (node) =>
-    `${node} is the name of a removed member, and names cannot be reused; choose another`,
+  usedName: (node) => `${node} is the name of a removed member, and names cannot be reused; choose another`,
   wrongRole: (node) => `only learners can be promoted and only voters demoted; ${node} is neither`,
   noVoters: () => "the group would have no voter left that can become leader",
   lagging: (node) => `${node} has not caught up; try again later`,

@@ -135,19 +135,14 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       const { group } = old.get("n1")!;
       // Write enough commands for several checkpoints.
       for (let i = 0; i < 1000; i += 100) {
-        await Promise.all(
-          Array.from({ length: 100 }, (_, each) => group.execute(command(i + each))),
-        );
+        await Promise.all(Array.from({ length: 100 }, (_, each) => group.execute(command(i + each))));
       }
       const { group: survivor } = old.get("n3")!;
       await until(() => survivor.machine.digest() === group.machine.digest());
       await stop(old.values());
 
       const machine = new Journal();
-      const found = await readSurvivor(path.join(directory, "n3"), () => ({
-        name: "journal",
-        machine,
-      }));
+      const found = await readSurvivor(path.join(directory, "n3"), () => ({ name: "journal", machine }));
       assert.deepEqual([found.name, found.members], ["n3", ["n1", "n2"]]);
       assert.equal(found.groups[0]!.engine, engine);
       assert.equal(machine.digest(), group.machine.digest());

@@ -179,11 +179,7 @@ export interface GroupKind {
  * Turns a state machine with data into the initial state of a new consensus group. Used for data that was imported from
  * another system.
  */
-export function firstState(
-  id: number,
-  { name, machine }: GroupKind,
-  engine: EngineName,
-): GroupState {
+export function firstState(id: number, { name, machine }: GroupKind, engine: EngineName): GroupState {
   const log = virtualLog(engine, { voters: [] }, {});
   const replica = new Replica(log, machine, REPLICA_DEFAULTS);
   return groupState(id, name, replica, log.generation);
@@ -271,8 +267,7 @@ class StoredGroup {
       }
     });
     const { values } = machine;
-    if (values?.damage)
-      throw new HostError({ code: "valueLost", group: name, reason: values.damage });
+    if (values?.damage) throw new HostError({ code: "valueLost", group: name, reason: values.damage });
     const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: name, reason: stop.reason });
     // Read all values now, so that the operator learns of any damage before anything is changed.
@@ -294,17 +289,12 @@ class StoredGroup {
    * that had to be left out.
    * @throws HostError
    */
-  private repair(
-    refs: ReadonlySet<ValueRef>,
-    damage: DamageOptions,
-  ): ReadonlyMap<ValueRef, string> {
+  private repair(refs: ReadonlySet<ValueRef>, damage: DamageOptions): ReadonlyMap<ValueRef, string> {
     const labels = new Map<ValueRef, string>();
     if (refs.size === 0) return labels;
     const { machine } = this.kind;
     const { all: lost, due } = machine.values!.lost;
-    const donors = (damage.donors ?? []).flatMap(({ groups }) =>
-      groups.filter(({ id }) => id === this.id),
-    );
+    const donors = (damage.donors ?? []).flatMap(({ groups }) => groups.filter(({ id }) => id === this.id));
     due.clear();
     const names = machine.nameValues?.(refs);
     for (const ref of refs) {
@@ -328,10 +318,6 @@ class StoredGroup {
    */
   private giveUp(label: string, { omitsDamaged = false }: DamageOptions): string {
     if (omitsDamaged) return label;
-    throw new HostError({
-      code: "valueLost",
-      group: this.kind.name,
-      reason: `${label} is damaged`,
-    });
+    throw new HostError({ code: "valueLost", group: this.kind.name, reason: `${label} is damaged` });
   }
 }

@@ -1,12 +1,7 @@
 export { type Ports } from "./members/announced-ports.ts";
 export { BACKGROUND_SLICE_MS, yieldToRequests } from "./group/background.ts";
 export { changeGroup, type ChangeMembers, type MemberProblem } from "./members/change-members.ts";
-export {
-  type HostTls,
-  mutualTls,
-  type PeerTls,
-  PRE_SHARED_KEYS,
-} from "./transport/certificates.ts";
+export { type HostTls, mutualTls, type PeerTls, PRE_SHARED_KEYS } from "./transport/certificates.ts";
 export { type SharedSetting } from "./transport/shared-settings.ts";
 export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./driver.ts";
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
@@ -22,14 +17,7 @@ export {
   writeMember,
 } from "./founding.ts";
 export { type GroupState, type OpenGroupState } from "./group/group-state.ts";
-export {
-  ClientSession,
-  Group,
-  type GroupStatus,
-  type Member,
-  NOT_CAUGHT_UP,
-  type ReadLevel,
-} from "./group/group.ts";
+export { ClientSession, Group, type GroupStatus, type Member, NOT_CAUGHT_UP, type ReadLevel } from "./group/group.ts";
 export { addProcessMetrics, type NodeMetrics } from "./metrics.ts";
 export { type GroupOptions, type NodeEvent } from "./group/hosted-group.ts";
 export { markReplacement, rejectDirectory, setAsideIfRejected } from "./members/disk-standing.ts";

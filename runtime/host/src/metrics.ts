@@ -32,27 +32,15 @@ const PEER_COUNTERS = [
 ] as const;
 
 const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) => number])[] = [
-  [
-    "quorate_group_is_leader",
-    "Whether this node leads the group.",
-    ({ role }) => (role === "leader" ? 1 : 0),
-  ],
+  ["quorate_group_is_leader", "Whether this node leads the group.", ({ role }) => (role === "leader" ? 1 : 0)],
   [
     "quorate_group_has_leader",
     "Whether this node knows the group's leader.",
     ({ leader }) => (leader === undefined ? 0 : 1),
   ],
   ["quorate_group_term", "The group's term.", ({ term }) => term],
-  [
-    "quorate_group_commit_index",
-    "Index of the last committed entry.",
-    ({ commitIndex }) => commitIndex,
-  ],
-  [
-    "quorate_group_applied_index",
-    "Index of the last applied entry.",
-    ({ appliedIndex }) => appliedIndex,
-  ],
+  ["quorate_group_commit_index", "Index of the last committed entry.", ({ commitIndex }) => commitIndex],
+  ["quorate_group_applied_index", "Index of the last applied entry.", ({ appliedIndex }) => appliedIndex],
   [
     "quorate_group_generation",
     "Number of consensus engines that the group has used, including the current one.",
@@ -79,11 +67,7 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
     "Large values in the write buffer and the cache.",
     ({ values }) => values?.memoryBytes ?? 0,
   ],
-  [
-    "quorate_values_disk_bytes",
-    "Size of the file with the large values.",
-    ({ values }) => values?.diskBytes ?? 0,
-  ],
+  ["quorate_values_disk_bytes", "Size of the file with the large values.", ({ values }) => values?.diskBytes ?? 0],
   [
     "quorate_values_unavailable",
     "Damaged values of which no reachable member has a good copy.",
@@ -180,20 +164,12 @@ export class NodeMetrics {
       };
       sampled.counter(name, description, read, labels);
     }
-    sampled.gauge(
-      "quorate_setting_differences",
-      "Number of settings in which peers differ from this node.",
-      () => {
-        return transport.differences.length;
-      },
-    );
-    sampled.counter(
-      "quorate_peers_received_messages_total",
-      "Messages received from all peers.",
-      () => {
-        return transport.receivedMessages;
-      },
-    );
+    sampled.gauge("quorate_setting_differences", "Number of settings in which peers differ from this node.", () => {
+      return transport.differences.length;
+    });
+    sampled.counter("quorate_peers_received_messages_total", "Messages received from all peers.", () => {
+      return transport.receivedMessages;
+    });
     sampled.counter("quorate_peers_received_bytes_total", "Bytes received from all peers.", () => {
       return transport.receivedBytes;
     });
@@ -221,11 +197,7 @@ export class NodeMetrics {
       "When the scrub last finished reading all data; 0 before its first pass.",
       () => (scrub.finishedMs ?? 0) / 1000,
     );
-    sampled.counter(
-      "quorate_scrub_read_bytes_total",
-      "Bytes that the scrub has read.",
-      () => scrub.bytes,
-    );
+    sampled.counter("quorate_scrub_read_bytes_total", "Bytes that the scrub has read.", () => scrub.bytes);
     sampled.counter(
       "quorate_scrub_found_files_total",
       "Checkpoints and segments of the log that the scrub has found damaged.",

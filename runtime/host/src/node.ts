@@ -10,12 +10,7 @@ import { DataDirectory, placeLog, StorageError, type Wal } from "@quorate/storag
 
 import { Admission } from "./members/admission.ts";
 import { isReplaced } from "./members/disk-ids.ts";
-import {
-  rejectDirectory,
-  rejectionOf,
-  beginRun,
-  setAsideIfRejected,
-} from "./members/disk-standing.ts";
+import { rejectDirectory, rejectionOf, beginRun, setAsideIfRejected } from "./members/disk-standing.ts";
 import { AnnouncedPorts, type Ports } from "./members/announced-ports.ts";
 import { ClusterClock } from "./cluster-clock.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
@@ -40,11 +35,7 @@ import { ProcessTable } from "./process-table.ts";
 import { QuietGroups } from "./group/quiet-groups.ts";
 import { Refusals } from "./members/refusals.ts";
 import type { NodeGroup } from "./group/node-group.ts";
-import {
-  type ThreadOptions,
-  ThreadProcesses,
-  type ThreadSurroundings,
-} from "./thread/thread-processes.ts";
+import { type ThreadOptions, ThreadProcesses, type ThreadSurroundings } from "./thread/thread-processes.ts";
 import { isStranger, type Refused } from "./transport/handshake.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
@@ -376,20 +367,16 @@ export class Node {
     this.directory = directory;
     try {
       const reason = rejectionOf(path);
-      if (reason !== undefined)
-        throw new HostError({ code: "directoryRejected", dataDir: path, reason });
+      if (reason !== undefined) throw new HostError({ code: "directoryRejected", dataDir: path, reason });
       for (const other of options.logDir ? placeLog(directory, options.logDir) : []) {
-        this.logger.warn(
-          `${other} is the log of another data directory: delete it if that is gone`,
-        );
+        this.logger.warn(`${other} is the log of another data directory: delete it if that is gone`);
       }
       this.wal = await directory.openWal(
         {
           ...(options.segmentBytes !== undefined && { segmentBytes: options.segmentBytes }),
           onDurable: (place) => this.onDurable(place),
           onFailure: (error) => this.fail(error),
-          onCheckpointTooLarge: () =>
-            this.logger.warn("there is not enough disk space for a checkpoint: free some"),
+          onCheckpointTooLarge: () => this.logger.warn("there is not enough disk space for a checkpoint: free some"),
           onSync: (durationMs) => this.metrics.synced(durationMs / 1000),
         },
         (group, record) => this.recover(group, record),
@@ -580,8 +567,7 @@ export class Node {
     // Close the directory last, because that releases its lock.
     closed.push(...(await Promise.allSettled([this.directory?.close()])));
     for (const result of closed) {
-      if (result.status === "rejected")
-        this.logger.error({ err: result.reason as unknown }, "closing");
+      if (result.status === "rejected") this.logger.error({ err: result.reason as unknown }, "closing");
     }
     this.transport = undefined;
     this.wal = undefined;

@@ -130,9 +130,7 @@ export class ProcessTable {
 
   /** Recovers and starts the processes that have replaced suspended ones with these ids. */
   async resume(ids: readonly number[], wal: Wal): Promise<void> {
-    const waiting = new Map(
-      [...this.hosted].filter(([id]) => ids.includes(id) && this.suspended.has(id)),
-    );
+    const waiting = new Map([...this.hosted].filter(([id]) => ids.includes(id) && this.suspended.has(id)));
     if (waiting.size === 0) return;
     await this.closing;
     await wal.replay(new Set(waiting.keys()), (id, record) => waiting.get(id)!.recover(record));

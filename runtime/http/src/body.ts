@@ -37,9 +37,7 @@ const partial = new SharedBudget(budgetBytes(256 << 20));
 /** Reads a body of `application/json`. */
 export async function readJson(request: IncomingMessage, maxBytes: number): Promise<Body<unknown>> {
   const refuse = (status: number, error: string) => {
-    return {
-      refusal: json(status, { error, code: status === 503 ? "unavailable" : "badRequest" }),
-    };
+    return { refusal: json(status, { error, code: status === 503 ? "unavailable" : "badRequest" }) };
   };
   if (!/^application\/json\s*(;|$)/i.test(request.headers["content-type"] ?? "")) {
     return refuse(415, "the body must be JSON, with Content-Type: application/json");
@@ -56,10 +54,7 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
 }
 
 /** Reads a body of any content type as UTF-8 text. */
-export async function readText(
-  request: IncomingMessage,
-  maxBytes: number,
-): Promise<string | Unread> {
+export async function readText(request: IncomingMessage, maxBytes: number): Promise<string | Unread> {
   const body = await readBytes(request, maxBytes);
   return Buffer.isBuffer(body) ? body.toString("utf8") : body;
 }

@@ -28,12 +28,7 @@ export class HttpPort {
   constructor({ tls, limits, ...options }: HttpPortOptions) {
     const { warnings } = options;
     this.connections = new HttpConnections(options);
-    this.port = new Port({
-      onConnection: (incoming) => this.connections.accept(incoming),
-      tls,
-      limits,
-      warnings,
-    });
+    this.port = new Port({ onConnection: (incoming) => this.connections.accept(incoming), tls, limits, warnings });
   }
 
   /**

@@ -42,10 +42,7 @@ test("a token that was replaced, is empty, or is readable for all is not accepte
   fs.writeFileSync(file, token);
   fs.chmodSync(file, 0o644);
   assert.ok(!isOperatorToken(token, file));
-  assert.throws(
-    () => operatorHeaders("127.0.0.1:7000", file),
-    /all users of this machine have access/,
-  );
+  assert.throws(() => operatorHeaders("127.0.0.1:7000", file), /all users of this machine have access/);
 });
 
 test("only a token that was named is sent to other machines", () => {

@@ -50,9 +50,7 @@ export function createOperatorToken(file: string): void {
 export function readOperatorToken(file: string): string {
   const token = fs.readFileSync(file, "utf8").trim();
   if (process.platform !== "win32" && (fs.statSync(file).mode & 0o006) !== 0) {
-    throw new Error(
-      `all users of this machine have access to ${file}: replace the token, and run chmod o-rw`,
-    );
+    throw new Error(`all users of this machine have access to ${file}: replace the token, and run chmod o-rw`);
   }
   if (TOKEN.test(token)) return token;
   throw new Error(`${file} must contain one token of 16 to 1024 ASCII characters, without spaces`);

@@ -27,10 +27,7 @@ export function foreignOrigin(
 ): string | undefined {
   const { host, origin } = request.headers;
   const isSame = origin === undefined || /^https?:\/\/(.*)$/.exec(origin)?.[1] === host;
-  return (
-    foreignHost(request, hostNames) ??
-    (isSame ? undefined : "only requests from the same origin are allowed")
-  );
+  return foreignHost(request, hostNames) ?? (isSame ? undefined : "only requests from the same origin are allowed");
 }
 
 /**

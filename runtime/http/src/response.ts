@@ -25,11 +25,7 @@ const STALLED_MS = 30_000;
  * Sends a response. A HEAD request gets no body. The promise rejects if a streamed body fails, because the client must
  * not mistake the truncated response for a complete one.
  */
-export async function send(
-  request: IncomingMessage,
-  response: ServerResponse,
-  answer: HttpResponse,
-): Promise<void> {
+export async function send(request: IncomingMessage, response: ServerResponse, answer: HttpResponse): Promise<void> {
   const { status, type, body, headers } = answer;
   const isStream = typeof body === "object" && Symbol.asyncIterator in body;
   response.writeHead(status, {
@@ -44,10 +40,7 @@ export async function send(
   else response.end(request.method === "HEAD" ? undefined : body);
 }
 
-async function sendStream(
-  response: ServerResponse,
-  body: AsyncIterable<Uint8Array>,
-): Promise<void> {
+async function sendStream(response: ServerResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const part of body) {
     if (response.destroyed) return;
     if (!response.write(part)) await drained(response);

@@ -101,10 +101,7 @@ test("requests from pages of other sites are rejected, also with DNS rebinding",
 });
 
 test("a response needs room among the unread ones until it is sent", async (t) => {
-  const route: Route = {
-    method: "GET",
-    answer: ({ url }) => json(200, "x".repeat(Number(url!.slice(1)))),
-  };
+  const route: Route = { method: "GET", answer: ({ url }) => json(200, "x".repeat(Number(url!.slice(1)))) };
   const handler = router({ routes: () => new Map([["/*", route]]), unreadBytes: 250_000 });
   const port = new HttpPort({ handler });
   t.after(() => port.close());

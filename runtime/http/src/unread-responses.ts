@@ -33,8 +33,7 @@ export class UnreadResponses {
   hold(connection: Connection, bytes: number): (() => void) | undefined {
     if (connection.destroyed) return undefined;
     const held = this.heldBy(connection);
-    if (held.bytes + bytes > SHORT_BYTES && !this.budget.allows(bytes, held.bytes))
-      return undefined;
+    if (held.bytes + bytes > SHORT_BYTES && !this.budget.allows(bytes, held.bytes)) return undefined;
     this.budget.charge(bytes);
     held.bytes += bytes;
     return () => this.release(held, bytes);

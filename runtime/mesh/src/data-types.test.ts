@@ -21,10 +21,7 @@ function assertEmpty(mesh: Mesh): void {
   assert.deepEqual(mesh.names("app/"), []);
   assert.deepEqual([set.size, set.values, set.has("u7")], [0, [], false]);
   assert.equal(mesh.counter("app/counter").value, 0);
-  assert.deepEqual(
-    [mesh.register("app/register").values, mesh.presence("app/presence").list],
-    [[], []],
-  );
+  assert.deepEqual([mesh.register("app/register").values, mesh.presence("app/presence").list], [[], []]);
 }
 
 test("another member can list every type by prefix and delete it", async (t) => {
@@ -104,9 +101,6 @@ test("an invalid time to live is rejected and changes nothing", async (t) => {
     assert.throws(() => writeEachType(a, { ttlMs }), /ttlMs must be a positive/);
   }
   const misspelled = { ttlMs: undefined, ttl: 5 };
-  assert.throws(
-    () => a.set("app/set").add("u7", misspelled),
-    /the only option of a write is ttlMs/,
-  );
+  assert.throws(() => a.set("app/set").add("u7", misspelled), /the only option of a write is ttlMs/);
   assertEmpty(a);
 });

@@ -18,13 +18,7 @@ import {
 import { MeshError } from "./errors.ts";
 import type { LocalMember } from "./local-member.ts";
 
-export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** Options of a write. */
 export interface MeshWriteOptions {
@@ -68,9 +62,7 @@ function expiryOf(options: MeshWriteOptions | undefined): number {
   if (ttlMs === undefined) return NEVER;
   const expiresMs = Date.now() + Math.ceil(ttlMs);
   if (typeof ttlMs === "number" && ttlMs > 0 && Number.isSafeInteger(expiresMs)) return expiresMs;
-  throw new RangeError(
-    `ttlMs must be a positive, finite number of milliseconds, not ${String(ttlMs)}`,
-  );
+  throw new RangeError(`ttlMs must be a positive, finite number of milliseconds, not ${String(ttlMs)}`);
 }
 
 /** A handle to one named value on the local member. All data types read and write through it. */
@@ -109,14 +101,9 @@ export class NamedValue {
   conflict(): MeshError | undefined {
     const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
     const [{ store }, nowMs] = [this, Date.now()];
-    const other = DATA_TYPES.find(
-      (each) => each !== type && store.has(collectionOf(each, name), nowMs),
-    );
+    const other = DATA_TYPES.find((each) => each !== type && store.has(collectionOf(each, name), nowMs));
     if (other === undefined) return undefined;
-    return new MeshError(
-      "wrongType",
-      `"${name}" is a ${other} and is used as a ${type}: choose another name`,
-    );
+    return new MeshError("wrongType", `"${name}" is a ${other} and is used as a ${type}: choose another name`);
   }
 
   /**
@@ -139,18 +126,13 @@ export class NamedValue {
   clear(): void {
     const { collection, member } = this;
     if (member.closed !== undefined) throw member.closed;
-    for (const key of this.store.keys(collection))
-      member.write({ type: "delete", collection, key });
+    for (const key of this.store.keys(collection)) member.write({ type: "delete", collection, key });
   }
 
   encode(value: unknown): string {
     const name = nameOf(this.collection);
     if (value === undefined) throw new TypeError(`the value of "${name}" is undefined`);
-    return checkSize(
-      `the value of "${name}"`,
-      JSON.stringify(jsonCopy(value, [name])),
-      VALUE_BYTES,
-    );
+    return checkSize(`the value of "${name}"`, JSON.stringify(jsonCopy(value, [name])), VALUE_BYTES);
   }
 }
 
@@ -376,9 +358,7 @@ export class MeshPresence<T = Json> {
 }
 
 function byWriter(entries: readonly Entry[]): readonly Entry[] {
-  return entries.toSorted(
-    (a, b) => compare(a.dot.actor, b.dot.actor) || a.dot.counter - b.dot.counter,
-  );
+  return entries.toSorted((a, b) => compare(a.dot.actor, b.dot.actor) || a.dot.counter - b.dot.counter);
 }
 
 function compare(a: string, b: string): number {

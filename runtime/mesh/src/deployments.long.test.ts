@@ -73,12 +73,7 @@ test("a member whose seed leads only to itself says that it is alone", async (t)
 
 test("three rolling restarts change the secret, and the old one is then refused", async (t) => {
   const start = (secret: MeshOptions["secret"], seeds: readonly Mesh[]): Promise<Mesh> =>
-    member(t, "web", {
-      secret,
-      host: "127.0.0.1",
-      seeds: seeds.map(({ address }) => address),
-      pruneAfterMs: 600_000,
-    });
+    member(t, "web", { secret, host: "127.0.0.1", seeds: seeds.map(({ address }) => address), pruneAfterMs: 600_000 });
   const meshes = [await start("old", [])];
   meshes.push(await start("old", meshes));
   let restarts = 0;

@@ -123,9 +123,7 @@ export class LocalMember {
   stop(): Promise<void> {
     clearTimeout(this.resolving);
     this.driver?.stop();
-    return (this.stopping ??= Promise.all([this.transport?.close(), this.directory?.close()]).then(
-      ignore,
-    ));
+    return (this.stopping ??= Promise.all([this.transport?.close(), this.directory?.close()]).then(ignore));
   }
 
   /**
@@ -133,10 +131,7 @@ export class LocalMember {
    * schedules its next run.
    */
   private async updateSeeds(): Promise<void> {
-    const { addresses, faults } = await resolveSeeds(
-      this.settings.seeds,
-      this.settings.listen.host,
-    );
+    const { addresses, faults } = await resolveSeeds(this.settings.seeds, this.settings.listen.host);
     if (this.stopping !== undefined) return;
     this.seedFaults = faults;
     // The protocol's clock is monotonic, so it must be told when the system's time has been corrected.
@@ -154,10 +149,7 @@ export class LocalMember {
     // reuse the directory, because every start writes to the CRDTs under a new actor id.
     this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
     return this.directory.openWal(
-      {
-        onDurable: (position) => this.driver?.onDurable(position),
-        onFailure: (error) => this.fail(error),
-      },
+      { onDurable: (position) => this.driver?.onDurable(position), onFailure: (error) => this.fail(error) },
       (_group, record) => this.node.recover(decode(meshRecordCodec, record)),
     );
   }

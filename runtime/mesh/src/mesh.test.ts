@@ -172,10 +172,7 @@ test("one name with two types is an error, or a warning if both were created con
 
 test("invalid values are rejected and change nothing", async (t) => {
   const a = await member(t, "a");
-  assert.throws(() => a.register("r").set("x".repeat(70_000)), {
-    code: "tooLarge",
-    message: /70002 bytes/,
-  });
+  assert.throws(() => a.register("r").set("x".repeat(70_000)), { code: "tooLarge", message: /70002 bytes/ });
   assert.throws(() => a.set("s").add("x".repeat(1025)), { code: "tooLarge" });
   assert.throws(() => a.set("s").add("\ud800"), TypeError);
   assert.throws(() => a.register<unknown>("r").set({ at: new Date() }), /r.at is a Date/);

@@ -12,15 +12,7 @@ import {
   typeOf,
 } from "@quorate/mesh";
 
-import {
-  checkKey,
-  type Json,
-  MeshCounter,
-  MeshPresence,
-  MeshRegister,
-  MeshSet,
-  NamedValue,
-} from "./data-types.ts";
+import { checkKey, type Json, MeshCounter, MeshPresence, MeshRegister, MeshSet, NamedValue } from "./data-types.ts";
 import { MeshError } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
 import { checkTags, type MeshOptions, type MeshSettings, meshSettings } from "./options.ts";
@@ -269,8 +261,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     }
     const response = await this.member.request({ type: "replicate", replicas, timeoutMs });
     if (response.type === "stopped") throw this.member.closed!;
-    if (response.type === "pruned")
-      throw new MeshError("pruned", "this member was pruned: its writes may be lost");
+    if (response.type === "pruned") throw new MeshError("pruned", "this member was pruned: its writes may be lost");
     if (response.type !== "timeout") return;
     const reached = `${response.replicas} of ${replicas} replicas`;
     throw new MeshError("timeout", `the writes have reached ${reached} within ${timeoutMs} ms`);
@@ -300,12 +291,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const seeds = response.failures
       .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
       .join(", ");
-    this.warn(
-      new MeshError(
-        "unreachable",
-        `no seed has answered (${seeds}); this member is alone until one does`,
-      ),
-    );
+    this.warn(new MeshError("unreachable", `no seed has answered (${seeds}); this member is alone until one does`));
   }
 
   private async handOver(): Promise<void> {
@@ -313,8 +299,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     member.closed ??= new MeshError("closed", "this member has left the mesh");
     const replicas = Math.min(2, member.node.members.size);
     const { type } = await member.request({ type: "replicate", replicas, timeoutMs: HANDOVER_MS });
-    if (type === "timeout")
-      this.warn(new MeshError("timeout", "no other member has confirmed the last writes"));
+    if (type === "timeout") this.warn(new MeshError("timeout", "no other member has confirmed the last writes"));
     await member.request({ type: "leave" });
     await member.stop();
   }

@@ -58,19 +58,12 @@ test("invalid messages and tags are rejected", async (t) => {
   assert.throws(() => a.publish("t", { at: new Date() }), /message.at is a Date/);
   assert.throws(() => a.publish("t", "é".repeat(300_000)), { code: "tooLarge" });
   assert.throws(() => a.setTags({ url: "x".repeat(512) }), /the limit is 512/);
-  await assert.rejects(
-    member(t, "b", { tags: JSON.parse('{"port":80}') }),
-    /port must be a string/,
-  );
+  await assert.rejects(member(t, "b", { tags: JSON.parse('{"port":80}') }), /port must be a string/);
 });
 
 test("all members agree on a key's owner, and follow changes of the tags", async (t) => {
   const a = await member(t, "a", { pruneAfterMs: 60_000, tags: { role: "web" } });
-  const b = await member(t, "b", {
-    pruneAfterMs: 60_000,
-    seeds: [a.address],
-    tags: { role: "worker" },
-  });
+  const b = await member(t, "b", { pruneAfterMs: 60_000, seeds: [a.address], tags: { role: "worker" } });
   await until(() => a.members.length === 2);
   const keys = Array.from({ length: 100 }, (_, i) => `user/${i}`);
   const [atA, atB] = [a, b].map((mesh) => keys.map((key) => mesh.owner(key).name));

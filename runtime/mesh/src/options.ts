@@ -61,17 +61,7 @@ export interface MeshSettings {
 const DEFAULT_PORT = 7946;
 /** SWIM's limit for the metadata of a member, which holds its name and its tags. */
 const META_BYTES = 512;
-const NAMES = [
-  "name",
-  "tags",
-  "port",
-  "seeds",
-  "secret",
-  "host",
-  "advertise",
-  "dataDir",
-  "pruneAfterMs",
-];
+const NAMES = ["name", "tags", "port", "seeds", "secret", "host", "advertise", "dataDir", "pruneAfterMs"];
 
 /**
  * Validates the options and fills in the defaults.
@@ -82,20 +72,14 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   const unknown = Object.keys(options).find((key) => !NAMES.includes(key));
   check(unknown === undefined, `${unknown} is not an option; the options are: ${NAMES.join(", ")}`);
   check(isText(name) && Buffer.byteLength(name) <= 256, "name must be a string of 1 to 256 bytes");
-  check(
-    Number.isInteger(port) && port >= 0 && port <= 0xffff,
-    "port must be a number from 0 to 65535",
-  );
+  check(Number.isInteger(port) && port >= 0 && port <= 0xffff, "port must be a number from 0 to 65535");
   const secrets = secret === undefined ? [] : [secret].flat();
   check(
     secret === undefined || (secrets.length > 0 && secrets.every(isText)),
     "secret must be a non-empty string, or a non-empty list of them",
   );
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
-  check(
-    Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000,
-    "pruneAfterMs must be an integer of at least 2000",
-  );
+  check(Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000, "pruneAfterMs must be an integer of at least 2000");
   check(Array.isArray(options.seeds ?? []), "seeds must be an array of host:port");
   const seeds = (options.seeds ?? []).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
   const host = options.host ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0");
@@ -127,8 +111,7 @@ export function checkTags(name: string, tags: Tags): Tags {
     Object.prototype.toString.call(tags) === "[object Object]",
     'tags must be an object such as { role: "worker" }',
   );
-  for (const [tag, value] of Object.entries(tags))
-    check(typeof value === "string", `the tag ${tag} must be a string`);
+  for (const [tag, value] of Object.entries(tags)) check(typeof value === "string", `the tag ${tag} must be a string`);
   const bytes = metaOf(name, tags).length;
   check(bytes <= META_BYTES, `name and tags have ${bytes} bytes, and the limit is ${META_BYTES}`);
   return { ...tags };
@@ -140,8 +123,7 @@ function reachableHost(host: string, seeds: readonly Address[]): string {
   const external = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
-  const found =
-    external.find(({ family }) => family === "IPv4") ?? (host === "::" ? external[0] : undefined);
+  const found = external.find(({ family }) => family === "IPv4") ?? (host === "::" ? external[0] : undefined);
   return found?.address ?? "127.0.0.1";
 }
 

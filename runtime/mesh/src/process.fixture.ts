@@ -10,12 +10,7 @@ import type { MeshOptions } from "./options.ts";
 export type Command =
   | { readonly type: "read" }
   /** Adds an element to the set, and increments the counter. */
-  | {
-      readonly type: "write";
-      readonly add: string;
-      readonly delete: string;
-      readonly replicas: number;
-    }
+  | { readonly type: "write"; readonly add: string; readonly delete: string; readonly replicas: number }
   /** Keeps adding elements and incrementing the counter until the next command arrives. */
   | { readonly type: "stream" }
   /** Holds back everything that this process sends to these ports. */
@@ -35,10 +30,7 @@ export interface View {
 // Simulates a firewall: a new connection to a blocked port is never established, and an existing one stalls.
 let blocked: readonly number[] = [];
 const sockets = new Map<Socket, number>();
-const connect = Reflect.get(Socket.prototype, "connect") as (
-  this: Socket,
-  ...args: unknown[]
-) => Socket;
+const connect = Reflect.get(Socket.prototype, "connect") as (this: Socket, ...args: unknown[]) => Socket;
 Socket.prototype.connect = function (this: Socket, ...args: unknown[]) {
   const { port } = args[0] as { port: number };
   if (blocked.includes(port)) return this.destroy(new Error("no route"));

@@ -34,9 +34,7 @@ class Member {
       process.execPath,
       args,
       { NODE_EXTRA_CA_CERTS: undefined },
-      {
-        stdio: ["ignore", "inherit", "inherit", "ipc"],
-      },
+      { stdio: ["ignore", "inherit", "inherit", "ipc"] },
     );
   }
 
@@ -55,11 +53,7 @@ class Member {
   }
 
   private async answer(): Promise<View> {
-    const [view] = (await within(
-      "a member answers",
-      once(this.program.child, "message"),
-      DEADLINE_MS,
-    )) as [View];
+    const [view] = (await within("a member answers", once(this.program.child, "message"), DEADLINE_MS)) as [View];
     return view;
   }
 }
@@ -76,11 +70,7 @@ async function partition(...sides: (readonly Member[])[]): Promise<void> {
  * Waits until each member has reported the expected state at least once. They need not do so at the same moment,
  * because under load the failure detector may always be wrong on some member.
  */
-async function converge(
-  what: string,
-  members: readonly Member[],
-  expected: Partial<View>,
-): Promise<void> {
+async function converge(what: string, members: readonly Member[], expected: Partial<View>): Promise<void> {
   const matches = async (each: Member): Promise<true> => {
     const view = await each.read();
     assert.deepEqual(view, { ...view, ...expected });
@@ -93,17 +83,10 @@ test("20 processes converge through kills, a partition, lost disks and a restart
   const root = temporaryDirectory(t);
   const names = Array.from({ length: 20 }, (_, i) => `m${10 + i}`);
   const start = (name: string, seed: Member | undefined, directory = name): Promise<Member> =>
-    Member.start(t, {
-      name,
-      seeds: seed ? [seed.address] : [],
-      dataDir: path.join(root, directory),
-    });
+    Member.start(t, { name, seeds: seed ? [seed.address] : [], dataDir: path.join(root, directory) });
   const startAll = async (directoryOf: (name: string) => string): Promise<Member[]> => {
     const first = await start(names[0]!, undefined);
-    return [
-      first,
-      ...(await Promise.all(names.slice(1).map((name) => start(name, first, directoryOf(name))))),
-    ];
+    return [first, ...(await Promise.all(names.slice(1).map((name) => start(name, first, directoryOf(name)))))];
   };
   const members = await startAll((name) => name);
   const write = (at: number, add: string, removed: string): Promise<View> =>
@@ -124,17 +107,12 @@ test("20 processes converge through kills, a partition, lost disks and a restart
   await Promise.all(victims.map((at) => members[at]!.program.killed()));
   const survivors = members.filter((_, at) => !victims.includes(at));
   const present = names.filter((_, at) => at < 10 && !victims.includes(at));
-  await converge("a side lists only itself", survivors.slice(0, 8), {
-    count: 30,
-    members: 8,
-    present,
-  });
+  await converge("a side lists only itself", survivors.slice(0, 8), { count: 30, members: 8, present });
 
   // One killed process from each side comes back without its data.
   await partition(survivors);
   const directoryOf = (name: string): string => (name.endsWith("3") ? `new ${name}` : name);
-  for (const at of victims)
-    members[at] = await start(names[at]!, members[at + 2], directoryOf(names[at]!));
+  for (const at of victims) members[at] = await start(names[at]!, members[at + 2], directoryOf(names[at]!));
   await Promise.all(victims.map((at) => write(at, "c", "")));
   const elements = [...names.map((name) => `b${name}`), ...victims.map((at) => `c${names[at]}`)];
   const expected = { count: 44, elements, members: 20, present: names, wasPruned: false };
@@ -145,10 +123,7 @@ test("20 processes converge through kills, a partition, lost disks and a restart
     return first!.streamed;
   });
   assert.ok(streamed[1] >= seen, "what others have seen is kept");
-  assert.ok(
-    streamed[0] >= streamed[1] && streamed[0] <= streamed[1] + victims.length,
-    "nothing counts twice",
-  );
+  assert.ok(streamed[0] >= streamed[1] && streamed[0] <= streamed[1] + victims.length, "nothing counts twice");
 
   await Promise.all(members.map(({ program }) => program.killed()));
   await converge("all have restarted", await startAll(directoryOf), expected);

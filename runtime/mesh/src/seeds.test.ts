@@ -9,13 +9,7 @@ import { mockName } from "./mesh.fixture.ts";
 import { Mesh } from "./mesh.ts";
 
 async function join(t: TestContext, host: string, seed: string): Promise<Mesh> {
-  const mesh = await Mesh.join({
-    name: host,
-    host,
-    secret: "s",
-    seeds: [seed],
-    pruneAfterMs: 4000,
-  });
+  const mesh = await Mesh.join({ name: host, host, secret: "s", seeds: [seed], pruneAfterMs: 4000 });
   t.after(() => mesh.leave());
   return mesh;
 }
@@ -35,22 +29,18 @@ test(
   },
 );
 
-test(
-  "members find each other when the name of their seed resolves only later",
-  NEEDS_OWN_ADDRESS,
-  async (t) => {
-    const hosts = [ownAddress(), ownAddress()];
-    let published: readonly string[] = [];
-    mockName(t, "late.test", () => published);
-    const warnings: string[] = [];
-    const meshes = await Promise.all(
-      hosts.map(async (host) => {
-        const mesh = await join(t, host, "late.test");
-        return mesh.on("warning", ({ message }) => warnings.push(message));
-      }),
-    );
-    await until(() => warnings.some((text) => text.includes("late.test does not resolve")));
-    published = hosts;
-    await until(() => meshes.every(({ members }) => members.length === 2));
-  },
-);
+test("members find each other when the name of their seed resolves only later", NEEDS_OWN_ADDRESS, async (t) => {
+  const hosts = [ownAddress(), ownAddress()];
+  let published: readonly string[] = [];
+  mockName(t, "late.test", () => published);
+  const warnings: string[] = [];
+  const meshes = await Promise.all(
+    hosts.map(async (host) => {
+      const mesh = await join(t, host, "late.test");
+      return mesh.on("warning", ({ message }) => warnings.push(message));
+    }),
+  );
+  await until(() => warnings.some((text) => text.includes("late.test does not resolve")));
+  published = hosts;
+  await until(() => meshes.every(({ members }) => members.length === 2));
+});

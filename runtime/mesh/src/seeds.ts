@@ -22,10 +22,7 @@ export interface ResolvedSeeds {
  * @param listenHost - The host on which this member listens. If a name has both IPv4 and IPv6 addresses, only those of
  *   this host's family are used.
  */
-export async function resolveSeeds(
-  seeds: readonly string[],
-  listenHost: string,
-): Promise<ResolvedSeeds> {
+export async function resolveSeeds(seeds: readonly string[], listenHost: string): Promise<ResolvedSeeds> {
   const faults = new Map<string, string>();
   const expand = async (seed: string): Promise<readonly string[]> => {
     const { host, port } = parseAddress(seed)!;
@@ -59,11 +56,7 @@ export class Solitude {
   private checks = 0;
 
   /** Returns a warning once for each period in which the member at `self` is alone. */
-  check(
-    isAlone: boolean,
-    { addresses, faults }: ResolvedSeeds,
-    self: string,
-  ): MeshError | undefined {
+  check(isAlone: boolean, { addresses, faults }: ResolvedSeeds, self: string): MeshError | undefined {
     this.checks = isAlone && addresses.length > 0 ? this.checks + 1 : 0;
     if (this.checks !== CHECKS_ALONE) return undefined;
     const seeds = addresses.map((address) => {

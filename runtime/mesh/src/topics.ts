@@ -22,10 +22,7 @@ const MESSAGE_BYTES = 512 << 10;
 export function publicationOf(topic: string, message: unknown): Publication {
   checkKey("a topic", topic);
   if (message === undefined) throw new TypeError(`the message for "${topic}" is undefined`);
-  const data =
-    message instanceof Uint8Array
-      ? new Uint8Array(message)
-      : JSON.stringify(jsonCopy(message, ["message"]));
+  const data = message instanceof Uint8Array ? new Uint8Array(message) : JSON.stringify(jsonCopy(message, ["message"]));
   const bytes = Buffer.byteLength(data);
   if (bytes <= MESSAGE_BYTES) return { topic, data };
   const limit = `the limit is ${MESSAGE_BYTES}`;

@@ -12,16 +12,7 @@
 
 import { connect, createSecureContext, type TLSSocket } from "node:tls";
 
-import {
-  type Codec,
-  decode,
-  demand,
-  type NodeId,
-  struct,
-  text,
-  uint,
-  Writer,
-} from "@quorate/kernel";
+import { type Codec, decode, demand, type NodeId, struct, text, uint, Writer } from "@quorate/kernel";
 import { type MeshMessage, meshMessageCodec } from "@quorate/mesh";
 import {
   type Address,
@@ -108,8 +99,7 @@ export class Transport {
         ...TLS,
         // An unknown identity gets our first key. The handshake then fails with an error that both sides recognize as
         // a wrong secret.
-        pskCallback: (_socket, identity) =>
-          (keys.find((key) => key.identity === identity) ?? this.key).psk,
+        pskCallback: (_socket, identity) => (keys.find((key) => key.identity === identity) ?? this.key).psk,
       },
       warnings: this.warnings,
       onConnection: (incoming) => this.accept(incoming),
@@ -131,8 +121,7 @@ export class Transport {
   }
 
   async close(): Promise<void> {
-    for (const { socket } of [...this.dataLinks.values(), ...this.urgentLinks.values()])
-      socket.destroy();
+    for (const { socket } of [...this.dataLinks.values(), ...this.urgentLinks.values()]) socket.destroy();
     await this.port.close();
   }
 
@@ -186,14 +175,10 @@ export class Transport {
       warnings: this.warnings,
       onFrame: (body, done) => {
         // Copy the bytes, because the protocol keeps parts of the message and they must not change (K12).
-        if (from !== undefined)
-          this.events.onMessage(from, decode(meshMessageCodec, new Uint8Array(body)));
+        if (from !== undefined) this.events.onMessage(from, decode(meshMessageCodec, new Uint8Array(body)));
         else {
           const { version, address } = decode(helloCodec, body);
-          demand(
-            version === VERSION,
-            `it has version ${version} of the mesh's protocol, not ${VERSION}`,
-          );
+          demand(version === VERSION, `it has version ${version} of the mesh's protocol, not ${VERSION}`);
           from = address;
         }
         done();

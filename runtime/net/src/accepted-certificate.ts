@@ -34,25 +34,18 @@ export function watchExpiry(socket: Socket, onExpired: () => void): void {
  */
 export function lostAuthority(before: TlsOptions, after: TlsOptions): (socket: Socket) => boolean {
   const trusted = authoritiesOf(after);
-  const isKept = ({ raw }: X509Certificate): boolean =>
-    trusted.some((each) => each.raw.equals(raw));
+  const isKept = ({ raw }: X509Certificate): boolean => trusted.some((each) => each.raw.equals(raw));
   if (authoritiesOf(before).every(isKept)) return () => false;
   return (socket) => {
     const certificate = acceptedCertificate(socket);
-    return (
-      certificate !== undefined && !trusted.some(({ publicKey }) => certificate.verify(publicKey))
-    );
+    return certificate !== undefined && !trusted.some(({ publicKey }) => certificate.verify(publicKey));
   };
 }
 
 function acceptedCertificate(socket: Socket): X509Certificate | undefined {
-  return socket instanceof TLSSocket && socket.authorized
-    ? socket.getPeerX509Certificate()
-    : undefined;
+  return socket instanceof TLSSocket && socket.authorized ? socket.getPeerX509Certificate() : undefined;
 }
 
 function authoritiesOf({ ca = [] }: TlsOptions): readonly X509Certificate[] {
-  return ([ca].flat().join("\n").match(PEM_CERTIFICATE) ?? []).map(
-    (pem) => new X509Certificate(pem),
-  );
+  return ([ca].flat().join("\n").match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem));
 }

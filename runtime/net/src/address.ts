@@ -30,8 +30,7 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
   // `unix:` followed by only digits is a host called "unix" with a port, not a socket path.
   if (/^unix:(?!\d*$)/.test(text)) return socketAddress(text.slice(UNIX.length));
   const match = /^(?:\[([\w:.%-]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?$/.exec(text);
-  if (match === null && defaultPort !== undefined && isIPv6(text))
-    return { host: text, port: defaultPort };
+  if (match === null && defaultPort !== undefined && isIPv6(text)) return { host: text, port: defaultPort };
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
   if (host === undefined || port === undefined || port > 0xffff) return undefined;

@@ -7,9 +7,7 @@ import { test } from "node:test";
 const root = path.join(import.meta.dirname, "..");
 
 test("the example of the README runs", () => {
-  const [, example = ""] = /```js\n(.*?)```/s.exec(
-    readFileSync(path.join(root, "README.md"), "utf8"),
-  )!;
+  const [, example = ""] = /```js\n(.*?)```/s.exec(readFileSync(path.join(root, "README.md"), "utf8"))!;
   const client = `
     import net from "node:net";
     net.connect(address).on("data", (answer) => {

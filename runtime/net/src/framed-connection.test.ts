@@ -134,8 +134,7 @@ test("nothing is read from a client that does not read its responses, and its ev
   client.pause();
   const requests = 200;
   client.write(framed(...Array.from({ length: requests }, () => new Uint8Array(10))));
-  while (connection.unsentBytes <= 256 << 10)
-    await new Promise((resolve) => setTimeout(resolve, 5));
+  while (connection.unsentBytes <= 256 << 10) await new Promise((resolve) => setTimeout(resolve, 5));
   await new Promise((resolve) => setTimeout(resolve, 50));
   assert.ok(handled < requests, `${handled} requests handled`);
   assert.ok(connection.unsentBytes < 512 << 10);

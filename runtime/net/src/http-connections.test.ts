@@ -27,9 +27,7 @@ test("requests are answered, and an error of a handler closes only its connectio
     if (request.url === "/bug") throw new TypeError("a bug");
     response.end("hello");
   });
-  const [response] = (await once(http.get({ ...address, path: "/" }), "response")) as [
-    http.IncomingMessage,
-  ];
+  const [response] = (await once(http.get({ ...address, path: "/" }), "response")) as [http.IncomingMessage];
   assert.equal(Buffer.concat(await response.toArray()).toString(), "hello");
   await assert.rejects(once(http.get({ ...address, path: "/bug" }), "response"), /hang up/);
   assert.deepEqual(warned, ["a request could not be handled"]);

@@ -11,19 +11,14 @@ import type { PeerWarnings } from "./peer-warnings.ts";
 import type { Incoming } from "./port.ts";
 import { endpoint, isTlsHello, NOT_TLS_HERE } from "./tls-faults.ts";
 
-export type HttpHandler = (
-  request: IncomingMessage,
-  response: ServerResponse,
-) => void | Promise<void>;
+export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
 export interface HttpOptions {
   /** Handles a request. If it throws or rejects, the error is logged and the connection is closed. */
   readonly handler: HttpHandler;
   readonly warnings?: PeerWarnings | undefined;
   /** Takes over a connection that has requested an upgrade to WebSocket. */
-  readonly onUpgrade?:
-    | ((request: IncomingMessage, socket: Socket, head: Buffer) => void)
-    | undefined;
+  readonly onUpgrade?: ((request: IncomingMessage, socket: Socket, head: Buffer) => void) | undefined;
   /** Time limit for receiving a request's headers. Default 5 s. */
   readonly headMs?: number | undefined;
   /** Time limit for receiving a whole request, including its body. Default: twice `headMs`. */

@@ -12,18 +12,8 @@ export {
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
 export { openSslCipher } from "./cipher-names.ts";
 export { connectFault } from "./connect-faults.ts";
-export {
-  connectionDescriptors,
-  lendDescriptors,
-  openFilesLimit,
-  useLentDescriptors,
-} from "./descriptors.ts";
-export {
-  type Decode,
-  FramedConnection,
-  type FramedOptions,
-  type FrameReader,
-} from "./framed-connection.ts";
+export { connectionDescriptors, lendDescriptors, openFilesLimit, useLentDescriptors } from "./descriptors.ts";
+export { type Decode, FramedConnection, type FramedOptions, type FrameReader } from "./framed-connection.ts";
 export { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
 export { hasMoreValues } from "./json-values.ts";
 export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";

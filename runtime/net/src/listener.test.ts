@@ -104,11 +104,7 @@ test("a client with a trusted certificate is served only after a further check",
   const credentials = localCredentials();
   const faults = [undefined, "not this one"];
   const checkClient = async () => faults.shift();
-  const address = await echo(t, {
-    ...credentials,
-    requestCert: true,
-    checkClient,
-  } as PortTls).listen(ANY);
+  const address = await echo(t, { ...credentials, requestCert: true, checkClient } as PortTls).listen(ANY);
   assert.equal(await ask(tls.connect({ ...address, ...credentials })), "secure hello");
   assert.equal(await ask(tls.connect({ ...address, ...credentials })), "");
 });
@@ -117,10 +113,7 @@ test("a self-signed certificate has its names and its end", async (t) => {
   const until = new Date("2071-02-03T04:05:06Z");
   const identity = selfSigned("test", ["a.example", "127.0.0.1", "fe80::1:20"], until);
   const certificate = new X509Certificate(identity.cert);
-  assert.equal(
-    certificate.subjectAltName,
-    "DNS:a.example, IP Address:127.0.0.1, IP Address:FE80:0:0:0:0:0:1:20",
-  );
+  assert.equal(certificate.subjectAltName, "DNS:a.example, IP Address:127.0.0.1, IP Address:FE80:0:0:0:0:0:1:20");
   assert.equal(Date.parse(certificate.validTo), until.getTime());
   assert.ok(certificate.verify(certificate.publicKey));
   const address = await echo(t, identity).listen(ANY);

@@ -18,18 +18,13 @@ export function createLogger(
   format: Pick<LoggerOptions, "base" | "formatters" | "timestamp"> = {},
 ): Logger {
   const streams = outputs.map((dest) => pino.destination({ dest, sync: true }));
-  return pino(
-    { name, level, ...format },
-    { write: (line) => streams.forEach((each) => each.write(line)) },
-  );
+  return pino({ name, level, ...format }, { write: (line) => streams.forEach((each) => each.write(line)) });
 }
 
 type Levels = "debug" | "info" | "warn" | "error";
 
 /** A logger that passes each line to the logger of an application, which decides what to keep. */
-export function forwardingLogger(
-  target: Record<Levels, (facts: object, text: string) => void>,
-): Logger {
+export function forwardingLogger(target: Record<Levels, (facts: object, text: string) => void>): Logger {
   const write = (line: string): void => {
     // The cast is safe because pino wrote this line with the options below.
     const { level, msg, ...facts } = JSON.parse(line) as { level: Levels | "fatal"; msg: string };

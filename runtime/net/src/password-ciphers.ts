@@ -72,9 +72,7 @@ function decryptAes(algorithm: AsnType, bytes: Buffer, password: string): Buffer
 function derive(parameters: AsnType, password: string, purpose: number, length: number): Buffer {
   const [salt, count] = saltAndCount(parameters);
   const parts = [salt, Buffer.from(`${password}\0`, "utf16le").swap16()];
-  const input = Buffer.concat(
-    parts.map((part) => Buffer.alloc(Math.ceil(part.length / BLOCK) * BLOCK, part)),
-  );
+  const input = Buffer.concat(parts.map((part) => Buffer.alloc(Math.ceil(part.length / BLOCK) * BLOCK, part)));
   let output = Buffer.alloc(0);
   while (output.length < length) {
     let hash: Buffer = Buffer.concat([Buffer.alloc(BLOCK, purpose), input]);

@@ -11,11 +11,7 @@ test("a trust store gives its certificates, only with its password, and is no ke
     .slice(0, 2)
     .map((pem) => new X509Certificate(pem))
     .join("");
-  const store = execFileSync(
-    "openssl",
-    ["pkcs12", "-export", "-nokeys", "-passout", "pass:secret"],
-    { input },
-  );
+  const store = execFileSync("openssl", ["pkcs12", "-export", "-nokeys", "-passout", "pass:secret"], { input });
   assert.equal(trustStoreToPem(store, "secret"), input);
   assert.throws(() => trustStoreToPem(store, "wrong"), /mac verify failure/);
   assert.throws(() => keyStoreToPem(store, "secret"), /no key/);

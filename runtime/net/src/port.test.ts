@@ -116,9 +116,7 @@ test("TLS clients are served, and the warning explains plain text on a TLS port"
 });
 
 test("at the limit, a new connection replaces the oldest one without a message", async () => {
-  const { port, connect } = await echo({
-    limits: { connections: 3, connectionsPerAddress: 3 },
-  });
+  const { port, connect } = await echo({ limits: { connections: 3, connectionsPerAddress: 3 } });
   const greeted = await connect();
   await ask(greeted);
   const silent = [await connect(), await connect()];
@@ -133,9 +131,7 @@ test("at the limit, a new connection replaces the oldest one without a message",
 });
 
 test("connections beyond the limit of an address are refused if all others have sent a message", async () => {
-  const { port, connect, warned } = await echo({
-    limits: { connections: 9, connectionsPerAddress: 2 },
-  });
+  const { port, connect, warned } = await echo({ limits: { connections: 9, connectionsPerAddress: 2 } });
   const greeted = [await connect(), await connect()];
   for (const socket of greeted) await ask(socket);
   const refused = await connect();
@@ -177,12 +173,9 @@ test("close drains connections, and destroys them after the timeout", async () =
   assert.deepEqual(drained, ["drain", "drain"]);
 });
 
-test(
-  "a flood of connections without messages leaves file descriptors for the log",
-  NEEDS_SHELL,
-  async () => {
-    // Run the port in a separate process that is limited to 300 open files.
-    const script = `
+test("a flood of connections without messages leaves file descriptors for the log", NEEDS_SHELL, async () => {
+  // Run the port in a separate process that is limited to 300 open files.
+  const script = `
     import { openSync } from "node:fs";
     import net from "node:net";
     import { Port } from ${JSON.stringify(import.meta.resolve("./port.js"))};
@@ -197,24 +190,18 @@ test(
       process.exit();
     };
     process.stdin.once("data", openFiles);`;
-    const child = spawn(
-      "sh",
-      ["-c", 'ulimit -n 300; exec "$0" --input-type=module -e "$1"'].concat(
-        process.execPath,
-        script,
-      ),
-      {
-        stdio: ["pipe", "pipe", "inherit"],
-      },
-    );
-    const [line] = (await once(child.stdout, "data")) as [Buffer];
-    const sockets = Array.from({ length: 400 }, () => {
-      return net.connect(Number(line), "127.0.0.1").on("error", () => {});
-    });
-    await Promise.all(sockets.map((socket) => once(socket, "connect")));
-    child.stdin.write("now");
-    const [answer] = (await once(child.stdout, "data")) as [Buffer];
-    assert.match(answer.toString(), /^ok 1\d\d$/m);
-    for (const socket of sockets) socket.destroy();
-  },
-);
+  const child = spawn(
+    "sh",
+    ["-c", 'ulimit -n 300; exec "$0" --input-type=module -e "$1"'].concat(process.execPath, script),
+    { stdio: ["pipe", "pipe", "inherit"] },
+  );
+  const [line] = (await once(child.stdout, "data")) as [Buffer];
+  const sockets = Array.from({ length: 400 }, () => {
+    return net.connect(Number(line), "127.0.0.1").on("error", () => {});
+  });
+  await Promise.all(sockets.map((socket) => once(socket, "connect")));
+  child.stdin.write("now");
+  const [answer] = (await once(child.stdout, "data")) as [Buffer];
+  assert.match(answer.toString(), /^ok 1\d\d$/m);
+  for (const socket of sockets) socket.destroy();
+});

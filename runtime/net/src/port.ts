@@ -11,12 +11,7 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
-import {
-  createServer as createTlsServer,
-  type Server as TlsServer,
-  type TlsOptions,
-  type TLSSocket,
-} from "node:tls";
+import { createServer as createTlsServer, type Server as TlsServer, type TlsOptions, type TLSSocket } from "node:tls";
 
 import { invariant } from "@quorate/kernel";
 
@@ -241,11 +236,7 @@ export class Port {
     this.secure!.emit("connection", connection.tcp);
   }
 
-  private async admit(
-    connection: Open,
-    socket: TLSSocket,
-    check: CheckClient | undefined,
-  ): Promise<void> {
+  private async admit(connection: Open, socket: TLSSocket, check: CheckClient | undefined): Promise<void> {
     if (check === undefined || !socket.authorized) return this.serve(connection, socket);
     socket.on("error", () => socket.destroy());
     const fault = await check(socket).catch(String);
@@ -310,10 +301,7 @@ export class Port {
     for (const connection of this.silent) {
       if (network !== undefined && connection.network !== network) continue;
       this.refused++;
-      this.warn(
-        endpoint(connection.tcp),
-        "closed: no message so far, and there are too many connections",
-      );
+      this.warn(endpoint(connection.tcp), "closed: no message so far, and there are too many connections");
       this.forget(connection);
       connection.tcp.destroy();
       return true;

@@ -52,13 +52,7 @@ async function greeter(t: TestContext) {
     warnings: new PeerWarnings((_from, text) => warned.push(text)),
   });
   t.after(() => port.close());
-  return {
-    options,
-    renewable,
-    warned,
-    served,
-    address: await port.listen({ host: "127.0.0.1", port: 0 }),
-  };
+  return { options, renewable, warned, served, address: await port.listen({ host: "127.0.0.1", port: 0 }) };
 }
 
 /** Connects, and resolves to the connection once it is greeted, or to undefined if it is closed first. */
@@ -75,10 +69,7 @@ async function greeted(
 
 test("a client with a revoked certificate is disconnected and refused, others stay", async (t) => {
   const { address, options, renewable, warned } = await greeter(t);
-  const [first, second] = [
-    await greeted(address, FIRST_CLIENT),
-    await greeted(address, SECOND_CLIENT),
-  ];
+  const [first, second] = [await greeted(address, FIRST_CLIENT), await greeted(address, SECOND_CLIENT)];
   assert.ok(first !== undefined && second !== undefined);
   const ended = once(first, "close");
   renewable.renew({ ...options, revoked: new RevocationLists(FIRST_REVOKED) });
@@ -125,12 +116,7 @@ test("new connections get the new certificate, without a restart of the port", a
   const before = await greeted(address, SECOND_CLIENT);
   assert.equal(before?.getPeerX509Certificate()?.subject, new X509Certificate(cert).subject);
   renewable.renew({ ...options, ...FIRST_CLIENT });
-  const connect = tls.connect({
-    ...address,
-    ...SECOND_CLIENT,
-    ca: AUTHORITY,
-    checkServerIdentity: () => undefined,
-  });
+  const connect = tls.connect({ ...address, ...SECOND_CLIENT, ca: AUTHORITY, checkServerIdentity: () => undefined });
   await once(connect, "data");
   assert.equal(connect.getPeerX509Certificate()?.subject, "CN=first");
   connect.destroy();

@@ -72,11 +72,9 @@ test("a look-up takes no time from the handshake, and a slow one is named as the
   const { resolver, pending } = controlled();
   const causes: unknown[] = [];
   const limit = (): unknown =>
-    resolver
-      .attempt({ host: "a.test", port: 1 })
-      .limit(100, (slowLookup?: NodeJS.ErrnoException) => {
-        causes.push(slowLookup?.code ?? "handshake");
-      });
+    resolver.attempt({ host: "a.test", port: 1 }).limit(100, (slowLookup?: NodeJS.ErrnoException) => {
+      causes.push(slowLookup?.code ?? "handshake");
+    });
   limit();
   t.mock.timers.tick(100);
   assert.deepEqual(causes, [SLOW_LOOKUP]);
@@ -117,13 +115,9 @@ test(
   },
 );
 
-test(
-  "the error of a name with several addresses gives the cause for each",
-  NEEDS_OWN_ADDRESS,
-  async () => {
-    const [a, b] = [ownAddress(), ownAddress()];
-    const attempt = new Resolver(async () => [a, b]).attempt({ host: "a.test", port: 1 });
-    const fault = await reach(attempt, 1).catch(connectFault);
-    assert.equal(fault, `connection refused at ${a}, connection refused at ${b}`);
-  },
-);
+test("the error of a name with several addresses gives the cause for each", NEEDS_OWN_ADDRESS, async () => {
+  const [a, b] = [ownAddress(), ownAddress()];
+  const attempt = new Resolver(async () => [a, b]).attempt({ host: "a.test", port: 1 });
+  const fault = await reach(attempt, 1).catch(connectFault);
+  assert.equal(fault, `connection refused at ${a}, connection refused at ${b}`);
+});

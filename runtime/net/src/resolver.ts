@@ -125,11 +125,7 @@ export class Attempt {
   /** Returns the addresses; undefined if the host needs no look-up. */
   private readonly addresses: (() => Promise<readonly string[]>) | undefined;
 
-  constructor(
-    host: string,
-    destination: Destination,
-    resolve: (() => Promise<readonly string[]>) | undefined,
-  ) {
+  constructor(host: string, destination: Destination, resolve: (() => Promise<readonly string[]>) | undefined) {
     this.host = host;
     this.destination = destination;
     if (resolve === undefined) return;
@@ -141,9 +137,7 @@ export class Attempt {
       addresses().then(
         (found) => {
           const list = this.inOrder(found).map((address) => ({ address, family: isIP(address) }));
-          return all === true
-            ? answer(null, list)
-            : answer(null, list[0]!.address, list[0]!.family);
+          return all === true ? answer(null, list) : answer(null, list[0]!.address, list[0]!.family);
         },
         (error: NodeJS.ErrnoException) => answer(error, []),
       );
@@ -166,10 +160,7 @@ export class Attempt {
       onTimeout(Object.assign(new Error(reason), { code: SLOW_LOOKUP }));
     };
     const onSilence = (): void => onTimeout(undefined);
-    let timer: NodeJS.Timeout | undefined = setTimeout(
-      this.addresses ? onSlowLookup : onSilence,
-      ms,
-    );
+    let timer: NodeJS.Timeout | undefined = setTimeout(this.addresses ? onSlowLookup : onSilence, ms);
     const onResolved = (): void => {
       clearTimeout(timer);
       timer &&= setTimeout(onSilence, ms);
@@ -203,8 +194,7 @@ export class Attempt {
   private inOrder(found: readonly string[]): readonly string[] {
     const { confirmed, failures } = this.destination;
     const all = found.filter((address) => address !== confirmed);
-    if (confirmed !== undefined)
-      all.splice(found.includes(confirmed) ? 0 : all.length, 0, confirmed);
+    if (confirmed !== undefined) all.splice(found.includes(confirmed) ? 0 : all.length, 0, confirmed);
     const first = failures % all.length;
     return [...all.slice(first), ...all.slice(0, first)];
   }

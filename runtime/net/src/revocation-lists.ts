@@ -26,9 +26,7 @@ export class RevocationLists {
     const blocks = [...pem.matchAll(BLOCK)];
     if (blocks.length === 0) throw new MalformedInput("no revocation list in PEM");
     this.pem = pem;
-    this.serials = new Set(
-      blocks.flatMap(([, base64 = ""]) => read(Buffer.from(base64, "base64"))),
-    );
+    this.serials = new Set(blocks.flatMap(([, base64 = ""]) => read(Buffer.from(base64, "base64"))));
   }
 
   includes(certificate: X509Certificate | undefined): boolean {

@@ -41,18 +41,13 @@ test("a summary reports quantiles, sum and count", async () => {
     return { count: 4, sum: 10, quantiles: new Map([[0.5, 2]]) };
   });
   const text = await registry.metrics();
-  assert.match(
-    text,
-    /^# TYPE wait summary\nwait\{quantile="0\.5"\} 2\nwait_sum 10\nwait_count 4$/m,
-  );
+  assert.match(text, /^# TYPE wait summary\nwait\{quantile="0\.5"\} 2\nwait_sum 10\nwait_count 4$/m);
 });
 
 test("a histogram reports cumulative buckets, sum and count", async () => {
   const registry = new Registry();
   const buckets = new Buckets([1, 2]);
-  new SampledMetrics(registry).histogram("wait", "Waiting.", () => [
-    { labels: { to: "a" }, buckets },
-  ]);
+  new SampledMetrics(registry).histogram("wait", "Waiting.", () => [{ labels: { to: "a" }, buckets }]);
   for (const value of [0, 1, 1, 7]) buckets.observe(value);
   assert.deepEqual((await registry.metrics()).trim().split("\n").slice(1), [
     "# TYPE wait histogram",

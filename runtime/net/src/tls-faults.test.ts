@@ -57,8 +57,7 @@ test("a peer that leaves a handshake is suspected of rejecting the certificate o
   const faults: string[] = [];
   watchHandshakes(server, (_from, fault) => faults.push(fault));
   // First a process with two connections is killed. Much later another process is killed, and then a client retries.
-  for (now of [0, 1, 600_000, 601_000])
-    server.emit("tlsClientError", coded("ECONNRESET"), new Socket());
+  for (now of [0, 1, 600_000, 601_000]) server.emit("tlsClientError", coded("ECONNRESET"), new Socket());
   assert.deepEqual(faults.slice(0, 3), [LEFT_HANDSHAKE, LEFT_HANDSHAKE, LEFT_HANDSHAKE]);
   assert.match(faults[3]!, /again: it may not accept this end's certificate/);
 });

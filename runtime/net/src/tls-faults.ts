@@ -50,15 +50,9 @@ const FAILED: readonly (readonly [RegExp, string])[] = [
     "it does not accept this end's certificate",
   ],
   [/_PEER_DID_NOT_RETURN_A_CERTIFICATE$/, "it must present a certificate, but has none"],
-  [
-    /_ALERT_NO_APPLICATION_PROTOCOL$/,
-    "it uses TLS, but a different protocol: is this the right port?",
-  ],
+  [/_ALERT_NO_APPLICATION_PROTOCOL$/, "it uses TLS, but a different protocol: is this the right port?"],
   [/_(WRONG_VERSION_NUMBER|HTTP_REQUEST|PACKET_LENGTH_TOO_LONG)$/, "it does not use TLS"],
-  [
-    /_(UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION)$/,
-    "it supports no TLS version that is supported here",
-  ],
+  [/_(UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION)$/, "it supports no TLS version that is supported here"],
   [/_ALERT_HANDSHAKE_FAILURE$/, "it found no common parameters, or requires a certificate"],
   [/_ALERT_UNKNOWN_PSK_IDENTITY$/, "it does not accept this end's user"],
   [/_PSK_IDENTITY_NOT_FOUND$/, "its user is not configured here"],
@@ -101,10 +95,7 @@ const LEAVERS = 1000;
  * like a client that was killed. So the message blames the certificate only if the same host abandons a second
  * handshake soon afterwards.
  */
-export function watchHandshakes(
-  server: Server,
-  onFault: (from: string, fault: string) => void,
-): void {
+export function watchHandshakes(server: Server, onFault: (from: string, fault: string) => void): void {
   const leftAt = new Map<string | undefined, number>();
   const explainLeaving = (host: string | undefined): string => {
     const sinceMs = performance.now() - (leftAt.get(host) ?? -Infinity);

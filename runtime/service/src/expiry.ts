@@ -157,8 +157,6 @@ export class Expiry<T extends { readonly id: string | number | bigint }> {
     const end = start + BATCH;
     this.expiring = start < due.length;
     if (!this.expiring) return;
-    this.group.submit(this.items.expireCommand(due.slice(start, end)), () =>
-      this.propose(due, end),
-    );
+    this.group.submit(this.items.expireCommand(due.slice(start, end)), () => this.propose(due, end));
   }
 }

@@ -136,8 +136,7 @@ export class GroupCalls<Result> {
    */
   execute(command: Uint8Array, reply: Reply<Result>, isOrdered: boolean = false): void {
     const call = new Call(reply, this.group, this.onError);
-    if (command.length > this.commandBytes)
-      return call.end({ type: "refused", reason: "tooLarge" });
+    if (command.length > this.commandBytes) return call.end({ type: "refused", reason: "tooLarge" });
     if (this.refuses(call)) return;
     const place = this.pending.add(call);
     call.isOrdered = isOrdered;
@@ -198,8 +197,7 @@ export class GroupCalls<Result> {
 
 function commandOutcome<Result>(response: ReplicaResponse<Result>): Outcome<Result> {
   if (response.type === "executed") return { type: "done", result: response.result };
-  if (response.type === "valueLost")
-    return { type: "refused", reason: "valueLost", text: response.reason };
+  if (response.type === "valueLost") return { type: "refused", reason: "valueLost", text: response.reason };
   if (response.type !== "rejected") return { type: "unknown", reason: "leaderLost" };
   if (response.definite) return { type: "refused", reason: refusalOf(response.reason) };
   return response.reason === "stopped" ? STOPPED : { type: "unknown", reason: "leaderLost" };

@@ -11,14 +11,7 @@ export {
 } from "./group-calls.ts";
 export { heapBudget } from "./heap-budget.ts";
 export { Quota } from "./quota.ts";
-export {
-  done,
-  type Operation,
-  operation,
-  type OperationOutcome,
-  type Refused,
-  refused,
-} from "./operation.ts";
+export { done, type Operation, operation, type OperationOutcome, type Refused, refused } from "./operation.ts";
 export type {
   Member,
   OwnBackup,
@@ -28,21 +21,8 @@ export type {
   ThreadHost,
   ThreadService,
 } from "./service-host.ts";
-export type {
-  ImportedSnapshot,
-  NamedPort,
-  Service,
-  ServiceMachine,
-  ServiceModule,
-} from "./service.ts";
-export {
-  LISTED_PARTICIPANTS,
-  lockPage,
-  type LockQuery,
-  NAME_LENGTH,
-  PAGE,
-  withAncestors,
-} from "./views/lock-page.ts";
+export type { ImportedSnapshot, NamedPort, Service, ServiceMachine, ServiceModule } from "./service.ts";
+export { LISTED_PARTICIPANTS, lockPage, type LockQuery, NAME_LENGTH, PAGE, withAncestors } from "./views/lock-page.ts";
 export { LockQueues } from "./views/lock-queues.ts";
 export { previewOf } from "./views/preview.ts";
 export {

@@ -55,10 +55,7 @@ export interface ServiceHost {
   /** The release of Quorate. */
   readonly version: string;
   /** Returns another service's settings, even if this node does not run that service. */
-  readonly settingsOf: <S>(service: {
-    readonly name: string;
-    readonly settings: SettingTable<S>;
-  }) => S;
+  readonly settingsOf: <S>(service: { readonly name: string; readonly settings: SettingTable<S> }) => S;
   /**
    * Looks up another service on this node and declares a dependency on it: if that service fails later, so does this
    * one. The other service must have a lower `groupId`. Returns undefined if the node does not run it.
@@ -77,15 +74,7 @@ export interface ServiceHost {
 /** The part of {@link ServiceHost} that is available to a service in a worker thread. */
 export interface ThreadHost extends Pick<
   ServiceHost,
-  | "logger"
-  | "listenAt"
-  | "tls"
-  | "founders"
-  | "clusterToken"
-  | "dataDir"
-  | "group"
-  | "version"
-  | "fail"
+  "logger" | "listenAt" | "tls" | "founders" | "clusterToken" | "dataDir" | "group" | "version" | "fail"
 > {
   readonly node: ServiceNode;
 }
@@ -96,15 +85,7 @@ export interface ThreadHost extends Pick<
  */
 export type ThreadService = Pick<
   PreparedService,
-  | "listen"
-  | "close"
-  | "stats"
-  | "stall"
-  | "size"
-  | "routes"
-  | "upgrades"
-  | "operations"
-  | "openBackup"
+  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
 >;
 
 /** A consistent copy of the data that a service keeps outside of the replicated logs. */

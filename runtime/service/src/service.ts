@@ -104,10 +104,7 @@ export interface ServiceModule<S = object> {
    * Writes the pieces from {@link PreparedService.openBackup} into a new member's data directory, for `quorate
    * restore`. Resolves to a sentence that tells the operator which settings the restored service needs.
    */
-  readonly restore?: (
-    dataDir: string,
-    pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  ) => Promise<string>;
+  readonly restore?: (dataDir: string, pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>) => Promise<string>;
 }
 
 export interface ServiceMachine extends StateMachine<unknown> {

@@ -9,13 +9,7 @@ import type { Mark, RunView, Workload } from "@quorate/lab";
 
 import { Connections } from "./connections.ts";
 import type { ServiceNode } from "./service-node.ts";
-import type {
-  AnyMachine,
-  Guarantee,
-  ServiceRun,
-  ServiceWorkload,
-  SimulatedService,
-} from "./service.ts";
+import type { AnyMachine, Guarantee, ServiceRun, ServiceWorkload, SimulatedService } from "./service.ts";
 import type { NodeVocabulary, Packet } from "./vocabulary.ts";
 
 export const EQUAL_REPLICAS: Guarantee = {
@@ -25,8 +19,7 @@ export const EQUAL_REPLICAS: Guarantee = {
 
 export const MONOTONIC_MEMBERS: Guarantee = {
   name: "monotonic-members",
-  sentence:
-    "a member never offers its clients an older state than before, not even after a restart",
+  sentence: "a member never offers its clients an older state than before, not even after a restart",
 };
 
 export const SHARED_COPIES: Guarantee = {
@@ -83,9 +76,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   ) {
     this.view = view;
     this.nodes = setup.nodes;
-    this.disks = new Map(
-      setup.nodes.map((node, index) => [node, new SimulatedValueDisk(new Random(index))]),
-    );
+    this.disks = new Map(setup.nodes.map((node, index) => [node, new SimulatedValueDisk(new Random(index))]));
     this.damagePermille = setup.settings["damagePermille"]!;
     this.checksSharedCopies = service.checksSharedCopies === true;
     this.connections = new Connections(view);
@@ -149,8 +140,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
    * unreachable.
    */
   sent(from: NodeId, to: NodeId, message: NodeVocabulary["Message"]): void {
-    if (!this.checksSharedCopies || message.type !== "valuePart" || message.part !== undefined)
-      return;
+    if (!this.checksSharedCopies || message.type !== "valuePart" || message.part !== undefined) return;
     const { machine, fault } = this.view.process(from)!.replica;
     const { values } = machine;
     if (values === undefined || fault !== "") return;
@@ -206,9 +196,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   /** Returns the nodes that think they are the leader, with the highest term first. */
   leaders(): readonly NodeId[] {
     const log = (node: NodeId) => this.view.process(node)?.replica.log;
-    return this.nodes
-      .filter((node) => log(node)?.role === "leader")
-      .toSorted((a, b) => log(b)!.term - log(a)!.term);
+    return this.nodes.filter((node) => log(node)?.role === "leader").toSorted((a, b) => log(b)!.term - log(a)!.term);
   }
 
   leaseHolders(): readonly NodeId[] {
@@ -223,9 +211,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     if (faulty !== undefined) return `${faulty} has not replaced its damaged state`;
     const damaged = this.isDamaged ? core.find((node) => this.scrub(node) > 0) : undefined;
     if (damaged !== undefined) return `${damaged} has not repaired its damaged values`;
-    const late = core.find(
-      (node) => (this.view.process(node)?.replica.applied ?? -1) < this.applied,
-    );
+    const late = core.find((node) => (this.view.process(node)?.replica.applied ?? -1) < this.applied);
     return late === undefined ? ofService : `${late} has not applied index ${this.applied}`;
   }
 

@@ -50,9 +50,7 @@ for (const engine of ["raft", "paxos", "zab"] satisfies EngineName[]) {
     engine,
     guarantees: [{ name: "linearizable", sentence }],
     marks: [],
-    bugs: [
-      { name: "reads-locally", sentence, breaks: ["linearizable"], scenarios: ["partitions"] },
-    ],
+    bugs: [{ name: "reads-locally", sentence, breaks: ["linearizable"], scenarios: ["partitions"] }],
     open,
   });
   testService(subject, 6);

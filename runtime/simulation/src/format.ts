@@ -30,12 +30,7 @@ export function nodeFormat(
     const text = packet.type === "data" ? packet.messages.map(messageText).join("; ") : packet.type;
     return `connection ${packet.connection}: ${text}`;
   };
-  return {
-    ...replica,
-    request: packetText,
-    output: packetText,
-    state: (node) => replica.state(node.replica).trim(),
-  };
+  return { ...replica, request: packetText, output: packetText, state: (node) => replica.state(node.replica).trim() };
 }
 
 function virtualLogFormat(

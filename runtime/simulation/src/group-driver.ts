@@ -5,13 +5,7 @@
  */
 
 import type { ReplicaOutput, ReplicaRequest, ReplicaResponse } from "@quorate/consensus";
-import {
-  type Context,
-  HeldEffects,
-  type Position,
-  type Process,
-  type RequestId,
-} from "@quorate/kernel";
+import { type Context, HeldEffects, type Position, type Process, type RequestId } from "@quorate/kernel";
 import { ForwardingContext } from "@quorate/lab";
 import type { Turn } from "@quorate/net";
 

@@ -2,21 +2,9 @@
 
 import { engines, REPLICA_DEFAULTS, virtualLog } from "@quorate/consensus";
 import { bytesText, plainText, Random } from "@quorate/kernel";
-import {
-  type Cluster,
-  type Parameters,
-  type Settings,
-  type Subject,
-  substitution,
-} from "@quorate/lab";
+import { type Cluster, type Parameters, type Settings, type Subject, substitution } from "@quorate/lab";
 
-import {
-  ClusterWorkload,
-  COMMON_MARKS,
-  EQUAL_REPLICAS,
-  MONOTONIC_MEMBERS,
-  SHARED_COPIES,
-} from "./cluster-workload.ts";
+import { ClusterWorkload, COMMON_MARKS, EQUAL_REPLICAS, MONOTONIC_MEMBERS, SHARED_COPIES } from "./cluster-workload.ts";
 import { nodeFormat } from "./format.ts";
 import { ServiceNode } from "./service-node.ts";
 import type { AnyMachine, SimulatedService } from "./service.ts";
@@ -25,13 +13,7 @@ import type { NodeVocabulary } from "./vocabulary.ts";
 type AnyService = SimulatedService<AnyMachine, unknown, unknown>;
 
 const PARAMETERS: Parameters = {
-  nodes: {
-    summary: "number of nodes, all voters",
-    fallback: 3,
-    min: 1,
-    max: 9,
-    swarm: [3, 3, 3, 5],
-  },
+  nodes: { summary: "number of nodes, all voters", fallback: 3, min: 1, max: 9, swarm: [3, 3, 3, 5] },
   checkpointBytes: {
     summary: "log bytes after which the state is checkpointed",
     fallback: 2000,
@@ -47,8 +29,7 @@ const PARAMETERS: Parameters = {
     swarm: [40, 1 << 18, 1 << 18],
   },
   damagePermille: {
-    summary:
-      "operations in a thousand at which a different large value is damaged on the disk of every node",
+    summary: "operations in a thousand at which a different large value is damaged on the disk of every node",
     fallback: 0,
     min: 0,
     max: 1000,
@@ -90,9 +71,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     placeholderOf(outer) {
       if (outer.type !== "log" || outer.record.type !== "inner") return undefined;
       const lost = substitute(outer.record.record);
-      return (
-        lost && { ...lost, record: { ...outer, record: { ...outer.record, record: lost.record } } }
-      );
+      return lost && { ...lost, record: { ...outer, record: { ...outer.record, record: lost.record } } };
     },
     open: (settings, bug) => openCluster(service, settings, bug),
   };

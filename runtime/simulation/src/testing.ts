@@ -3,15 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  bugProblem,
-  play,
-  RunDigest,
-  runOfSeed,
-  seedsProblem,
-  type Settings,
-  type Subject,
-} from "@quorate/lab";
+import { bugProblem, play, RunDigest, runOfSeed, seedsProblem, type Settings, type Subject } from "@quorate/lab";
 
 /**
  * Tests that random simulation runs keep the service's guarantees, that a run is repeatable, and that each deliberately

@@ -44,13 +44,7 @@ export class Batch {
   }
 
   /** Copies a record into the batch. */
-  add(
-    seed: number,
-    group: number,
-    sequence: number,
-    record: Uint8Array,
-    placeholder: Uint8Array,
-  ): void {
+  add(seed: number, group: number, sequence: number, record: Uint8Array, placeholder: Uint8Array): void {
     const length = frameBytes(record.length, placeholder.length);
     this.reserve(this.size + length);
     const { bytes, view, size } = this;

@@ -8,16 +8,7 @@ import { crc32c } from "@quorate/kernel";
 import { type Files } from "./disk.ts";
 import { StorageError } from "./errors.ts";
 import { FileWindow, type Pace } from "./file-window.ts";
-import {
-  frameBytes,
-  FrameCursor,
-  MAX_RECORD_BYTES,
-  PARTIAL,
-  RECORD,
-  TRAILER,
-  INTACT,
-  writeFrame,
-} from "./frame.ts";
+import { frameBytes, FrameCursor, MAX_RECORD_BYTES, PARTIAL, RECORD, TRAILER, INTACT, writeFrame } from "./frame.ts";
 import { type CheckpointFile, decodeHeader, encodeHeader, HEADER_BYTES } from "./layout.ts";
 
 /** Called with each recovered record. The bytes are valid during the call only. */

@@ -67,9 +67,7 @@ export type CheckpointItem = Uint8Array | Promise<void>;
  * The records to write as a checkpoint. `completed` is called once the checkpoint is valid. From then on, recovery
  * returns these records instead of the group's earlier ones.
  */
-export type CheckpointRecords = (Iterable<CheckpointItem> | Iterator<CheckpointItem>) & {
-  completed?(): void;
-};
+export type CheckpointRecords = (Iterable<CheckpointItem> | Iterator<CheckpointItem>) & { completed?(): void };
 
 interface Job {
   readonly group: number;

@@ -18,15 +18,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       .map(([group, bytes]): Step => ({ type: "append", group, bytes })),
   },
   { weight: 4, arbitrary: fc.constant<Step>({ type: "flush" }) },
-  {
-    weight: 4,
-    arbitrary: fc.integer({ min: 1, max: 15 }).map((count): Step => ({ type: "turns", count })),
-  },
+  { weight: 4, arbitrary: fc.integer({ min: 1, max: 15 }).map((count): Step => ({ type: "turns", count })) },
   {
     weight: 2,
-    arbitrary: fc
-      .tuple(group, fc.boolean())
-      .map(([group, compact]): Step => ({ type: "checkpoint", group, compact })),
+    arbitrary: fc.tuple(group, fc.boolean()).map(([group, compact]): Step => ({ type: "checkpoint", group, compact })),
   },
   { weight: 1, arbitrary: fc.constant<Step>({ type: "idle" }) },
 );
@@ -34,11 +29,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 async function session(disk: SimulatedDisk, model: Model, steps: readonly Step[]): Promise<void> {
   const opened = await open(disk, model);
   model.accept(opened.recovered);
-  assert.deepEqual(
-    model.lost,
-    [],
-    "a batch that a crash has torn is truncated, not reported as damage",
-  );
+  assert.deepEqual(model.lost, [], "a batch that a crash has torn is truncated, not reported as damage");
   await play(opened, model, steps, disk);
   await opened.wal.close();
   assert.deepEqual(opened.failures, []);
@@ -68,16 +59,12 @@ async function crashAndRecover(steps: readonly Step[], at: number, seed: number)
 
 test("after a crash at any operation, a prefix with all durable records remains, and the log continues from there", async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 5, maxLength: 40 }),
-      fc.integer(),
-      async (steps, seed) => {
-        const disk = new SimulatedDisk(seededRandom(seed));
-        await session(disk, new Model(true), steps);
-        const crashes = Array.from({ length: disk.operations }, (_, at) => at);
-        for (const at of crashes) await crashAndRecover(steps, at, seed);
-      },
-    ),
+    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.integer(), async (steps, seed) => {
+      const disk = new SimulatedDisk(seededRandom(seed));
+      await session(disk, new Model(true), steps);
+      const crashes = Array.from({ length: disk.operations }, (_, at) => at);
+      for (const at of crashes) await crashAndRecover(steps, at, seed);
+    }),
     { numRuns: SEEDS, includeErrorInReport: true },
   );
 });

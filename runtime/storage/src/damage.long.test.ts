@@ -8,24 +8,13 @@ import { StorageError } from "./errors.ts";
 import { CONTROL_GROUP, FrameCursor, frameBytes, MARK, RECORD, writeFrame } from "./frame.ts";
 import { encodeHeader, HEADER_BYTES } from "./layout.ts";
 import { SimulatedDisk } from "./simulated-disk.ts";
-import {
-  seededRandom,
-  DIRECTORY,
-  fault,
-  Model,
-  open,
-  settle,
-  turns,
-} from "./wal-harness.fixture.ts";
+import { seededRandom, DIRECTORY, fault, Model, open, settle, turns } from "./wal-harness.fixture.ts";
 import { Wal } from "./wal.ts";
 
 const SEGMENT_1 = `${DIRECTORY}/segment-0000000000000001.wal`;
 
 /** A closed log with several segments and two checkpoints. */
-async function written(
-  close: boolean,
-  placeholders = false,
-): Promise<{ disk: SimulatedDisk; model: Model }> {
+async function written(close: boolean, placeholders = false): Promise<{ disk: SimulatedDisk; model: Model }> {
   const disk = new SimulatedDisk(seededRandom(3));
   const model = new Model(placeholders);
   const { wal } = await open(disk, model);
@@ -45,9 +34,7 @@ function files(disk: SimulatedDisk): string[] {
 }
 
 function snapshot(disk: SimulatedDisk): string {
-  return JSON.stringify(
-    files(disk).map((path) => [path, Buffer.from(disk.peek(path) ?? []).toString("base64")]),
-  );
+  return JSON.stringify(files(disk).map((path) => [path, Buffer.from(disk.peek(path) ?? []).toString("base64")]));
 }
 
 /**
@@ -60,11 +47,7 @@ const STRIDE = Number(process.env["QUORATE_SEEDS"] ?? 20) < 20 ? 15 : 3;
  * Yields restarted copies of the disk, each with one flipped bit. The positions cover every file, at most `stride`
  * bytes apart.
  */
-function* flips(
-  disk: SimulatedDisk,
-  random: () => number,
-  stride: number,
-): Generator<SimulatedDisk> {
+function* flips(disk: SimulatedDisk, random: () => number, stride: number): Generator<SimulatedDisk> {
   for (const path of files(disk)) {
     const whole = disk.peek(path)?.slice() ?? new Uint8Array(0);
     for (let at = 0; at < whole.length; at += 1 + Math.floor(random() * stride)) {
@@ -160,12 +143,7 @@ test("damage of the last batch is detected if a mark was written while the log w
   bytes[HEADER_BYTES + 64] = 0;
   damaged.overwrite(SEGMENT_1, bytes);
   const error = await fault(() => open(damaged));
-  assert.deepEqual(error.fault, {
-    code: "corruptRecord",
-    path: SEGMENT_1,
-    offset: HEADER_BYTES + 32,
-    sequence: 1,
-  });
+  assert.deepEqual(error.fault, { code: "corruptRecord", path: SEGMENT_1, offset: HEADER_BYTES + 32, sequence: 1 });
   await wal.close();
 });
 
@@ -341,10 +319,7 @@ test("no length field is trusted without a checksum", async () => {
 const MAX = 64 * 1024 * 1024;
 
 test("random bytes in a segment or checkpoint are an error or are truncated, and never crash the process", async () => {
-  const bytes = fc.oneof(
-    fc.uint8Array({ maxLength: 2000 }),
-    fc.uint8Array({ maxLength: 2000, size: "max" }),
-  );
+  const bytes = fc.oneof(fc.uint8Array({ maxLength: 2000 }), fc.uint8Array({ maxLength: 2000, size: "max" }));
   const frame = fc.tuple(
     fc.integer({ min: 0, max: 5 }),
     fc.oneof(fc.integer({ min: 0, max: 3 }), fc.constant(CONTROL_GROUP)),

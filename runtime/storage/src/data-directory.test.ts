@@ -22,10 +22,7 @@ function temporary(context: TestContext): string {
 /** Returns a fake process table in which `pid` is the current process, and only the processes in `living` are alive. */
 function processes(pid: number, living: ReadonlySet<string>): Processes {
   const nameOf = (identity: ProcessIdentity): string => `${identity.pid}@${identity.started}`;
-  return {
-    self: () => ({ pid, started: "100", boot: "0" }),
-    alive: (identity) => living.has(nameOf(identity)),
-  };
+  return { self: () => ({ pid, started: "100", boot: "0" }), alive: (identity) => living.has(nameOf(identity)) };
 }
 
 test("a new directory is created with its parents, is private to its owner, and opens again", async (context) => {
@@ -47,8 +44,7 @@ test(
   async (context) => {
     const path = join(temporary(context), "long".repeat(40));
     // Neither process sees the other one.
-    const open = (pid: number) =>
-      DataDirectory.open({ path, ...OWNER, processes: processes(pid, new Set()) });
+    const open = (pid: number) => DataDirectory.open({ path, ...OWNER, processes: processes(pid, new Set()) });
     const first = await open(1);
     assert.match((await fault(() => open(2))).message, /in use by process 1: .* another container/);
     assert.equal(await DataDirectory.userOf(path), 1);
@@ -107,18 +103,10 @@ test("an unsupported format, a corrupt identity and a missing one have different
   const identity = join(path, "identity.json");
   fs.writeFileSync(format, "quorate data 9\n");
   const later = await fault(() => DataDirectory.open({ path, ...OWNER }));
-  assert.deepEqual(later.fault, {
-    code: "unsupportedFormat",
-    path: format,
-    found: 9,
-    supported: 4,
-  });
+  assert.deepEqual(later.fault, { code: "unsupportedFormat", path: format, found: 9, supported: 4 });
   fs.writeFileSync(format, "quorate data 3\n");
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
-  assert.match(
-    earlier.message,
-    /has format 3, but this version reads format 4: run the version that/,
-  );
+  assert.match(earlier.message, /has format 3, but this version reads format 4: run the version that/);
   fs.writeFileSync(format, "?");
   const damaged = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.equal(damaged.code, "corruptIdentity");
@@ -191,9 +179,7 @@ test("of several processes that start together, at most one gets the lock", asyn
   const disk = new SimulatedDisk();
   const path = "/data";
   const living = new Set(["1@100", "2@100", "3@100"]);
-  await (
-    await DataDirectory.open({ path, ...OWNER, disk, processes: processes(1, living) })
-  ).close();
+  await (await DataDirectory.open({ path, ...OWNER, disk, processes: processes(1, living) })).close();
   for (let delay = 0; delay < 12; delay++) {
     let holding = 0;
     const start = async (pid: number): Promise<void> => {

@@ -95,9 +95,7 @@ export class DataDirectory {
    *
    * @throws StorageError as {@link open}, and `noNode` if the directory has no data or does not exist.
    */
-  static async openExisting(
-    options: Omit<DataDirectoryOptions, keyof Owner>,
-  ): Promise<DataDirectory> {
+  static async openExisting(options: Omit<DataDirectoryOptions, keyof Owner>): Promise<DataDirectory> {
     const { path } = options;
     const files = new Files(options.disk ?? nodeDisk);
     const identity = await readIdentity(files, path);
@@ -125,13 +123,7 @@ export class DataDirectory {
     return (await lockHolder(new Files(nodeDisk), path, machineProcesses))?.pid;
   }
 
-  private constructor(
-    path: string,
-    disk: Disk,
-    files: Files,
-    lock: DirectoryLock,
-    identity: Identity,
-  ) {
+  private constructor(path: string, disk: Disk, files: Files, lock: DirectoryLock, identity: Identity) {
     this.path = path;
     this.disk = disk;
     this.files = files;
@@ -150,10 +142,7 @@ export class DataDirectory {
    *
    * @throws StorageError as `Wal.open`.
    */
-  async openWal(
-    options: Omit<WalOptions, "directory" | "disk" | "mustExist">,
-    visitor: Visitor,
-  ): Promise<Wal> {
+  async openWal(options: Omit<WalOptions, "directory" | "disk" | "mustExist">, visitor: Visitor): Promise<Wal> {
     const directory = join(this.path, WAL_NAME);
     const { disk } = this;
     const mustExist = this.current.hasLog;
@@ -227,10 +216,7 @@ async function checkFormat(files: Files, directory: string): Promise<void> {
 /**
  * Returns the directory's identity after checking that it belongs to this node. A new directory gets a new identity.
  */
-async function claim(
-  files: Files,
-  { path, clusterId, nodeId }: DataDirectoryOptions,
-): Promise<Identity> {
+async function claim(files: Files, { path, clusterId, nodeId }: DataDirectoryOptions): Promise<Identity> {
   const found = await readIdentity(files, path);
   if (found === undefined) {
     const names = await files.list(path);
@@ -263,11 +249,7 @@ async function readIdentity(files: Files, path: string): Promise<Identity | unde
 }
 
 function corrupt(directory: string, reason: string): StorageError {
-  return new StorageError({
-    code: "corruptIdentity",
-    path: join(directory, IDENTITY_NAME),
-    reason,
-  });
+  return new StorageError({ code: "corruptIdentity", path: join(directory, IDENTITY_NAME), reason });
 }
 
 function writeIdentity(files: Files, directory: string, identity: Identity): Promise<void> {

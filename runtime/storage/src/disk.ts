@@ -65,10 +65,7 @@ export class Files {
 
   async open(path: string, mode: OpenMode): Promise<OpenFile> {
     const verb = mode === "create" ? "create" : "open";
-    return new OpenFile(
-      path,
-      await got<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)),
-    );
+    return new OpenFile(path, await got<DiskFile>(verb, path, (done) => this.disk.open(path, mode, done)));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -158,9 +155,7 @@ export class OpenFile {
     while (filled < length) {
       const rest = filled === 0 ? bytes : bytes.subarray(filled);
       const at = position + filled;
-      const count = await got<number>("read", this.path, (done) =>
-        this.raw.read(rest, rest.length, at, done),
-      );
+      const count = await got<number>("read", this.path, (done) => this.raw.read(rest, rest.length, at, done));
       if (count === 0) break;
       filled += count;
     }
@@ -172,9 +167,7 @@ export class OpenFile {
   }
 
   writeDurably(from: Uint8Array, length: number, position: number): Promise<void> {
-    return settled("write", this.path, (done) =>
-      this.raw.writeDurably(from, length, position, done),
-    );
+    return settled("write", this.path, (done) => this.raw.writeDurably(from, length, position, done));
   }
 
   sync(): Promise<void> {

@@ -15,48 +15,23 @@ export interface Owner {
 /** All faults of the disk and of its content. Offsets and sizes are in bytes. */
 export type StorageFault =
   | { readonly code: "locked"; readonly path: string; readonly pid: number }
-  | {
-      readonly code: "identityMismatch";
-      readonly path: string;
-      readonly expected: Owner;
-      readonly found: Owner;
-    }
+  | { readonly code: "identityMismatch"; readonly path: string; readonly expected: Owner; readonly found: Owner }
   | { readonly code: "corruptIdentity"; readonly path: string; readonly reason: string }
   /** The path holds no node's data. `nodes` lists nearby directories that do. */
   | { readonly code: "noNode"; readonly path: string; readonly nodes: readonly string[] }
   | { readonly code: "notADataDirectory"; readonly path: string; readonly found: string }
   /** The path is not a data directory itself, but its subdirectories `nodes` are. */
   | { readonly code: "nodesBelow"; readonly path: string; readonly nodes: readonly string[] }
-  | {
-      readonly code: "unsupportedFormat";
-      readonly path: string;
-      readonly found: number;
-      readonly supported: number;
-    }
-  | {
-      readonly code: "corruptRecord";
-      readonly path: string;
-      readonly offset: number;
-      readonly sequence?: number;
-    }
+  | { readonly code: "unsupportedFormat"; readonly path: string; readonly found: number; readonly supported: number }
+  | { readonly code: "corruptRecord"; readonly path: string; readonly offset: number; readonly sequence?: number }
   | { readonly code: "missingSegment"; readonly path: string; readonly sequence: number }
   | { readonly code: "corruptCheckpoint"; readonly path: string; readonly offset: number }
-  | {
-      readonly code: "missingCheckpoint";
-      readonly path: string;
-      readonly group: number;
-      readonly sequence: number;
-    }
+  | { readonly code: "missingCheckpoint"; readonly path: string; readonly group: number; readonly sequence: number }
   | { readonly code: "recordTooLarge"; readonly bytes: number; readonly limit: number }
   | { readonly code: "checkpointRecords"; readonly group: number; readonly cause: unknown }
   | { readonly code: "closed"; readonly path: string }
   | { readonly code: "diskFull"; readonly operation: string; readonly path: string }
-  | {
-      readonly code: "io";
-      readonly operation: string;
-      readonly path: string;
-      readonly cause: unknown;
-    };
+  | { readonly code: "io"; readonly operation: string; readonly path: string; readonly cause: unknown };
 
 /** This package's only error class. `fault` says what went wrong. */
 export class StorageError extends Error {
@@ -106,8 +81,7 @@ function describe(fault: StorageFault): string {
     case "corruptIdentity":
       return `${fault.path} cannot be read (${fault.reason}): move the data away and start with --rejoin, or remove this node from the cluster and add another; nothing was modified`;
     case "noNode": {
-      const remedy =
-        fault.nodes.length === 0 ? "check the path" : `choose ${fault.nodes.join(" or ")}`;
+      const remedy = fault.nodes.length === 0 ? "check the path" : `choose ${fault.nodes.join(" or ")}`;
       return `${fault.path} has no data of a node: ${remedy}`;
     }
     case "notADataDirectory":

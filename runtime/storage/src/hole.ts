@@ -36,9 +36,7 @@ export async function findNext(
     const last = kind === RECORD ? durable - 1 : durable;
     if (kind === TRAILER || sequence < next || sequence > last) return true;
     const hollow = status === DAMAGED_PAYLOAD && kind === RECORD;
-    const placeholder = hollow
-      ? window.bytes.slice(frame.placeholderStart, frame.payloadStart)
-      : undefined;
+    const placeholder = hollow ? window.bytes.slice(frame.placeholderStart, frame.payloadStart) : undefined;
     const identity = placeholder === undefined ? undefined : { group, placeholder };
     found = { offset: at, size, sequence, whole: status === INTACT, identity };
     return false;

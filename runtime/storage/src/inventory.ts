@@ -120,12 +120,7 @@ export class Inventory {
 /**
  * Reads an inventory, and adds its records in `[from, to)` to `known`. Returns the sequence number of its last record.
  */
-export function readInventory(
-  payload: Uint8Array,
-  from: number,
-  to: number,
-  known: Map<number, Identity>,
-): number {
+export function readInventory(payload: Uint8Array, from: number, to: number, known: Map<number, Identity>): number {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < HEAD_BYTES) return 0;
   let sequence = readUint53(view, 0);

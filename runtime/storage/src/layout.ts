@@ -54,11 +54,7 @@ export function encodeHeader(header: Header, version: number = FORMAT_VERSION): 
  * @returns The header, or undefined if these bytes are not a header of this type.
  * @throws StorageError `unsupportedFormat` for an intact header of another version.
  */
-export function decodeHeader(
-  bytes: Uint8Array,
-  type: Header["type"],
-  path: string,
-): Header | undefined {
+export function decodeHeader(bytes: Uint8Array, type: Header["type"], path: string): Header | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint32(0, true) !== MAGIC[type]) return undefined;
@@ -67,12 +63,7 @@ export function decodeHeader(
   if (found !== FORMAT_VERSION) {
     throw new StorageError({ code: "unsupportedFormat", path, found, supported: FORMAT_VERSION });
   }
-  return {
-    type,
-    seed: view.getUint32(8, true),
-    group: view.getUint32(12, true),
-    argument: readUint53(view, 16),
-  };
+  return { type, seed: view.getUint32(8, true), group: view.getUint32(12, true), argument: readUint53(view, 16) };
 }
 
 /** The name of the segment that begins with this sequence number. */

@@ -37,13 +37,8 @@ for (const [circumstance, name, pid] of CASES) {
     t.after(() => holder.kill("SIGKILL"));
     await once(holder.stdout, "data");
     const { existsSync } = fs;
-    t.mock.method(
-      fs,
-      "existsSync",
-      (file: string) => !file.startsWith("/proc") && existsSync(file),
-    );
-    const open = (own: number) =>
-      DataDirectory.open({ ...options, processes: withoutStartTimes(own) });
+    t.mock.method(fs, "existsSync", (file: string) => !file.startsWith("/proc") && existsSync(file));
+    const open = (own: number) => DataDirectory.open({ ...options, processes: withoutStartTimes(own) });
     await assert.rejects(open(pid), /in use by process 32/);
     holder.kill("SIGKILL");
     await once(holder, "exit");

@@ -58,11 +58,7 @@ export async function lockHolder(
   return undefined;
 }
 
-async function isRunning(
-  owner: ProcessIdentity,
-  directory: string,
-  processes: Processes,
-): Promise<boolean> {
+async function isRunning(owner: ProcessIdentity, directory: string, processes: Processes): Promise<boolean> {
   const hasStartTime = owner.started !== "0";
   if (hasStartTime && processes.alive(owner)) return true;
   const socket = await probe(directory, nameOf(owner) + SOCKET);

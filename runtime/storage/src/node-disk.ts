@@ -60,9 +60,7 @@ function diskWith(isSynced: boolean): Disk {
 }
 
 /** Wraps a callback so that success is always reported as `null`. Deno reports some successes as `undefined`. */
-function orNull<Result extends unknown[]>(
-  done: (error: Error | null, ...result: Result) => void,
-): typeof done {
+function orNull<Result extends unknown[]>(done: (error: Error | null, ...result: Result) => void): typeof done {
   return (error, ...result) => done(error ?? null, ...result);
 }
 
@@ -130,13 +128,7 @@ class NodeFile implements DiskFile {
     fs.close(this.descriptor, orNull(done));
   }
 
-  private begin(
-    from: Uint8Array,
-    length: number,
-    position: number,
-    durable: boolean,
-    done: Done,
-  ): void {
+  private begin(from: Uint8Array, length: number, position: number, durable: boolean, done: Done): void {
     this.from = from;
     this.written = 0;
     this.length = length;

@@ -11,23 +11,12 @@ import { StorageError } from "./errors.ts";
 import { FrameCursor, RECORD, INTACT } from "./frame.ts";
 import { HEADER_BYTES } from "./layout.ts";
 import { SimulatedDisk } from "./simulated-disk.ts";
-import {
-  seededRandom,
-  DIRECTORY,
-  fault,
-  Model,
-  open,
-  settle,
-  turns,
-} from "./wal-harness.fixture.ts";
+import { seededRandom, DIRECTORY, fault, Model, open, settle, turns } from "./wal-harness.fixture.ts";
 
 const SECTOR_BYTES = 512;
 
 /** A closed log of one group; all records have placeholders. */
-async function written(
-  records: number,
-  segmentBytes: number,
-): Promise<{ disk: SimulatedDisk; model: Model }> {
+async function written(records: number, segmentBytes: number): Promise<{ disk: SimulatedDisk; model: Model }> {
   const disk = new SimulatedDisk(seededRandom(4));
   const model = new Model(true);
   const { wal } = await open(disk, model, { segmentBytes });
@@ -240,9 +229,7 @@ test("recovery continues after an unreadable sector as after a damaged one, but 
   const [path = ""] = segments(disk);
   const whole = disk.peek(path)?.slice() ?? new Uint8Array(0);
   const { offset: end = 0 } = frames(whole).at(-1) ?? {};
-  const { wal, recovered } = await open(disk, new Model(), {
-    disk: unreadable(disk, path, 8192, 8192 + 512),
-  });
+  const { wal, recovered } = await open(disk, new Model(), { disk: unreadable(disk, path, 8192, 8192 + 512) });
   model.accept(recovered, true);
   assert.ok(model.lost.length > 4);
   await wal.close();

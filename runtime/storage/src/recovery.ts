@@ -22,26 +22,10 @@ import { readCheckpoint, type Visitor } from "./checkpoint-file.ts";
 import { type Files } from "./disk.ts";
 import { StorageError } from "./errors.ts";
 import { BLOCK_BYTES, FileWindow } from "./file-window.ts";
-import {
-  CONTROL_GROUP,
-  FrameCursor,
-  INVENTORY,
-  MARK,
-  PARTIAL,
-  RECORD,
-  SEAL,
-  INTACT,
-} from "./frame.ts";
+import { CONTROL_GROUP, FrameCursor, INVENTORY, MARK, PARTIAL, RECORD, SEAL, INTACT } from "./frame.ts";
 import { findNext, identify } from "./hole.ts";
 import { type Identity, Inventory, readInventory } from "./inventory.ts";
-import {
-  checkpointName,
-  decodeHeader,
-  HEADER_BYTES,
-  type Listing,
-  segmentName,
-  sortNames,
-} from "./layout.ts";
+import { checkpointName, decodeHeader, HEADER_BYTES, type Listing, segmentName, sortNames } from "./layout.ts";
 import { decodeManifest, type Manifest, Retention } from "./retention.ts";
 import { type Behind, findTail, type Tail } from "./tail.ts";
 
@@ -172,21 +156,13 @@ export class Recovery {
         if (following !== undefined) throw this.corrupt(path, offset);
       }
       if (following !== undefined) {
-        return {
-          path,
-          capacity,
-          offset,
-          markStart: offset,
-          endsWithMark: true,
-          garbageEnd: offset,
-        };
+        return { path, capacity, offset, markStart: offset, endsWithMark: true, garbageEnd: offset };
       }
       const { marked, garbageEnd } = await this.lookBehind(window, offset);
       if (marked >= this.next || this.checkpointsBeyond()) throw this.corrupt(path, offset);
       // Do not treat an unreadable part as a torn tail, because it may hold durable records.
       const { unreadable } = window;
-      if (unreadable !== undefined && unreadable.offset + BLOCK_BYTES > offset)
-        throw unreadable.error;
+      if (unreadable !== undefined && unreadable.offset + BLOCK_BYTES > offset) throw unreadable.error;
       const { markStart, markEnd } = this;
       return { path, capacity, offset, markStart, endsWithMark: markEnd === offset, garbageEnd };
     } finally {
@@ -298,11 +274,7 @@ export class Recovery {
    * Handles an invalid frame at `offset`. If the lost records were once durable, their placeholders are replayed in
    * their place. Returns the offset at which the log continues, or undefined if this segment has no further frames.
    */
-  private async bridge(
-    window: FileWindow,
-    offset: number,
-    limit: number,
-  ): Promise<number | undefined> {
+  private async bridge(window: FileWindow, offset: number, limit: number): Promise<number | undefined> {
     const isLast = this.paths.length === 1;
     const durable = isLast ? (await this.lookBehind(window, offset)).marked : limit;
     if (durable < this.next) return undefined;

@@ -4,16 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type DiskFault, SimulatedDisk } from "./simulated-disk.ts";
-import {
-  crashAt,
-  seededRandom,
-  DIRECTORY,
-  fault,
-  Model,
-  open,
-  settle,
-  turns,
-} from "./wal-harness.fixture.ts";
+import { crashAt, seededRandom, DIRECTORY, fault, Model, open, settle, turns } from "./wal-harness.fixture.ts";
 
 function files(disk: SimulatedDisk, end: string): string[] {
   return disk.names(DIRECTORY).filter((name) => name.endsWith(end));
@@ -111,8 +102,7 @@ test("failed-sync-is-final: after a failed sync nothing is acknowledged, even if
     await settle(wal);
     const { durable } = model;
     let failed = 0;
-    disk.fault = (operation): DiskFault =>
-      operation.type === type && failed++ === 0 ? "EIO" : undefined;
+    disk.fault = (operation): DiskFault => (operation.type === type && failed++ === 0 ? "EIO" : undefined);
     if (type === "sync") wal.checkpoint(0, [...model.checkpoint(0, false)]);
     else model.append(wal, 0, 50);
     wal.flush();

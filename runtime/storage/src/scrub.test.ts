@@ -63,9 +63,7 @@ for (const [kind, offset] of [
     assert.deepEqual(await scrub(), []);
     await wal.close();
     const recovered: Uint8Array[] = [];
-    await (
-      await Wal.open(options, (_group, record) => void recovered.push(record.slice()))
-    ).close();
+    await (await Wal.open(options, (_group, record) => void recovered.push(record.slice()))).close();
     assert.deepEqual(recovered, [payload(4, 200)]);
   });
 }

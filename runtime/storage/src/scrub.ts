@@ -30,11 +30,7 @@ export interface ScrubbedLog {
 type Checks = ReadonlyMap<string, (pace: Pace) => Promise<void>>;
 
 /** Reads the files that recovery would need, and returns the paths of the damaged ones. See `Wal.scrub`. */
-export async function scrubLog(
-  log: ScrubbedLog,
-  pace: Pace,
-  only?: readonly string[],
-): Promise<readonly string[]> {
+export async function scrubLog(log: ScrubbedLog, pace: Pace, only?: readonly string[]): Promise<readonly string[]> {
   const damaged: string[] = [];
   for (const path of only ?? checksOf(log).keys()) {
     try {
@@ -56,9 +52,7 @@ function checksOf(log: ScrubbedLog): Checks {
     if (sequence === 0) continue;
     const name = checkpointName(group, sequence);
     const path = join(directory, name);
-    checks.set(path, (pace) =>
-      readCheckpoint(files, path, { name, group, sequence }, () => {}, pace),
-    );
+    checks.set(path, (pace) => readCheckpoint(files, path, { name, group, sequence }, () => {}, pace));
   }
   const segments = retention.segments.slice(retention.deletable);
   for (const [index, { path, first }] of segments.entries()) {

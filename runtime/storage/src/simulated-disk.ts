@@ -172,8 +172,7 @@ export class SimulatedDisk implements Disk {
   makeDirectory(path: string, done: Done): void {
     this.run("makeDirectory", path, done, () => {
       if (this.directories.has(withSlashes(path))) return done(systemError("EEXIST", path));
-      if (!this.directories.has(withSlashes(dirname(path))))
-        return done(systemError("ENOENT", path));
+      if (!this.directories.has(withSlashes(dirname(path)))) return done(systemError("ENOENT", path));
       this.directories.set(withSlashes(path), { current: new Map(), durable: new Map() });
       done(null);
     });
@@ -184,9 +183,7 @@ export class SimulatedDisk implements Disk {
     this.run("list", path, finish.fail, () => {
       if (!this.directories.has(withSlashes(path))) return finish.fail(systemError("ENOENT", path));
       const inner = [...this.directories.keys()].filter((each) => each !== "/");
-      const folders = inner
-        .filter((each) => dirname(each) === withSlashes(path))
-        .map((each) => basename(each));
+      const folders = inner.filter((each) => dirname(each) === withSlashes(path)).map((each) => basename(each));
       finish.give([...this.names(path), ...folders]);
     });
   }
@@ -387,10 +384,7 @@ function systemError(code: string, path: string): Error {
 }
 
 function answer<T>(done: Got<T>): { fail: Done; give: (value: T) => void } {
-  return {
-    fail: (error) => done(error, undefined),
-    give: (value) => done(null, value),
-  };
+  return { fail: (error) => done(error, undefined), give: (value) => done(null, value) };
 }
 
 /** Spells a path the same way on every system. On Windows, `path.join` turns the tests' slashes into backslashes. */

@@ -72,9 +72,7 @@ export class Model {
   append(wal: Wal, group: number, bytes: number): void {
     const id = this.nextId++;
     const record = payload(id, bytes);
-    const position = this.placeholders
-      ? wal.append(group, record, placeholderFor(id))
-      : wal.append(group, record);
+    const position = this.placeholders ? wal.append(group, record, placeholderFor(id)) : wal.append(group, record);
     this.all.push({ group, position, id, bytes: record.length });
   }
 
@@ -209,12 +207,7 @@ export async function settle(wal: Wal): Promise<void> {
   await turns(4);
 }
 
-export async function play(
-  opened: Opened,
-  model: Model,
-  steps: readonly Step[],
-  disk?: SimulatedDisk,
-): Promise<void> {
+export async function play(opened: Opened, model: Model, steps: readonly Step[], disk?: SimulatedDisk): Promise<void> {
   const { wal } = opened;
   for (const step of steps) {
     // After a crash, no callback runs.
@@ -228,11 +221,7 @@ export async function play(
 }
 
 /** Runs `work` until it ends or the disk crashes at operation `at`. Returns which of the two happened. */
-export async function crashAt(
-  disk: SimulatedDisk,
-  at: number,
-  work: () => Promise<void>,
-): Promise<"done" | "crashed"> {
+export async function crashAt(disk: SimulatedDisk, at: number, work: () => Promise<void>): Promise<"done" | "crashed"> {
   disk.fault = ({ index }) => (index === at ? "crash" : undefined);
   const crashed = new Promise<"crashed">((resolve) => {
     disk.onCrash = () => resolve("crashed");

@@ -374,9 +374,7 @@ test("a closed log rejects appends, and closing completes earlier ones", async (
 
 test("a record over the limit and an invalid group are rejected", async () => {
   const { wal } = await open(new SimulatedDisk());
-  assert.throws(() => wal.append(0, new Uint8Array(MAX_RECORD_BYTES + 1)), {
-    code: "recordTooLarge",
-  });
+  assert.throws(() => wal.append(0, new Uint8Array(MAX_RECORD_BYTES + 1)), { code: "recordTooLarge" });
   for (const group of [-1, 0.5, 0xffff_ffff, 2 ** 32]) {
     assert.throws(() => wal.append(group, payload(0, 4)), InvariantViolation);
   }

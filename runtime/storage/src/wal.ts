@@ -32,12 +32,7 @@ import { Retention } from "./retention.ts";
 import { scrubLog } from "./scrub.ts";
 import { nameSegment, prepareSegment, SegmentWriter } from "./segment-writer.ts";
 import { repairTail } from "./tail.ts";
-import {
-  newStatistics,
-  type StartTimer,
-  type WalOptions,
-  type WalStatistics,
-} from "./wal-options.ts";
+import { newStatistics, type StartTimer, type WalOptions, type WalStatistics } from "./wal-options.ts";
 
 const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;
 const SPARE_BATCHES = 2;
@@ -111,19 +106,12 @@ export class Wal {
     await files.syncDirectory(directory);
     const wal = await Wal.start(options, files, recovered ?? (await begin(options, files)));
     const checkpoints = recovered?.manifest?.checkpoints;
-    const newer = listing.checkpoints.some(
-      ({ group, sequence }) => checkpoints?.get(group) !== sequence,
-    );
-    if (newer || listing.replaced.length > 0 || wal.retention.deletable > 0)
-      wal.checkpointer.tidy();
+    const newer = listing.checkpoints.some(({ group, sequence }) => checkpoints?.get(group) !== sequence);
+    if (newer || listing.replaced.length > 0 || wal.retention.deletable > 0) wal.checkpointer.tidy();
     return wal;
   }
 
-  private static async start(
-    options: WalOptions,
-    files: Files,
-    recovered: Omit<Recovered, "listing">,
-  ): Promise<Wal> {
+  private static async start(options: WalOptions, files: Files, recovered: Omit<Recovered, "listing">): Promise<Wal> {
     const { seed, next, tail } = recovered;
     const file = await files.open(tail.path, "log");
     let offset: number;
@@ -213,10 +201,7 @@ export class Wal {
    */
   append(group: number, record: Uint8Array, placeholder: Uint8Array = NOTHING): number {
     this.refuseIfOver();
-    invariant(
-      group >>> 0 === group && group !== CONTROL_GROUP,
-      "a group must be a uint32 below the highest one",
-    );
+    invariant(group >>> 0 === group && group !== CONTROL_GROUP, "a group must be a uint32 below the highest one");
     if (record.length > MAX_RECORD_BYTES) {
       const [bytes, limit] = [record.length, MAX_RECORD_BYTES];
       throw new StorageError({ code: "recordTooLarge", bytes, limit });
@@ -244,10 +229,7 @@ export class Wal {
    */
   checkpoint(group: number, records: CheckpointRecords): void {
     this.refuseIfOver();
-    invariant(
-      group >>> 0 === group && group !== CONTROL_GROUP,
-      "a group must be a uint32 below the highest one",
-    );
+    invariant(group >>> 0 === group && group !== CONTROL_GROUP, "a group must be a uint32 below the highest one");
     this.retention.group(group).bytes = 0;
     this.checkpointer.begin(group, this.next, records);
   }

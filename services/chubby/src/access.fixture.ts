@@ -4,15 +4,7 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 
-import {
-  type AccessTable,
-  byStatus,
-  type Headers,
-  headersOf,
-  post,
-  type Role,
-  SECRET,
-} from "@quorate/testkit/access";
+import { type AccessTable, byStatus, type Headers, headersOf, post, type Role, SECRET } from "@quorate/testkit/access";
 import { until } from "@quorate/testkit/wait";
 import { WebSocket } from "ws";
 
@@ -24,11 +16,7 @@ const CALLS = {
   anonymous: "begin keepAlive keepAlives end close release lock check",
   user: "open get list set setAcl delete acquire setSequencer",
 };
-const TOKENS: Partial<Record<Role, string>> = {
-  user: "Bearer a",
-  admin: "Bearer o",
-  operator: "Bearer o",
-};
+const TOKENS: Partial<Record<Role, string>> = { user: "Bearer a", admin: "Bearer o", operator: "Bearer o" };
 const acl = { read: "team", write: "team", change: "team" };
 
 type Answer = readonly [status: number, body: { readonly session?: string }];
@@ -97,11 +85,7 @@ export const access: AccessTable = (_t, file) => ({
 async function create(send: Send, path: string, more: object): Promise<object> {
   const headers = headersOf("admin", TOKENS.admin);
   const session = await until(async () => (await send("begin", {}, headers))[1].session);
-  const [status, body] = await send(
-    "open",
-    { session, handle: 1, path, create: "may", ...more },
-    headers,
-  );
+  const [status, body] = await send("open", { session, handle: 1, path, create: "may", ...more }, headers);
   assert.equal(status, 200, JSON.stringify(body));
   return { session, handle: 1 };
 }
@@ -118,11 +102,7 @@ async function admits(send: Send, name: string, role: Role): Promise<boolean> {
   const headers = headersOf(role, TOKENS[role]);
   const [, { session }] = await send("begin", {}, headers);
   const handle = { session, handle: 1 };
-  const [opened] = await send(
-    "open",
-    { ...handle, path, rights: ["read", "write", "change"] },
-    headers,
-  );
+  const [opened] = await send("open", { ...handle, path, rights: ["read", "write", "change"] }, headers);
   if (opened !== 200) await send("open", { ...handle, path, rights: [] }, headers);
   const change = { ...handle, sequence: 1 };
   const sequencer = `${path}:1:1:exclusive`;

@@ -15,12 +15,7 @@ import { Identities } from "./gateway/identities.ts";
 import { ChubbyServer } from "./gateway/server.ts";
 
 /** Short session times, so that tests need not wait long. */
-export const SETTINGS: SessionSettings = {
-  leaseMs: 1500,
-  holdMs: 500,
-  clockDriftPermille: 100,
-  graceMs: 3000,
-};
+export const SETTINGS: SessionSettings = { leaseMs: 1500, holdMs: 500, clockDriftPermille: 100, graceMs: 3000 };
 
 export interface ServiceOptions {
   readonly timeoutMs?: number;
@@ -30,11 +25,7 @@ export interface ServiceOptions {
   readonly settings?: SessionSettings;
 }
 
-function serverOf(
-  group: Group<CellResult>,
-  cell: Cell,
-  { tokens, ...options }: ServiceOptions,
-): ChubbyServer {
+function serverOf(group: Group<CellResult>, cell: Cell, { tokens, ...options }: ServiceOptions): ChubbyServer {
   const identities = new Identities(tokens);
   const common = { settings: SETTINGS, onError: () => {} };
   return new ChubbyServer({ group, cell, identities, ...common, ...options });

@@ -43,8 +43,7 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
     views: [
       lockView<readonly string[]>(group.name, {
         whenReadable: (then) => server.whenReadable((is) => then(is && group.fault === "")),
-        readerOf: ({ socket, headers: { authorization } }) =>
-          identities.of({ socket, authorization }),
+        readerOf: ({ socket, headers: { authorization } }) => identities.of({ socket, authorization }),
         locks: (principals, query) => heldLocks(cell, principals, query),
       }),
     ],

@@ -7,9 +7,7 @@ export const chubby: Service<ChubbySettings> = {
   name: "chubby",
   groupId: 3,
   engines: ["paxos", "raft", "zab"],
-  ports: [
-    { name: "dns", offset: 9, description: "DNS lookups of names in the lock service (UDP)" },
-  ],
+  ports: [{ name: "dns", offset: 9, description: "DNS lookups of names in the lock service (UDP)" }],
   settings,
   accessSettings: ["chubbyTokensFile"],
   load: () => import("./prepare.ts"),

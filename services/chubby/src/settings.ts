@@ -5,7 +5,5 @@ export interface ChubbySettings {
 }
 
 export const settings: SettingTable<ChubbySettings> = {
-  chubbyTokensFile: file(
-    "file with the clients of the lock service: a name and its token on each line",
-  ),
+  chubbyTokensFile: file("file with the clients of the lock service: a name and its token on each line"),
 };

@@ -16,9 +16,7 @@ const KEY = "k".repeat(32);
 export const access: AccessTable = (_t, file) => ({
   flags: { documentsKeyFile: file(KEY) },
   open: async ({ http = "" }) => {
-    const signed = await new SignJWT({ documents: SECRET })
-      .setProtectedHeader({ alg: "HS256" })
-      .sign(Buffer.from(KEY));
+    const signed = await new SignJWT({ documents: SECRET }).setProtectedHeader({ alg: "HS256" }).sign(Buffer.from(KEY));
     const url = `ws://${http}/documents`;
     const bearer = `Bearer ${signed}`;
     // Make the edit large, so that it reaches the service's thread in several parts.
@@ -51,15 +49,9 @@ export const access: AccessTable = (_t, file) => ({
         rules: { user: "/documents" },
         admits: async (_path, role) => {
           const token = role === "anonymous" ? "" : signed;
-          const synced = await answerTo(
-            `${url}/${SECRET}?token=${token}`,
-            syncMessage(SYNC.step1, Buffer.of(0)),
-          );
+          const synced = await answerTo(`${url}/${SECRET}?token=${token}`, syncMessage(SYNC.step1, Buffer.of(0)));
           const address = addressOf(SECRET);
-          const answer = await answerTo(
-            url,
-            Buffer.concat([address, authMessage(AUTH.token, token)]),
-          );
+          const answer = await answerTo(url, Buffer.concat([address, authMessage(AUTH.token, token)]));
           const isGranted = answer?.[address.length + 1] === AUTH.granted;
           assert.equal(
             synced !== undefined && synced[0] !== MESSAGE.auth,

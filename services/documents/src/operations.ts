@@ -12,18 +12,11 @@ const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const name = v.string();
 const someName = v.pipe(name, v.nonEmpty());
 
-export function documentOperations(
-  documents: Administration,
-  inquiries: Inquiries,
-): readonly Operation[] {
+export function documentOperations(documents: Administration, inquiries: Inquiries): readonly Operation[] {
   return [
-    operation(
-      "/documents/list",
-      v.strictObject({ after: v.optional(name, "") }),
-      async ({ after }) => {
-        return outcomeOf(await documents.list(after, MOST_LISTED), (all) => ({ documents: all }));
-      },
-    ),
+    operation("/documents/list", v.strictObject({ after: v.optional(name, "") }), async ({ after }) => {
+      return outcomeOf(await documents.list(after, MOST_LISTED), (all) => ({ documents: all }));
+    }),
     operation("/documents/versions", v.strictObject({ name }), async (body) => {
       const answer = await documents.versions(body.name);
       if (answer.type === "done" && answer.value === undefined) {
@@ -41,8 +34,7 @@ export function documentOperations(
       "/documents/revoke",
       v.union([v.strictObject({ user: someName }), v.strictObject({ document: someName })]),
       async (body) => {
-        const answer =
-          "user" in body ? documents.revoke(body.user) : documents.revokeDocument(body.document);
+        const answer = "user" in body ? documents.revoke(body.user) : documents.revokeDocument(body.document);
         return outcomeOf(await answer, () => ({}));
       },
     ),
@@ -67,10 +59,6 @@ function outcomeOf<T>(answer: Answer<T>, valueOf: (value: T) => object): Operati
     case "unavailable":
       return refused(503, "unavailable", "this node cannot reach a majority of the members");
     case "unknown":
-      return refused(
-        504,
-        "unknown",
-        "it is unknown whether the change was made: check the document before you retry",
-      );
+      return refused(504, "unknown", "it is unknown whether the change was made: check the document before you retry");
   }
 }

@@ -67,8 +67,7 @@ function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): 
     presenceId: group.id + 1,
     ...application,
     clock: guardedClock(host.fail),
-    onHookFailure: (hook, error) =>
-      node.warnings.warn("application", `the hook ${hook} has failed`, error),
+    onHookFailure: (hook, error) => node.warnings.warn("application", `the hook ${hook} has failed`, error),
     settings,
     onError: (error) => logger.error({ err: error }, "a call has failed"),
   });

@@ -31,8 +31,7 @@ export interface RunningService {
 }
 
 export type ServiceOptions = Partial<
-  Pick<DocumentServerOptions, "access" | "hooks" | "onHookFailure" | "partialBytes"> &
-    DocumentsSettings
+  Pick<DocumentServerOptions, "access" | "hooks" | "onHookFailure" | "partialBytes"> & DocumentsSettings
 >;
 
 /** Starts a cluster of one node. It is stopped after the test. */
@@ -44,9 +43,7 @@ export async function startDocuments(
   const started = await startService(
     service,
     ({ node, group: own }) => {
-      const documents = new DocumentStore(undefined, {
-        keepsDeleted: options.documentsKeepDeleted ?? false,
-      });
+      const documents = new DocumentStore(undefined, { keepsDeleted: options.documentsKeepDeleted ?? false });
       const group = node.replicate({ ...own, machine: documents });
       const all = { ...defaultsOf(settings), ...options };
       const { access, hooks } = applicationOf(all, options.hooks ?? {});

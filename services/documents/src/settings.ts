@@ -1,12 +1,4 @@
-import {
-  file,
-  origins,
-  type Setting,
-  type SettingTable,
-  text,
-  toggle,
-  wholeNumber,
-} from "@quorate/service/settings";
+import { file, origins, type Setting, type SettingTable, text, toggle, wholeNumber } from "@quorate/service/settings";
 
 export interface DocumentsSettings {
   readonly documentsKeyFile: string;
@@ -78,8 +70,7 @@ export const settings: SettingTable<DocumentsSettings> = {
   },
   documentsOrigins: {
     argument: "<list>",
-    description:
-      "origins of web pages on other hosts that may use documents: https://app.example.com,… or *",
+    description: "origins of web pages on other hosts that may use documents: https://app.example.com,… or *",
     ...origins,
     fallback: [],
     isCompared: true,
@@ -98,16 +89,13 @@ export const settings: SettingTable<DocumentsSettings> = {
     fallback: 500,
   },
   documentsKeepDeleted: {
-    ...toggle(
-      "keep deleted content in documents, which Yjs snapshots need (like gc: false in Yjs)",
-    ),
+    ...toggle("keep deleted content in documents, which Yjs snapshots need (like gc: false in Yjs)"),
     isCompared: true,
   },
 };
 
 function url(description: string): Setting<string> {
-  const isValid = (given: string): boolean =>
-    /^https?:\/\/[^/@]+(\/|$)/.test(given) && URL.canParse(given);
+  const isValid = (given: string): boolean => /^https?:\/\/[^/@]+(\/|$)/.test(given) && URL.canParse(given);
   const kind = text("an http or https URL without credentials", isValid);
   return { argument: "<url>", description, fallback: "", isCompared: "presence", ...kind };
 }

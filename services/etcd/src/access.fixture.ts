@@ -51,9 +51,7 @@ const OF_KEY: Message = [[1, "key", KEY]];
 const OF_LEASE: Message = [[1, "ID", LEASE]];
 const OF_NAME: Message = [[1, "name", SECRET]];
 const CANDIDATE: Message = [...OF_NAME, [2, "lease", LEASE]];
-const LEADER: Message = [
-  [1, "leader", [...OF_NAME, [2, "key", KEY], [3, "rev", 2], [4, "lease", LEASE]]],
-];
+const LEADER: Message = [[1, "leader", [...OF_NAME, [2, "key", KEY], [3, "rev", 2], [4, "lease", LEASE]]]];
 
 /** The request to send to each method. Methods that are not listed get an empty request. */
 const REQUESTS: Readonly<Record<string, Message>> = {
@@ -81,20 +79,13 @@ const REQUESTS: Readonly<Record<string, Message>> = {
 };
 
 export const access: AccessTable = (t) => {
-  const spies = [
-    t.mock.method(GrpcServer.prototype, "unary"),
-    t.mock.method(GrpcServer.prototype, "stream"),
-  ];
+  const spies = [t.mock.method(GrpcServer.prototype, "unary"), t.mock.method(GrpcServer.prototype, "stream")];
   return {
     flags: { etcdMetricsUrls: "http://127.0.0.1:0" },
     open: async (addresses) => {
-      const paths = new Set(
-        spies.flatMap(({ mock }) => mock.calls.map((call) => call.arguments[0])),
-      );
+      const paths = new Set(spies.flatMap(({ mock }) => mock.calls.map((call) => call.arguments[0])));
       const ports = Object.keys(addresses).filter((port) => /^(etcd$|keyspace-)/.test(port));
-      const stores = await Promise.all(
-        ports.map((port) => routesOf(t, port, addresses, [...paths])),
-      );
+      const stores = await Promise.all(ports.map((port) => routesOf(t, port, addresses, [...paths])));
       const routes = PAGES.map((page) => `/${page}`);
       const pages = [...ports, "etcd-metrics"].map((port) => {
         return { port, routes, rules: PAGE_RULES, admits: byStatus(addresses[port]!) };
@@ -118,17 +109,15 @@ async function routesOf(
   const grpc = new Map(paths.map((path) => [nameOf(path), path]));
   const json = new Map(Array.from(JSON_METHODS, ([url, { path }]) => [nameOf(path), url]));
   const by =
-    (
-      send: (method: string, request: Message, headers: Headers) => Promise<string>,
-    ): RouteSet["admits"] =>
+    (send: (method: string, request: Message, headers: Headers) => Promise<string>): RouteSet["admits"] =>
     async (method, role) => {
       const answer = await send(method, REQUESTS[method] ?? [], store.headersOf(role));
       assert.doesNotMatch(answer, /invalid auth token|unmarshal/);
       // "user name is empty" counts as a refusal only for anonymous callers, because root also gets this error for a
       // request that names no user.
-      const isAdmitted = !(
-        role === "anonymous" ? /permission denied|user name is empty/ : /permission denied/
-      ).test(answer);
+      const isAdmitted = !(role === "anonymous" ? /permission denied|user name is empty/ : /permission denied/).test(
+        answer,
+      );
       if (isAdmitted && method === "AuthDisable") await store.enable();
       if (isAdmitted && method in REQUESTS) await store.fill();
       return isAdmitted;
@@ -138,9 +127,7 @@ async function routesOf(
       port: `${port} grpc`,
       routes: grpc.keys(),
       rules: { ...RULES, anonymous: `${RULES.anonymous} ${OF_GRPC}` },
-      admits: by((method, request, headers) =>
-        overGrpc(session, grpc.get(method)!, request, headers),
-      ),
+      admits: by((method, request, headers) => overGrpc(session, grpc.get(method)!, request, headers)),
     },
     {
       port: `${port} json`,
@@ -161,21 +148,14 @@ async function routesOf(
  * port.
  */
 function viewsOf(http: string, group: string, store: ProtectedStore): RouteSet {
-  const bodies: Readonly<Record<string, object>> = {
-    locks: {},
-    login: { user: "ann", password: "ann" },
-  };
+  const bodies: Readonly<Record<string, object>> = { locks: {}, login: { user: "ann", password: "ann" } };
   const paths = (names: string): string => names.replaceAll(/\w+/g, `/views/${group}/$&`);
   return {
     port: "http",
     rules: { anonymous: paths("login"), user: paths("list details value watch locks") },
     admits: async (path, role) => {
       const name = path.split("/").at(-1)!;
-      const response = await post(
-        http + path,
-        bodies[name] ?? { path: KEY },
-        store.headersOf(role),
-      );
+      const response = await post(http + path, bodies[name] ?? { path: KEY }, store.headersOf(role));
       await response.body!.cancel();
       assert.ok(response.ok || response.status === 401, `status ${response.status}`);
       return response.ok;

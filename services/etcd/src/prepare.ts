@@ -46,10 +46,7 @@ export function prepare(
     machine: store,
     replica: {
       ...host.group.replica,
-      commandBytes: Math.max(
-        REPLICA_DEFAULTS.commandBytes,
-        settings.maxRequestBytes + COMMAND_OVERHEAD,
-      ),
+      commandBytes: Math.max(REPLICA_DEFAULTS.commandBytes, settings.maxRequestBytes + COMMAND_OVERHEAD),
     },
     quotaBytes,
     memoryQuotaBytes: memoryQuotaOf(settings),
@@ -107,10 +104,7 @@ export function prepare(
  * Membership changes affect all services of the node, so etcd's clients may make them only if `clientsAreOperators` is
  * set.
  */
-function denialsOf(
-  { clientCertificates, denialOf }: ServiceHost,
-  clientsAreOperators: boolean,
-): Denials {
+function denialsOf({ clientCertificates, denialOf }: ServiceHost, clientsAreOperators: boolean): Denials {
   if (clientCertificates !== "ignored") {
     const byCertificate: typeof denialOf = (client, header) => {
       // A listener without TLS has no certificates to check.
@@ -121,16 +115,10 @@ function denialsOf(
   }
   if (clientsAreOperators) return {};
   const remedy = "use quorate members, or start the nodes with --etcd-clients-are-operators";
-  return {
-    members: (client, header) =>
-      denialOf(client, header) && `only with the operator token: ${remedy}`,
-  };
+  return { members: (client, header) => denialOf(client, header) && `only with the operator token: ${remedy}` };
 }
 
-function urlsOf(
-  member: Member,
-  { node, group, tls, peersUseTls, addressOf }: ServiceHost,
-): MemberUrls {
+function urlsOf(member: Member, { node, group, tls, peersUseTls, addressOf }: ServiceHost): MemberUrls {
   const url = (port: string, isSecure: boolean): string => {
     return formatUrl({ ...parseAddress(addressOf(member, port))!, isSecure });
   };
@@ -179,9 +167,7 @@ function retentionOf(text: string): Retention | undefined {
   const amount = Number.parseInt(text, 10);
   const unitMs = UNIT_MS[text.at(-1)!];
   if (amount === 0) return undefined;
-  return unitMs === undefined
-    ? { type: "revision", revisions: amount }
-    : { type: "periodic", ms: amount * unitMs };
+  return unitMs === undefined ? { type: "revision", revisions: amount } : { type: "periodic", ms: amount * unitMs };
 }
 
 /**

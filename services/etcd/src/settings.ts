@@ -1,20 +1,11 @@
 import type { Http2Limits } from "@quorate/grpc";
 import { type Listener, parseUrl, type ServerUrl, stateMemoryBytes } from "@quorate/net";
-import {
-  parsedText,
-  type SettingTable,
-  text,
-  toggle,
-  wholeNumber,
-} from "@quorate/service/settings";
+import { parsedText, type SettingTable, text, toggle, wholeNumber } from "@quorate/service/settings";
 
-const urls = parsedText(
-  "a comma-separated list of http://HOST:PORT or https://HOST:PORT",
-  (list) => {
-    const all = list.split(",").map((each) => parseUrl(each.trim()));
-    return all.every((each) => each !== undefined) ? all : undefined;
-  },
-);
+const urls = parsedText("a comma-separated list of http://HOST:PORT or https://HOST:PORT", (list) => {
+  const all = list.split(",").map((each) => parseUrl(each.trim()));
+  return all.every((each) => each !== undefined) ? all : undefined;
+});
 
 export interface EtcdSettings {
   readonly quotaBytes: number;
@@ -50,9 +41,7 @@ export interface MemberFlags {
   readonly origins: readonly string[];
   /** The allowed host names. If there are any, an HTTP request without TLS must name one of them. */
   readonly hosts: readonly string[];
-  readonly keepalive: Partial<
-    Pick<Http2Limits, "minPingMs" | "keepaliveMs" | "keepaliveTimeoutMs">
-  >;
+  readonly keepalive: Partial<Pick<Http2Limits, "minPingMs" | "keepaliveMs" | "keepaliveTimeoutMs">>;
 }
 
 export interface MemberSettings extends EtcdSettings {
@@ -65,8 +54,7 @@ export const MOST_REQUEST_BYTES: number = 48 << 20;
 export const settings: SettingTable<EtcdSettings> = {
   quotaBytes: {
     argument: "<bytes>",
-    description:
-      "size of the etcd state in memory and on disk, history included, above which writes are rejected",
+    description: "size of the etcd state in memory and on disk, history included, above which writes are rejected",
     ...wholeNumber("a whole number of bytes", 1, 2 ** 40),
     fallback: 2 ** 31,
     isCompared: true,
@@ -81,24 +69,20 @@ export const settings: SettingTable<EtcdSettings> = {
   },
   etcdAdvertiseUrls: {
     argument: "<list>",
-    description:
-      "client URLs that etcd's member list shows for this node, if clients use a different host or port",
+    description: "client URLs that etcd's member list shows for this node, if clients use a different host or port",
     ...urls,
     fallback: [],
     isPerNode: true,
   },
   etcdMetricsUrls: {
     argument: "<list>",
-    description:
-      "additional addresses that serve only etcd's metrics and health checks: http://HOST:PORT,…",
+    description: "additional addresses that serve only etcd's metrics and health checks: http://HOST:PORT,…",
     ...urls,
     fallback: [],
     isPerNode: true,
   },
   etcdClientsAreOperators: {
-    ...toggle(
-      "let etcd clients change the members, as in etcd; limited only by etcd's users and --trusted-ca-file",
-    ),
+    ...toggle("let etcd clients change the members, as in etcd; limited only by etcd's users and --trusted-ca-file"),
     isCompared: true,
   },
   watchProgressMs: {

@@ -36,15 +36,9 @@ const CONTROLS = `addBalance autoImpersonateAccount dealERC20 dropAllTransaction
 const EVM = `increaseTime mine revert setAutomine setBlockGasLimit setIntervalMining setNextBlockTimestamp setTime snapshot`;
 const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sendUnsignedTransaction eth_sign eth_signTransaction
   eth_signTypedData_v4 personal_sign ${EVM.replaceAll(/\w+/g, "evm_$&")} ${`${CONTROLS} ${EVM}`.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
-const OPERATIONS = "blocks block account proof validators stake vote resume".replaceAll(
-  /\w+/g,
-  "/ethereum/$&",
-);
+const OPERATIONS = "blocks block account proof validators stake vote resume".replaceAll(/\w+/g, "/ethereum/$&");
 
-export const access: AccessTable = tableOf(
-  "proof-of-authority",
-  `${PUBLIC} hardhat_metadata hardhat_setBalance`,
-);
+export const access: AccessTable = tableOf("proof-of-authority", `${PUBLIC} hardhat_metadata hardhat_setBalance`);
 /** On a development chain, any client may also send from every account and change the state directly. */
 export const developmentChain: AccessTable = tableOf("dev", `${PUBLIC} ${DEVELOPMENT}`);
 
@@ -65,23 +59,13 @@ function tableOf(chain: string, methods: string): AccessTable {
       return [
         { port: "http", rules: { operator: OPERATIONS }, admits: byStatus(http) },
         await routesOf(t, "ethereum", overHttp, methods),
-        await routesOf(
-          t,
-          "ethereum websocket",
-          overSocket,
-          `${methods} eth_subscribe eth_unsubscribe`,
-        ),
+        await routesOf(t, "ethereum websocket", overSocket, `${methods} eth_subscribe eth_unsubscribe`),
       ];
     },
   });
 }
 
-async function routesOf(
-  t: TestContext,
-  port: string,
-  send: Send,
-  anonymous: string,
-): Promise<RouteSet> {
+async function routesOf(t: TestContext, port: string, send: Send, anonymous: string): Promise<RouteSet> {
   const admits = async (method: string): Promise<boolean> => {
     const response = await send({ jsonrpc: "2.0", id: 1, method, params: [] });
     const { error } = JSON.parse(response) as { error?: { code: number } };

@@ -22,12 +22,7 @@ export const genesis: Genesis = {
 export const settings = { chainId: 7, hardfork: "osaka", genesis } as const;
 export const rules = new Rules(settings);
 
-export function transfer(
-  from: number,
-  nonce: number,
-  to: Address,
-  tip: bigint = 1n,
-): TypedTransaction {
+export function transfer(from: number, nonce: number, to: Address, tip: bigint = 1n): TypedTransaction {
   const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: tip };
   const fields = { type: 2, nonce, to, value: 1n, gasLimit: 21_000n, ...fees };
   return createTx(fields, { common: rules }).sign(keys[from]!);
@@ -38,11 +33,7 @@ export function proposal(parent: ExecutedBlock, coinbase: Address = createZeroAd
   return { timestamp, coinbase, random: new Uint8Array(32) };
 }
 
-export async function extend(
-  client: ExecutionClient,
-  parent: ExecutedBlock,
-  ...txs: TypedTransaction[]
-) {
+export async function extend(client: ExecutionClient, parent: ExecutedBlock, ...txs: TypedTransaction[]) {
   const block = await client.executor.build(parent, proposal(parent), txs);
   await client.chain.add(block);
   return block;

@@ -8,16 +8,7 @@ import { createVM, runBlock } from "@ethereumjs/vm";
 import { encodePayload, type Proposal } from "./chain/executor.ts";
 import { createGenesis } from "./execution/genesis.ts";
 import { hashOf } from "./execution/transactions.ts";
-import {
-  addresses,
-  extend,
-  genesis,
-  open,
-  proposal,
-  rules,
-  settings,
-  transfer,
-} from "./execution-client.fixture.ts";
+import { addresses, extend, genesis, open, proposal, rules, settings, transfer } from "./execution-client.fixture.ts";
 import { ExecutionClient } from "./execution-client.ts";
 import { TransactionPool } from "./pool/pool.ts";
 import { MemoryStore } from "./storage/store.ts";
@@ -64,12 +55,7 @@ test("a block with another state root, gas or timestamp is invalid", async () =>
   const stale = await proposer.executor.build(proposer.chain.genesis, early, []);
   const refusal = await execute(validator, encodePayload(stale), early);
   assert.match(refusal.type === "invalid" ? refusal.reason : "", /timestamp/);
-  for (const bytes of [
-    Buffer.of(),
-    Buffer.of(0xc0),
-    Buffer.of(0xc2, 0xc0, 0xc0),
-    payload.slice(9),
-  ]) {
+  for (const bytes of [Buffer.of(), Buffer.of(0xc0), Buffer.of(0xc2, 0xc0, 0xc0), payload.slice(9)]) {
     assert.equal((await execute(validator, bytes)).type, "invalid");
   }
 });
@@ -90,9 +76,7 @@ test("a failed read of the disk does not make a block invalid", async () => {
   const before = await ExecutionClient.open(store, settings);
   const first = await extend(before, before.chain.genesis, transfer(0, 0, addresses[1]!));
   await before.chain.adopt(first.hash);
-  const second = await before.executor.build(first, proposal(first), [
-    transfer(0, 1, addresses[1]!),
-  ]);
+  const second = await before.executor.build(first, proposal(first), [transfer(0, 1, addresses[1]!)]);
   const { chain, executor } = await ExecutionClient.open(store, settings);
   const get = store.get.bind(store);
   // Make reads of the state trie fail. Its nodes' keys begin with "s".
@@ -188,9 +172,7 @@ test("the contract of EIP-2935 returns the hashes of earlier blocks", async () =
   const second = await extend(client, first);
   const to = createAddressFromString("0x0000f90827f1c53a10cb7a02335b175320002935");
   const data = hexToBytes(`0x${"1".padStart(64, "0")}`);
-  const { execResult } = await client.call(second, (vm) =>
-    vm.evm.runCall({ to, data, block: second.block }),
-  );
+  const { execResult } = await client.call(second, (vm) => vm.evm.runCall({ to, data, block: second.block }));
   assert.deepEqual(execResult.returnValue, hexToBytes(first.hash));
 });
 

@@ -81,9 +81,7 @@ export class ExecutionClient {
    * Caches the accounts that the pool has read from the head's state, because many transactions have the same sender.
    */
   private readonly headAccounts = new Map<string, Promise<Account>>();
-  private pendingBlock:
-    | { readonly key: string; readonly block: Promise<ExecutedBlock> }
-    | undefined;
+  private pendingBlock: { readonly key: string; readonly block: Promise<ExecutedBlock> } | undefined;
   private predecessors: Predecessors | undefined;
   /** The temporary state of each preview block, such as the `pending` block. It is never written to the store. */
   private readonly drafts = new WeakMap<ExecutedBlock, Draft>();
@@ -161,9 +159,7 @@ export class ExecutionClient {
   /** Returns an executor for old blocks that keeps their states in `nodes`. It works beside the one for new blocks. */
   executorOn(nodes: TrieNodes): Executor {
     const { rules, chain } = this;
-    return this.executor.afresh(
-      new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }),
-    );
+    return this.executor.afresh(new Machine({ rules, nodes, ancestorOf: chain.ancestorOf.bind(chain) }));
   }
 
   /** The next block's base fee. */
@@ -207,11 +203,7 @@ export class ExecutionClient {
    * @param hashes - The hashes of `block` and of the simulated blocks, by block number.
    * @throws ExecutionTimeout if it exceeds the time limit for calls.
    */
-  simulate<T>(
-    block: ExecutedBlock,
-    hashes: ReadonlyMap<number, Hex>,
-    work: (vm: VM) => Promise<T>,
-  ): Promise<T> {
+  simulate<T>(block: ExecutedBlock, hashes: ReadonlyMap<number, Hex>, work: (vm: VM) => Promise<T>): Promise<T> {
     const nodes = (this.drafts.get(block)?.nodes ?? this.nodes).temporary();
     const options = this.callsOn(nodes);
     const machine = new Machine({

@@ -9,10 +9,7 @@ import { SkippedBlock } from "./chain/chain.ts";
 import type { ChainInspection } from "./consensus/inspection.ts";
 
 const address = v.pipe(v.string(), v.regex(/^0x[0-9a-fA-F]{40}$/, "must be an address, 0x…"));
-const block = v.pipe(
-  v.string(),
-  v.regex(/^(\d{1,15}|0x[0-9a-f]{64})$/, "must be a height or hash"),
-);
+const block = v.pipe(v.string(), v.regex(/^(\d{1,15}|0x[0-9a-f]{64})$/, "must be a height or hash"));
 const stakeChange = v.strictObject({
   change: v.picklist(["deposit", "exit", "withdraw"]),
   wei: v.pipe(v.string(), v.regex(/^\d{1,40}$/, "must be a number of wei")),
@@ -22,9 +19,7 @@ const stakeChange = v.strictObject({
  * Returns the operations that the node serves under `/ethereum`.
  * @param opened - Returns the chain, or undefined while it is still being opened.
  */
-export function ethereumOperations(
-  opened: () => ChainInspection | undefined,
-): readonly Operation[] {
+export function ethereumOperations(opened: () => ChainInspection | undefined): readonly Operation[] {
   const onChain = <T>(
     path: string,
     schema: v.GenericSchema<unknown, T>,
@@ -46,9 +41,7 @@ export function ethereumOperations(
     }),
     onChain("/ethereum/block", v.strictObject({ block }), async (chain, body) => {
       const found = await chain.block(body.block);
-      return found === undefined
-        ? refused(404, "unknown", `this chain has no block ${body.block}`)
-        : done(found);
+      return found === undefined ? refused(404, "unknown", `this chain has no block ${body.block}`) : done(found);
     }),
     onChain("/ethereum/account", v.strictObject({ address }), async (chain, body) => {
       return done(await chain.account(body.address));
@@ -69,26 +62,18 @@ export function ethereumOperations(
       } catch (error) {
         return refused(409, "refused", reasonOf(error));
       }
+      return refused(409, "refused", "this node has no validator key, or its chain does not use proof of stake");
+    }),
+    onChain("/ethereum/vote", v.strictObject({ address, authorize: v.boolean() }), async (chain, body) => {
+      if (await chain.vote(body.address, body.authorize)) {
+        return done({ votesNeeded: votesNeeded(await chain.validators()) });
+      }
       return refused(
         409,
         "refused",
-        "this node has no validator key, or its chain does not use proof of stake",
+        "this node is not a validator, or the account was expelled for a double vote; proof of work has no votes",
       );
     }),
-    onChain(
-      "/ethereum/vote",
-      v.strictObject({ address, authorize: v.boolean() }),
-      async (chain, body) => {
-        if (await chain.vote(body.address, body.authorize)) {
-          return done({ votesNeeded: votesNeeded(await chain.validators()) });
-        }
-        return refused(
-          409,
-          "refused",
-          "this node is not a validator, or the account was expelled for a double vote; proof of work has no votes",
-        );
-      },
-    ),
   ];
 }
 

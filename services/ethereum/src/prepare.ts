@@ -31,23 +31,16 @@ export { restore } from "./sync/backup.ts";
  */
 const KEY_SEED = "quorate";
 
-export function prepare(
-  host: ThreadHost,
-  given: EthereumSettings,
-): ThreadService | Promise<ThreadService> {
+export function prepare(host: ThreadHost, given: EthereumSettings): ThreadService | Promise<ThreadService> {
   const plan = chainPlanOf(given, host.founders.length);
   const { kind, validators } = plan;
   const settings = { ...given, validators };
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
   if (!hasNativeRecovery()) {
-    host.logger.warn(
-      "Ethereum checks signatures in slow JavaScript; for native code: npm install secp256k1@5",
-    );
+    host.logger.warn("Ethereum checks signatures in slow JavaScript; for native code: npm install secp256k1@5");
   }
-  return kind === "dev"
-    ? prepareDevelopment(host, settings, plan)
-    : prepareNetwork(host, settings, plan, kind);
+  return kind === "dev" ? prepareDevelopment(host, settings, plan) : prepareNetwork(host, settings, plan, kind);
 }
 
 function followingFault(
@@ -107,8 +100,7 @@ async function prepareNetwork(
     throw new ServerError({ code: "settings", reason });
   }
   const names = founders.map(({ name }) => name);
-  for (const warning of warningsOf(settings, plan, names.includes(node.name)))
-    host.logger.warn(warning);
+  for (const warning of warningsOf(settings, plan, names.includes(node.name))) host.logger.warn(warning);
   const own = founders.find(({ name }) => name === node.name) ?? listenAt("ethereum");
   const hasNeighbours = settings.acceptFollowers || contacts.length > 0;
   const chain = new NetworkNode({
@@ -120,10 +112,7 @@ async function prepareNetwork(
     timing: plan.timing,
     stateHistory: historyOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
-    key:
-      isDerived && names.includes(node.name)
-        ? derivedKey(KEY_SEED, node.name)
-        : await keyOf(settings),
+    key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
     following: hasNeighbours ? { host: own.host, contacts } : undefined,
     isNewcomer: () => {
       if (contacts.length > 0 || !names.includes(node.name)) return true;
@@ -143,8 +132,7 @@ function warningsOf(
   { genesis: { gasLimit = 0n } }: ChainPlan,
   isFounder: boolean,
 ): readonly string[] {
-  const lacksKey =
-    isFounder && validators.length > 0 && validatorKeyFile === "" && follow.length === 0;
+  const lacksKey = isFounder && validators.length > 0 && validatorKeyFile === "" && follow.length === 0;
   return [
     lacksKey &&
       `this node signs no Ethereum blocks, because it has no --validator-key-file; the chain needs the keys of ${validators.join(", ")}`,
@@ -165,9 +153,7 @@ function networkService(
     stats: () => chain.stats(),
     stall: () => {
       const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
-      return secondsOverdue > STALLED_SECONDS
-        ? `ethereum has had no new block for ${seconds} s`
-        : "";
+      return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
     },
     operations: ethereumOperations(() => chain.inspection),
   };
@@ -210,8 +196,7 @@ async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined
   const { validatorKeyFile: file, validatorPasswordFile } = settings;
   if (file === "") return undefined;
   try {
-    const password =
-      validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
+    const password = validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
     return await readKeyFile(readFileSync(file, "utf8"), password);
   } catch (error) {
     const reason = `--validator-key-file: ${file} cannot be read: ${reasonOf(error)}`;

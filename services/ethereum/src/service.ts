@@ -10,9 +10,7 @@ export const ethereum: Service<EthereumSettings> = {
   groupId: 30,
   groupCount: 3,
   engines: [],
-  ports: [
-    { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
-  ],
+  ports: [{ name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" }],
   settings,
   hasThread: true,
   fixedSettings,

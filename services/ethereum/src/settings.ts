@@ -1,12 +1,4 @@
-import {
-  file,
-  oneOf,
-  origins,
-  parsedText,
-  type SettingTable,
-  toggle,
-  wholeNumber,
-} from "@quorate/service/settings";
+import { file, oneOf, origins, parsedText, type SettingTable, toggle, wholeNumber } from "@quorate/service/settings";
 
 import { RANGES } from "./genesis/parameters.ts";
 
@@ -53,8 +45,7 @@ export const settings: SettingTable<EthereumSettings> = {
   },
   chainId: {
     argument: "<number>",
-    description:
-      "id of the Ethereum chain, which wallets show and signatures contain (default: 31337)",
+    description: "id of the Ethereum chain, which wallets show and signatures contain (default: 31337)",
     ...wholeNumber("a whole number", ...RANGES.chainId),
     fallback: "",
   },
@@ -66,8 +57,7 @@ export const settings: SettingTable<EthereumSettings> = {
   },
   blockPeriod: {
     argument: "<seconds>",
-    description:
-      "least time between two Ethereum blocks (default: 1; with --chain dev, a block for each transaction)",
+    description: "least time between two Ethereum blocks (default: 1; with --chain dev, a block for each transaction)",
     ...wholeNumber("a whole number of seconds", ...RANGES.seconds),
     fallback: "",
   },
@@ -95,21 +85,17 @@ export const settings: SettingTable<EthereumSettings> = {
     ...wholeNumber("a whole number of bytes", ...RANGES.codeSize),
     fallback: "",
   },
-  freeGas: toggle(
-    "keep Ethereum's base fee at 0, so that accounts need no ether to send transactions",
-  ),
+  freeGas: toggle("keep Ethereum's base fee at 0, so that accounts need no ether to send transactions"),
   ethereumOrigins: {
     argument: "<list>",
-    description:
-      "origins of web pages that may use the Ethereum port: https://app.example.com,… or *",
+    description: "origins of web pages that may use the Ethereum port: https://app.example.com,… or *",
     ...origins,
     fallback: "*",
     isCompared: true,
   },
   validators: {
     argument: "<list>",
-    description:
-      "addresses of the Ethereum chain's initial validators; must be the same on every node",
+    description: "addresses of the Ethereum chain's initial validators; must be the same on every node",
     ...parsedText("a comma-separated list of addresses, 0x… with 40 digits", (list) => {
       const addresses = list.toLowerCase().split(",");
       return addresses.every((each) => /^0x[0-9a-f]{40}$/.test(each)) ? addresses : undefined;
@@ -122,9 +108,7 @@ export const settings: SettingTable<EthereumSettings> = {
       "follow an Ethereum chain without being a member, through the Ethereum ports of these nodes: HOST:PORT,…",
     ...parsedText("a comma-separated list of HOST:PORT", (list) => {
       const contacts = list.split(",");
-      return contacts.every((each) => /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i.test(each))
-        ? contacts
-        : undefined;
+      return contacts.every((each) => /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i.test(each)) ? contacts : undefined;
     }),
     fallback: [],
     isPerNode: true,
@@ -135,21 +119,15 @@ export const settings: SettingTable<EthereumSettings> = {
   ),
   stateHistory: {
     argument: "<blocks>",
-    description:
-      "number of recent blocks whose state a chain with validators keeps: at least 128, or 0 for all",
+    description: "number of recent blocks whose state a chain with validators keeps: at least 128, or 0 for all",
     ...wholeNumber("0, or a whole number of at least 128", 0, 2 ** 32),
     fallback: 0,
   },
   validatorKeyFile: {
-    ...file(
-      "the key that signs this node's Ethereum blocks: an encrypted keystore, or 64 hex digits",
-    ),
+    ...file("the key that signs this node's Ethereum blocks: an encrypted keystore, or 64 hex digits"),
     isPerNode: true,
   },
-  validatorPasswordFile: {
-    ...file("file with the password of --validator-key-file"),
-    isPerNode: true,
-  },
+  validatorPasswordFile: { ...file("file with the password of --validator-key-file"), isPerNode: true },
 };
 
 /**

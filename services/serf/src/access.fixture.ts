@@ -13,8 +13,7 @@ export const access: AccessTable = () => ({
       port: "serf-rpc",
       routes: COMMANDS.keys(),
       rules: {
-        anonymous:
-          "handshake auth members members-filtered stats get-coordinate event query respond stream stop",
+        anonymous: "handshake auth members members-filtered stats get-coordinate event query respond stream stop",
         // `leave` is last, since it stops the agent.
         operator: "join force-leave tags monitor install-key use-key remove-key list-keys leave",
       },

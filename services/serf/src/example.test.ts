@@ -40,8 +40,6 @@ test("the example of the README runs", async (t) => {
   const source = fs.readFileSync(new URL("src/example.test.ts", root), "utf8");
   const [, region = ""] = /\/\/ region: agent\n([^]*?)\n *\/\/ endregion/.exec(source) ?? [];
   const [, shown] =
-    /```ts\nimport[^\n]*\n\n([^]*?)\n```/.exec(
-      fs.readFileSync(new URL("README.md", root), "utf8"),
-    ) ?? [];
+    /```ts\nimport[^\n]*\n\n([^]*?)\n```/.exec(fs.readFileSync(new URL("README.md", root), "utf8")) ?? [];
   assert.equal(shown, region.replaceAll(/^ {2}/gm, ""));
 });

@@ -13,10 +13,7 @@ const TIMEOUT_MS = 120_000;
 const AT_ONCE = 10;
 
 /** A short interval between push/pulls repairs missed broadcasts soon. */
-const PROTOCOL = {
-  profile: AGENTS > 20 ? "lan" : "local",
-  protocol: { pushPullMs: 5000 },
-} as const;
+const PROTOCOL = { profile: AGENTS > 20 ? "lan" : "local", protocol: { pushPullMs: 5000 } } as const;
 
 test(`${AGENTS} agents agree on the members, detect a crash, and receive an event`, async (t) => {
   const agents: Running[] = [];
@@ -48,9 +45,7 @@ test(`${AGENTS} agents agree on the members, detect a crash, and receive an even
     });
   }
   await agents[3]!.service.agent.userEvent("deploy", new Uint8Array(100), false);
-  await all("all receive the event", agents, ({ service }) =>
-    received.has(service.agent.config.name),
-  );
+  await all("all receive the event", agents, ({ service }) => received.has(service.agent.config.name));
   assert.ok(
     [...received.values()].every((times) => times === 1),
     "each receives it once",
@@ -74,11 +69,7 @@ function count(service: Running["service"], status: string): number {
 }
 
 /** Waits for the condition at one agent after the other. */
-async function all(
-  what: string,
-  agents: readonly Running[],
-  holds: (agent: Running) => boolean,
-): Promise<void> {
+async function all(what: string, agents: readonly Running[], holds: (agent: Running) => boolean): Promise<void> {
   const deadline = performance.now() + TIMEOUT_MS;
   for (const agent of agents) {
     while (!holds(agent)) {

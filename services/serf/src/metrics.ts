@@ -12,11 +12,7 @@ interface ServiceCounters {
 }
 
 /** Registers an agent's metrics. Returns a function that removes them from the registry. */
-export function registerMetrics(
-  registry: Registry,
-  agent: Agent,
-  serviceCounters: () => ServiceCounters,
-): () => void {
+export function registerMetrics(registry: Registry, agent: Agent, serviceCounters: () => ServiceCounters): () => void {
   const metrics = new SampledMetrics(registry);
   const { counters } = agent;
   const counted = [
@@ -60,11 +56,7 @@ export function registerMetrics(
     "Events that were dropped because handlers were too slow.",
     () => serviceCounters().droppedEvents,
   );
-  metrics.gauge(
-    "quorate_gossip_rpc_clients",
-    "Clients of the RPC port.",
-    () => serviceCounters().clients,
-  );
+  metrics.gauge("quorate_gossip_rpc_clients", "Clients of the RPC port.", () => serviceCounters().clients);
   metrics.gauge(
     "quorate_gossip_agent_stats",
     "Stats of the agent, as serf info shows them.",

@@ -82,19 +82,12 @@ class NodeAgent {
       rpc:
         keyringFile !== undefined || host.clientCertificates === "required"
           ? undefined
-          : {
-              host: isLoopback(bind.host) ? bind.host : "127.0.0.1",
-              port: host.listenAt("serf-rpc").port,
-            },
-      isOperatorKey: (key, client) =>
-        host.denialOf(client, (name) => name === OPERATOR_HEADER && key) === undefined,
+          : { host: isLoopback(bind.host) ? bind.host : "127.0.0.1", port: host.listenAt("serf-rpc").port },
+      isOperatorKey: (key, client) => host.denialOf(client, (name) => name === OPERATOR_HEADER && key) === undefined,
       // The cast is safe because the node's logger was created with a `LogLevel`.
       logLevel: logger.level as LogLevel,
       onStopped: (reason) => {
-        logger.error(
-          { reason: reason?.message ?? "an RPC client has made the agent leave" },
-          "agent stopped",
-        );
+        logger.error({ reason: reason?.message ?? "an RPC client has made the agent leave" }, "agent stopped");
       },
     });
     const { gossip, rpc } = await service.start();
@@ -124,10 +117,7 @@ class NodeAgent {
     if (graceMs > 0) {
       // Cancel the timeout once the leave is done, because a pending timer would delay the process's exit.
       const left = new AbortController();
-      await Promise.race([
-        service.leave().catch(() => {}),
-        pause(LEAVE_MS, { signal: left.signal }),
-      ]);
+      await Promise.race([service.leave().catch(() => {}), pause(LEAVE_MS, { signal: left.signal })]);
       left.abort();
     }
     service.stop();

@@ -70,14 +70,7 @@ export class SerfService {
       this.stop();
       onStopped(undefined);
     };
-    this.rpc = new RpcServer({
-      agent,
-      logs: this.logs,
-      handlers: this.handlers,
-      authKey,
-      isOperatorKey,
-      onLeft,
-    });
+    this.rpc = new RpcServer({ agent, logs: this.logs, handlers: this.handlers, authKey, isOperatorKey, onLeft });
     agent.subscribe((event) => this.handlers.handle(event));
   }
 

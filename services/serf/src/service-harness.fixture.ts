@@ -34,11 +34,7 @@ function configOf(name: string, options: Partial<AgentConfig> = {}): AgentConfig
   });
 }
 
-export async function run(
-  t: TestContext,
-  name: string,
-  options: RunOptions = {},
-): Promise<Running> {
+export async function run(t: TestContext, name: string, options: RunOptions = {}): Promise<Running> {
   const { rpcAuthKey, handlers, onStopped = () => {}, ...config } = options;
   const log: string[] = [];
   const service = new SerfService({

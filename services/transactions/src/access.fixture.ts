@@ -15,20 +15,13 @@ export const access: AccessTable = () => ({
   flags: { keyspaces: "space" },
   open: async ({ http = "" }) => {
     const ledger = await until(async () => {
-      const view = (await (await fetch(`http://${http}/transactions`)).json()) as {
-        ledger: string;
-      };
+      const view = (await (await fetch(`http://${http}/transactions`)).json()) as { ledger: string };
       return view.ledger !== "" && view.ledger;
     });
     let count = 0;
-    const txOf = (name: string): string =>
-      `q.${name}.${(Date.now() + 60_000).toString(36)}.${count++}`;
+    const txOf = (name: string): string => `q.${name}.${(Date.now() + 60_000).toString(36)}.${count++}`;
     const work = { reads: [], writes: [{ key: SECRET, value: "" }] };
-    const commit = (): object => ({
-      tx: txOf(ledger),
-      participants: [],
-      keyspaces: { etcd: work },
-    });
+    const commit = (): object => ({ tx: txOf(ledger), participants: [], keyspaces: { etcd: work } });
     const onKeys: Readonly<Record<string, () => object>> = {
       "/transactions/read": () => ({ keyspace: "etcd", key: SECRET, isPrefix: true }),
       "/transactions/commit": commit,

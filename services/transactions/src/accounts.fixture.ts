@@ -31,10 +31,7 @@ export async function startAccounts(t: TestContext): Promise<Accounts> {
 }
 
 /** Moves 10 from `alice` to `bob`. */
-export function transfer(
-  transactions: Transactions,
-  options: RunOptions = {},
-): Promise<RunResult<void>> {
+export function transfer(transactions: Transactions, options: RunOptions = {}): Promise<RunResult<void>> {
   return transactions.run(async (tx) => {
     await tx.http("alice").add(-10);
     await tx.http("bob").add(10);

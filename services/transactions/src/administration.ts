@@ -19,12 +19,7 @@ import {
   withLosses,
 } from "@quorate/commit/ledger";
 
-import {
-  candidatesOf,
-  type Connections,
-  Directory,
-  type ParticipantAddress,
-} from "./participants/directory.ts";
+import { candidatesOf, type Connections, Directory, type ParticipantAddress } from "./participants/directory.ts";
 import { openParticipant } from "./participants/open.ts";
 import { answerOf, shutDown } from "./participants/participant.ts";
 import { type SchemaOptions, schemaStatements } from "./participants/schema.ts";
@@ -38,10 +33,7 @@ const CLOCK = ownClock(systemTimers);
  * @param address - The database, with a user who may create schemas and grant privileges.
  * @throws ParticipantError. MariaDB and MySQL may have run some of the statements then.
  */
-export async function applySchema(
-  address: ParticipantAddress,
-  options: SchemaOptions,
-): Promise<void> {
+export async function applySchema(address: ParticipantAddress, options: SchemaOptions): Promise<void> {
   const statements = schemaStatements(address.url, options);
   const database = await openParticipant(candidatesOf({ schema: address })[0]!, 1);
   try {
@@ -115,13 +107,9 @@ export class Administration {
   private async checkOwn(tx: TxId): Promise<void> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (decider === undefined || !isOfLedger(tx, DATABASE_LEDGERS)) {
-      throw new Error(
-        `${tx} is not a transaction that ran without a cluster: pass --endpoints instead`,
-      );
+      throw new Error(`${tx} is not a transaction that ran without a cluster: pass --endpoints instead`);
     }
     if ((await this.participants.get(decider, ledger)) !== undefined) return;
-    throw new Error(
-      `none of these databases decides ${tx}: give the ${decider} of its application`,
-    );
+    throw new Error(`none of these databases decides ${tx}: give the ${decider} of its application`);
   }
 }

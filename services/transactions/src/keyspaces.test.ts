@@ -49,11 +49,7 @@ async function setUp(t: TestContext) {
   atEnd(t, stop);
   const start = async (keyspaces: Readonly<Record<string, Keyspace>>): Promise<Manager> => {
     const server = new TransactionServer({
-      node: {
-        clock: { wallMs: Date.now },
-        logger: node.logger,
-        metrics: { registry: new Registry() },
-      },
+      node: { clock: { wallMs: Date.now }, logger: node.logger, metrics: { registry: new Registry() } },
       group,
       ledger,
       keyspaces: new Map(Object.entries(keyspaces)),
@@ -73,9 +69,7 @@ async function setUp(t: TestContext) {
     settled: () => until(async () => (await left.inDoubt()).length === 0),
     read: async () => {
       const values = await left.read({ key: "a", isPrefix: false });
-      return "kvs" in values
-        ? String(values.kvs[0] && Buffer.from(values.kvs[0].value))
-        : values.refused;
+      return "kvs" in values ? String(values.kvs[0] && Buffer.from(values.kvs[0].value)) : values.refused;
     },
     /** Returns a transaction name whose deadline is a minute away. */
     name: async (random: string): Promise<string> => {

@@ -38,10 +38,7 @@ function observe(t: TestContext) {
   apply({ type: "nameLedger", ledger: "home" });
   const names = ["alice", "bob"];
   for (const name of names) {
-    apply({
-      type: "register",
-      registration: { name, type: "http", url: "", secret: "", identity: "" },
-    });
+    apply({ type: "register", registration: { name, type: "http", url: "", secret: "", identity: "" } });
   }
   const state = {
     ledger,
@@ -61,10 +58,7 @@ function observe(t: TestContext) {
   const recovery = new Recovery({
     ...RECOVERY_DEFAULTS,
     coordinator,
-    participants: {
-      names,
-      get: (name) => (name === "alice" ? Future.of(undefined) : new Future()),
-    },
+    participants: { names, get: (name) => (name === "alice" ? Future.of(undefined) : new Future()) },
     ledgerName: "home",
     isTemporary: () => false,
     onEvent: () => {},
@@ -99,10 +93,7 @@ test("metrics count outcomes, and the branches that recovery ends or finds contr
   // The participant has neither a prepared branch nor a commit for this transaction.
   const lost = manager.newTx();
   await manager.commit(lost, "bob");
-  await until(
-    "the loss is counted",
-    async () => (await sample(registry, "_heuristic_total")) !== 0,
-  );
+  await until("the loss is counted", async () => (await sample(registry, "_heuristic_total")) !== 0);
   assert.deepEqual(await read(), [2, 1, 1, 1, 1]);
   assert.equal(await manager.server.acknowledge(lost), "");
   assert.deepEqual(await read(), [2, 1, 1, 1, 0]);

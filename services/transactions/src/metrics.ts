@@ -6,14 +6,7 @@ import { SampledMetrics } from "@quorate/net/metrics";
 
 export class TransactionMetrics {
   private readonly sampled: SampledMetrics;
-  private readonly events = {
-    settled: 0,
-    heuristic: 0,
-    undecidable: 0,
-    unreachable: 0,
-    reachable: 0,
-    ahead: 0,
-  };
+  private readonly events = { settled: 0, heuristic: 0, undecidable: 0, unreachable: 0, reachable: 0, ahead: 0 };
 
   constructor(registry: Registry, coordinator: Coordinator, recovery: Recovery) {
     const { ledger, counts } = coordinator;
@@ -33,18 +26,14 @@ export class TransactionMetrics {
       "Decided transactions with pending branches or heuristic outcomes.",
       () => ledger.unfinished.size,
     );
-    sampled.gauge(
-      "quorate_transactions_oldest_seconds",
-      "Age of the oldest unfinished transaction.",
-      () => {
-        const { nowMs } = coordinator;
-        let oldestMs = nowMs;
-        // Scan all entries, because the first is not always the oldest. An entry moves to the end of the map when one
-        // of its branches is updated.
-        for (const { timeMs } of ledger.unfinished.values()) oldestMs = Math.min(oldestMs, timeMs);
-        return (nowMs - oldestMs) / 1000;
-      },
-    );
+    sampled.gauge("quorate_transactions_oldest_seconds", "Age of the oldest unfinished transaction.", () => {
+      const { nowMs } = coordinator;
+      let oldestMs = nowMs;
+      // Scan all entries, because the first is not always the oldest. An entry moves to the end of the map when one
+      // of its branches is updated.
+      for (const { timeMs } of ledger.unfinished.values()) oldestMs = Math.min(oldestMs, timeMs);
+      return (nowMs - oldestMs) / 1000;
+    });
     sampled.counter(
       "quorate_transactions_recovered_total",
       "Branches that recovery on this node has ended.",

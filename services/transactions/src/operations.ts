@@ -50,9 +50,7 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     return reason === "" ? show() : refused(503, "unavailable", reason);
   };
   return [
-    operation("/transactions/list", v.strictObject({}), () =>
-      whenCaughtUp(async () => done(await server.list())),
-    ),
+    operation("/transactions/list", v.strictObject({}), () => whenCaughtUp(async () => done(await server.list()))),
     operation("/transactions/show", tx, (body) =>
       whenCaughtUp(async () => {
         const shown = await server.show(body.tx);
@@ -75,8 +73,6 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     operation("/transactions/participants", v.strictObject({}), () =>
       whenCaughtUp(async () => done({ participants: server.registrations })),
     ),
-    operation("/transactions/unregister", removal, (body) =>
-      answer(server.unregister(body.name, body.force)),
-    ),
+    operation("/transactions/unregister", removal, (body) => answer(server.unregister(body.name, body.force))),
   ];
 }

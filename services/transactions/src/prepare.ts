@@ -20,10 +20,7 @@ import { KEYSPACE_PREFIX, type TransactionsSettings } from "./settings.ts";
 
 const BLOCK_ATTEMPTS = 20;
 
-export function prepare(
-  host: ServiceHost,
-  { keyspaces: names }: TransactionsSettings,
-): PreparedService {
+export function prepare(host: ServiceHost, { keyspaces: names }: TransactionsSettings): PreparedService {
   const { node } = host;
   const ledger = new Ledger();
   const group = node.replicate({ ...host.group, machine: ledger });

@@ -85,15 +85,12 @@ export class TransactionServer {
 
   constructor(options: TransactionServerOptions) {
     const { node, group, ledger, keyspaces, denialOf, clock = systemClock } = options;
-    const { recoveryMs = RECOVERY_DEFAULTS.intervalMs, graceMs = RECOVERY_DEFAULTS.graceMs } =
-      options;
+    const { recoveryMs = RECOVERY_DEFAULTS.intervalMs, graceMs = RECOVERY_DEFAULTS.graceMs } = options;
     const { logger } = node;
     const onError = (error: unknown): void => {
       logger.error({ err: error }, "a call of the transaction coordinator failed");
     };
-    const own = new Map(
-      Array.from(keyspaces, ([name, each]) => [name, withoutForeignBranches(each)]),
-    );
+    const own = new Map(Array.from(keyspaces, ([name, each]) => [name, withoutForeignBranches(each)]));
     this.replica = new GroupReplica(group, ledger, { clock, onError });
     this.coordinator = new Coordinator({
       name: randomBytes(6).toString("hex"),
@@ -125,11 +122,7 @@ export class TransactionServer {
   /** Counters for the status of the node. */
   stats(): Readonly<Record<string, number>> {
     const { ledger, counts } = this.coordinator;
-    return {
-      participants: ledger.participants.size,
-      unfinished: ledger.unfinished.size,
-      ...counts,
-    };
+    return { participants: ledger.participants.size, unfinished: ledger.unfinished.size, ...counts };
   }
 
   get registrations(): readonly Registration[] {
@@ -167,9 +160,7 @@ export class TransactionServer {
    * database by a copy of it.
    * @returns A warning for each setting with which the participant may lose branches, unless it was refused.
    */
-  async register(
-    registration: Candidate,
-  ): Promise<{ readonly warnings: readonly string[] } | Refusal> {
+  async register(registration: Candidate): Promise<{ readonly warnings: readonly string[] } | Refusal> {
     const { name } = registration;
     if (!PARTICIPANT_NAME.test(name)) {
       return `${name} is not a valid name for a participant: use at most 32 lower-case letters, digits, - and _`;
@@ -182,21 +173,14 @@ export class TransactionServer {
     if (typeof checked === "string") return checked;
     const { identity, canPrepare } = checked;
     const warnings = canPrepare ? checked.warnings : [...checked.warnings, MUST_DECIDE];
-    if (!(await perform(this.coordinator.refresh())))
-      return "the ledger does not answer: try again";
+    if (!(await perform(this.coordinator.refresh()))) return "the ledger does not answer: try again";
     const before = ledger.participants.get(name);
     // Refuse to reuse a name for a different participant, because recovery would no longer see the old participant's
     // branches and decisions.
-    if (
-      before !== undefined &&
-      (before.type !== registration.type || !hasSameData(before.identity, identity))
-    ) {
+    if (before !== undefined && (before.type !== registration.type || !hasSameData(before.identity, identity))) {
       return `${name} is registered for another participant, ${before.url}: choose another name, or run quorate tx remove ${name} first`;
     }
-    const refusal = await this.execute({
-      type: "register",
-      registration: { ...registration, identity },
-    });
+    const refusal = await this.execute({ type: "register", registration: { ...registration, identity } });
     return refusal === "" ? { warnings } : refusal;
   }
 
@@ -214,9 +198,7 @@ export class TransactionServer {
       return `${name} decides ${open.tx}, which has yet to end at ${waiting}`;
     }
     const locked = transactions.find(({ branches }) => {
-      return branches.some(
-        ({ participant, state }) => participant === name && state === "prepared",
-      );
+      return branches.some(({ participant, state }) => participant === name && state === "prepared");
     });
     if (locked !== undefined) {
       return `${name} still holds locks of ${locked.tx}: try again when it has ended`;
@@ -284,8 +266,7 @@ export class TransactionServer {
 
   private async execute(command: LedgerCommand): Promise<Refusal> {
     const outcome = await perform(this.coordinator.execute(command));
-    if (outcome.type === "unanswered")
-      return "the ledger does not answer; whether it was done is unknown";
+    if (outcome.type === "unanswered") return "the ledger does not answer; whether it was done is unknown";
     return outcome.type === "refused" ? outcome.reason : "";
   }
 }

@@ -55,12 +55,7 @@ export class Account {
       ["/prepare", this.on(({ tx, work }) => this.prepare(tx, work as readonly number[]))],
       ["/settle", this.on(({ tx, outcome }) => this.settle(tx, outcome))],
       ["/in-doubt", this.on(() => this.inDoubt())],
-      [
-        "/committed",
-        this.on(({ txs }) => ({
-          txs: (txs as readonly string[]).filter((tx) => this.done.has(tx)),
-        })),
-      ],
+      ["/committed", this.on(({ txs }) => ({ txs: (txs as readonly string[]).filter((tx) => this.done.has(tx)) }))],
     ]);
     this.port = new HttpPort({ handler: router({ routes: () => routes }) });
     this.address = await this.port.listen(this.address);
@@ -102,12 +97,7 @@ export class Account {
   }
 
   private on(
-    answer: (body: {
-      tx: string;
-      work: unknown;
-      outcome: string;
-      txs: unknown;
-    }) => object | Promise<object>,
+    answer: (body: { tx: string; work: unknown; outcome: string; txs: unknown }) => object | Promise<object>,
   ): Route {
     return {
       method: "POST",
@@ -134,10 +124,7 @@ export interface Manager {
   /** `host:port` for clients. */
   readonly endpoint: string;
   /** Registers a database with a password. Returns the reason if it is refused, and otherwise its warnings. */
-  readonly register: (
-    registration: Omit<Registration, "secret" | "identity">,
-    password: string,
-  ) => Promise<string>;
+  readonly register: (registration: Omit<Registration, "secret" | "identity">, password: string) => Promise<string>;
   /** A name for a new transaction. Default timeout: a minute. */
   readonly newTx: (timeoutMs?: number) => string;
   /** Records the commit of a transaction with one prepared branch, as its client would. */
@@ -148,25 +135,20 @@ export interface Manager {
 }
 
 /** Starts a cluster of one node with a transaction manager. */
-export async function startManager(
-  keyspaces: ReadonlyMap<string, Keyspace> = new Map(),
-): Promise<Manager> {
+export async function startManager(keyspaces: ReadonlyMap<string, Keyspace> = new Map()): Promise<Manager> {
   let denial: string | undefined;
-  const { node, ledger, server, dataDir, endpoint, stop } = await startService(
-    transactions,
-    ({ node, group: own }) => {
-      const ledger = new Ledger();
-      // Keep the replica from writing by itself when it is idle, because tests count the log writes that requests wait
-      // for.
-      const replica = { commitMarkMs: 3_600_000 };
-      const group = node.replicate({ ...own, replica, machine: ledger });
-      const times = { recoveryMs: 40, graceMs: 100 };
-      const denialOf = (): string | undefined => denial;
-      const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
-      const http = { handler: router({ routes: () => server.routes }) };
-      return { ledger, server, http, close: () => server.close() };
-    },
-  );
+  const { node, ledger, server, dataDir, endpoint, stop } = await startService(transactions, ({ node, group: own }) => {
+    const ledger = new Ledger();
+    // Keep the replica from writing by itself when it is idle, because tests count the log writes that requests wait
+    // for.
+    const replica = { commitMarkMs: 3_600_000 };
+    const group = node.replicate({ ...own, replica, machine: ledger });
+    const times = { recoveryMs: 40, graceMs: 100 };
+    const denialOf = (): string | undefined => denial;
+    const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
+    const http = { handler: router({ routes: () => server.routes }) };
+    return { ledger, server, http, close: () => server.close() };
+  });
   await until("the ledger has a name", () => ledger.name !== "");
   return {
     metrics: node.metrics,

@@ -22,7 +22,9 @@ async function afterWrongClock(t: TestContext): Promise<{ manager: Manager; acco
 }
 
 /** A payment that has committed with the key `invoice`, and a function that moves the clock forward. */
-async function afterPayment(t: TestContext): Promise<{
+async function afterPayment(
+  t: TestContext,
+): Promise<{
   manager: Manager;
   account: Account;
   first: string;

@@ -60,17 +60,11 @@ const HTTP_RULES: Rules = {
     hash initial_configuration icfg is_read_only isro last_snapshot lsnp leader lead monitor mntr observers obsr ruok
     server_stats srvr stats stat system_properties sysp voting_view watch_summary wchs zabstate`)}`,
   admin: paths("snapshot snap restore rest"),
-  operator:
-    paths(`dump watches wchc watches_by_path wchp set_trace_mask stmk stat_reset srst connection_stat_reset crst
+  operator: paths(`dump watches wchc watches_by_path wchp set_trace_mask stmk stat_reset srst connection_stat_reset crst
     observer_connection_stat_reset orst`),
 };
 
-const OPCODES: Readonly<Record<string, number>> = {
-  ...Op,
-  ...Read,
-  close: CLOSE,
-  reconfig: RECONFIG,
-};
+const OPCODES: Readonly<Record<string, number>> = { ...Op, ...Read, close: CLOSE, reconfig: RECONFIG };
 const LOGINS = { anonymous: undefined, user: "ann:a", admin: "super:s", operator: "super:s" };
 const ADMIN = `digest ${LOGINS.admin}`;
 const AUTHORIZATIONS = { user: `digest ${LOGINS.user}`, admin: ADMIN, operator: ADMIN };
@@ -83,11 +77,7 @@ export const access: AccessTable = (t, file) => ({
   open: async ({ http = "", zookeeper = "" }) => {
     await protect(t, zookeeper);
     return [
-      {
-        port: "http",
-        rules: HTTP_RULES,
-        admits: byStatus(http, AUTHORIZATIONS),
-      },
+      { port: "http", rules: HTTP_RULES, admits: byStatus(http, AUTHORIZATIONS) },
       viewsAt(http),
       requestsAt(zookeeper),
       {
@@ -119,26 +109,17 @@ DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
   // Spy on `listen`, because the node does not report which ports these HTTP servers get.
   const { mock } = t.mock.method(HttpPort.prototype, "listen");
   return {
-    settings: {
-      fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map(), onServers: () => {} },
-    },
+    settings: { fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map(), onServers: () => {} } },
     open: async ({ http = "", zookeeper = "" }) => {
       await protect(t, zookeeper);
       const bound = await Promise.all(mock.calls.map(({ result }) => result!));
-      const [admin = "", metrics = "", ...others] = bound
-        .map(formatAddress)
-        .filter((address) => address !== http);
+      const [admin = "", metrics = "", ...others] = bound.map(formatAddress).filter((address) => address !== http);
       assert.deepEqual(others, []);
       const { operator = "", ...rules } = HTTP_RULES;
       return [
         viewsAt(http),
         requestsAt(zookeeper),
-        {
-          port: "AdminServer",
-          routes: await pathsAt(admin),
-          rules,
-          admits: byStatus(admin, AUTHORIZATIONS),
-        },
+        { port: "AdminServer", routes: await pathsAt(admin), rules, admits: byStatus(admin, AUTHORIZATIONS) },
         // As in ZooKeeper, this port has no operators, and shows protected paths to every client.
         {
           port: "AdminServer",
@@ -175,8 +156,7 @@ function viewsAt(http: string): RouteSet {
     rules: { anonymous: views("watch"), user: views("list details value locks") },
     admits: async (path, role) => {
       const headers = headersOf(role, role === "anonymous" ? undefined : AUTHORIZATIONS[role]);
-      if (path.endsWith("locks"))
-        return (await (await post(http + path, {}, headers)).text()).includes(SECRET);
+      if (path.endsWith("locks")) return (await (await post(http + path, {}, headers)).text()).includes(SECRET);
       const response = await post(http + path, { path: PATH }, headers);
       await response.body!.cancel();
       assert.ok(response.ok || response.status === 403, `status ${response.status}`);
@@ -213,8 +193,7 @@ async function admits(address: string, name: string, role: Role): Promise<boolea
   // refused, send a further request, which then fails.
   if (op === Read.ping || op === Read.auth) replies.push(connection.request(read("exists", "/")));
   const { code, body } = await Promise.race(replies).finally(() => connection.close());
-  if (op !== Op.multi && op !== Read.multiRead)
-    return code !== Code.noAuth && code !== Code.reconfigDisabled;
+  if (op !== Op.multi && op !== Read.multiRead) return code !== Code.noAuth && code !== Code.reconfigDisabled;
   // Read the header of the first result: its type, the "done" flag and its error code.
   body.int();
   body.boolean();

@@ -53,8 +53,6 @@ export class Distribution extends Range {
   /** The value of each quantile, keyed by its fraction, such as 0.99. */
   get quantiles(): ReadonlyMap<number, number> {
     const sorted = this.samples.slice(0, this.count).toSorted();
-    return new Map(
-      QUANTILES.map((share) => [share, sorted[Math.floor(sorted.length * share)] ?? 0]),
-    );
+    return new Map(QUANTILES.map((share) => [share, sorted[Math.floor(sorted.length * share)] ?? 0]));
   }
 }

@@ -1,12 +1,6 @@
 export { readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";
-export {
-  convert,
-  convertBack,
-  markConverted,
-  setAside,
-  unconvertedFiles,
-} from "./migration/conversion.ts";
+export { convert, convertBack, markConverted, setAside, unconvertedFiles } from "./migration/conversion.ts";
 export { jvmOptions } from "./compat/jvm-options.ts";
 export {
   INITIALIZE,

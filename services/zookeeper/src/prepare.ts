@@ -11,11 +11,7 @@ import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { Routines, type RoutinesOptions } from "./ensemble/routines.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
-import {
-  type ServerSettings,
-  serverSettings,
-  TREE_MEMORY_BYTES,
-} from "./gateway/server-settings.ts";
+import { type ServerSettings, serverSettings, TREE_MEMORY_BYTES } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
 import { MAX_COMMAND_BYTES, type ZooKeeperSettings } from "./settings.ts";
@@ -58,12 +54,7 @@ export function prepare(
     },
   });
   const routines = fromFile?.lines.size
-    ? new Routines(host, group, store, {
-        ...fromFile,
-        groupLines,
-        allowsReconfig,
-        login: zooConfig?.quorumTls?.login,
-      })
+    ? new Routines(host, group, store, { ...fromFile, groupLines, allowsReconfig, login: zooConfig?.quorumTls?.login })
     : undefined;
   const own = settingsOn(host, settings, ensemble);
   const server = new ZooKeeperServer(group, store, zooConfig ? withZooConfig(own, zooConfig) : own);
@@ -94,9 +85,7 @@ export function prepare(
       return { nodes: tree.size, bytes: tree.bytes, sessions: sessions.size, clients };
     },
     // A `zoo.cfg` decides whether there is an AdminServer, and where.
-    routes: zooConfig
-      ? (routines?.routes ?? new Map())
-      : adminRoutes(server, "/commands", host.denialOf),
+    routes: zooConfig ? (routines?.routes ?? new Map()) : adminRoutes(server, "/commands", host.denialOf),
   };
 }
 
@@ -118,10 +107,7 @@ function settingsOn(
     auditLog: settings.zookeeperAudit ? logger.child({}, { level: "info" }) : undefined,
     dataDir,
     dataLogDir: dataDir,
-    described: {
-      maxClientCnxns: settings.zookeeperMaxConnectionsPerAddress,
-      serverId: serverId(node.name) ?? 0,
-    },
+    described: { maxClientCnxns: settings.zookeeperMaxConnectionsPerAddress, serverId: serverId(node.name) ?? 0 },
     log: () => node.metrics.log,
     sentSnapshots: () => node.metrics.sentSnapshots,
     links: () => node.metrics.traffic?.links,

@@ -9,11 +9,7 @@ export const zookeeper: Service<ZooKeeperSettings> = {
   engines: ["zab", "raft", "paxos"],
   ports: [
     { name: "zookeeper", offset: 3, description: "ZooKeeper clients" },
-    {
-      name: "zookeeper-tls",
-      offset: 8,
-      description: "ZooKeeper clients, if there are certificates",
-    },
+    { name: "zookeeper-tls", offset: 8, description: "ZooKeeper clients, if there are certificates" },
   ],
   settings,
   load: () => import("./prepare.ts"),

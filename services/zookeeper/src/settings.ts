@@ -1,11 +1,4 @@
-import {
-  file,
-  oneOf,
-  type Setting,
-  type SettingTable,
-  toggle,
-  wholeNumber,
-} from "@quorate/service/settings";
+import { file, oneOf, type Setting, type SettingTable, toggle, wholeNumber } from "@quorate/service/settings";
 
 export interface ZooKeeperSettings {
   readonly zookeeperTickMs: number;
@@ -93,24 +86,15 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     isCompared: true,
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
   },
-  zookeeperEnforceQuotas: {
-    ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"),
-    isCompared: true,
-  },
+  zookeeperEnforceQuotas: { ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"), isCompared: true },
   zookeeperAudit: toggle("log who makes each change to ZooKeeper's tree (audit log)"),
   zookeeperWords: {
     ...list("allowed four-letter words", "words such as ruok,cons, or *", /^([a-z]{4}|\*)$/),
     fallback: ["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"],
     isCompared: true,
   },
-  zookeeperReconfig: {
-    ...toggle("let ZooKeeper's reconfig change the members of the cluster"),
-    isCompared: true,
-  },
-  zookeeperSuperFile: {
-    ...file("identity of ZooKeeper's administrator, as super:DIGEST"),
-    isCompared: "presence",
-  },
+  zookeeperReconfig: { ...toggle("let ZooKeeper's reconfig change the members of the cluster"), isCompared: true },
+  zookeeperSuperFile: { ...file("identity of ZooKeeper's administrator, as super:DIGEST"), isCompared: "presence" },
   zookeeperSuperUsers: {
     ...list(
       "additional ZooKeeper administrators",
@@ -120,10 +104,7 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     ),
     isCompared: true,
   },
-  zookeeperJaasFile: {
-    ...file("JAAS file with ZooKeeper's SASL users in its Server section"),
-    isCompared: "presence",
-  },
+  zookeeperJaasFile: { ...file("JAAS file with ZooKeeper's SASL users in its Server section"), isCompared: "presence" },
   zookeeperRequiredSchemes: {
     ...list(
       "reject ZooKeeper clients without an identity of one of these schemes",
@@ -135,18 +116,13 @@ export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperSkipAcl: { ...toggle("give every ZooKeeper client all permissions"), isCompared: true },
   zookeeperDigest: {
     argument: "<hash>",
-    description:
-      "hash algorithm for passwords of ZooKeeper's digest scheme; off rejects such logins",
+    description: "hash algorithm for passwords of ZooKeeper's digest scheme; off rejects such logins",
     fallback: "sha1",
     isCompared: true,
     ...oneOf([...DIGESTS, "off"]),
   },
   zookeeperEnsembleNames: {
-    ...list(
-      "reject ZooKeeper clients that expect an ensemble with another name",
-      "names, separated by commas",
-      /./,
-    ),
+    ...list("reject ZooKeeper clients that expect an ensemble with another name", "names, separated by commas", /./),
     isCompared: true,
   },
 };
@@ -158,21 +134,11 @@ function time(description: string, fallback: number, least: number = 0): Setting
 
 function limit(what: string, fallback: number): Setting<number> {
   const description = `maximum number of ${what}; 0 for no limit`;
-  return {
-    argument: "<count>",
-    description,
-    fallback,
-    ...wholeNumber("a whole number", 0, MAX_INT),
-  };
+  return { argument: "<count>", description, fallback, ...wholeNumber("a whole number", 0, MAX_INT) };
 }
 
 /** A setting that holds a list, given as text with separators or as an array in the configuration file. */
-function list(
-  description: string,
-  allowed: string,
-  item: RegExp,
-  separator: string = ",",
-): Setting<readonly string[]> {
+function list(description: string, allowed: string, item: RegExp, separator: string = ","): Setting<readonly string[]> {
   const parse = (given: unknown) => {
     const items: readonly unknown[] = Array.isArray(given) ? given : String(given).split(separator);
     const value = items.map((each) => String(each).trim());

@@ -8,10 +8,7 @@ import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST, REORGANISED } from "./workload.ts";
 
-export const proofOfAuthority: Subject<
-  LedgerVocabulary,
-  Ledger<ProofOfAuthority>
-> = chainSubject<ProofOfAuthority>({
+export const proofOfAuthority: Subject<LedgerVocabulary, Ledger<ProofOfAuthority>> = chainSubject<ProofOfAuthority>({
   name: "proof-of-authority",
   summary: "signers take turns, and the heaviest chain wins (Clique)",
   parameters: {

@@ -55,11 +55,7 @@ const RULES: Readonly<Record<string, typeof StakeRules>> = {
  * Gives an engine the consensus rules of a planted bug. Every node needs them, even a Byzantine one, because the nodes
  * would otherwise reject each other's blocks.
  */
-export function withRulesOf(
-  bug: string | undefined,
-  engine: ProofOfStake,
-  config: StakeSettings,
-): ProofOfStake {
+export function withRulesOf(bug: string | undefined, engine: ProofOfStake, config: StakeSettings): ProofOfStake {
   const Rules = RULES[bug ?? ""];
   if (Rules === undefined) return engine;
   const chain = hashOf(config.crypto, config.genesis);

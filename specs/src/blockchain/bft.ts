@@ -3,13 +3,7 @@
  * each other in and out while some of them misbehave.
  */
 
-import {
-  admissionInvariants,
-  ProofOfStake,
-  type SignerVote,
-  stakeGenesis,
-  stakeInvariants,
-} from "@quorate/blockchain";
+import { admissionInvariants, ProofOfStake, type SignerVote, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 

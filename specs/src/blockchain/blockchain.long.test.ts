@@ -15,9 +15,7 @@ for (const subject of [proofOfAuthority, proofOfStake, proofOfWork, bft]) {
 }
 
 /** An eclipse attack: n4 can reach only the attacker, n1, until the faults end. */
-const ECLIPSE = ["n2", "n3"]
-  .flatMap((node) => [`500.sever.${node}.n4`, `500.sever.n4.${node}`])
-  .join("~");
+const ECLIPSE = ["n2", "n3"].flatMap((node) => [`500.sever.${node}.n4`, `500.sever.n4.${node}`]).join("~");
 
 const attacks: readonly (readonly [Subject, string])[] = [
   [proofOfStake, "faulty=1"],

@@ -23,11 +23,7 @@ export class EngineInvariant<E extends Engine> implements Invariant<Ledger<E>> {
     return isFaulty ? undefined : this.inner.check?.(node, engine, restarted);
   }
 
-  checkMessage(
-    node: NodeId,
-    message: LedgerMessage,
-    { engine, isFaulty }: Ledger<E>,
-  ): string | undefined {
+  checkMessage(node: NodeId, message: LedgerMessage, { engine, isFaulty }: Ledger<E>): string | undefined {
     if (isFaulty || message.type === "transaction") return undefined;
     // All engines have the same message type, which TypeScript cannot infer here.
     return this.inner.checkMessage?.(node, message as never, engine);

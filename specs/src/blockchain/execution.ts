@@ -5,17 +5,7 @@
  */
 
 import type { Block, BlockId, EngineOutput, Hash } from "@quorate/blockchain";
-import {
-  type Codec,
-  decode,
-  encode,
-  invariant,
-  list,
-  MalformedInput,
-  struct,
-  text,
-  uint,
-} from "@quorate/kernel";
+import { type Codec, decode, encode, invariant, list, MalformedInput, struct, text, uint } from "@quorate/kernel";
 
 import { paymentOf } from "./payments.ts";
 

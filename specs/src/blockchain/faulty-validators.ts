@@ -1,12 +1,6 @@
 /** Validators that break the protocol on purpose: Byzantine faults. They cannot forge signatures. */
 
-import {
-  type Block,
-  type EngineVocabulary,
-  hashOf,
-  ProofOfStake,
-  type StakeSeal,
-} from "@quorate/blockchain";
+import { type Block, type EngineVocabulary, hashOf, ProofOfStake, type StakeSeal } from "@quorate/blockchain";
 import type { Context, NodeId } from "@quorate/kernel";
 
 import type { StakeSettings } from "./settings.ts";
@@ -46,9 +40,7 @@ class DividingValidator extends ProofOfStake {
   /** Sends a prevote and a precommit for a block. */
   private support(ctx: Ctx, { height, round, block }: Proposal): void {
     const hash = hashOf(this.config.crypto, block);
-    const votes = (["prevote", "precommit"] as const).map((kind) =>
-      this.signedVote({ kind, height, round, hash }),
-    );
+    const votes = (["prevote", "precommit"] as const).map((kind) => this.signedVote({ kind, height, round, hash }));
     this.sendTo(ctx, block, { type: "votes", height, votes });
   }
 

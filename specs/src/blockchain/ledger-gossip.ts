@@ -3,12 +3,7 @@
  * count as valid.
  */
 
-import {
-  ChainGossip,
-  type EngineRequest,
-  fakeCrypto,
-  type GossipVocabulary,
-} from "@quorate/blockchain";
+import { ChainGossip, type EngineRequest, fakeCrypto, type GossipVocabulary } from "@quorate/blockchain";
 import {
   type Context,
   decode,

@@ -218,8 +218,7 @@ export class Ledger<E extends Engine = Engine>
     switch (output.type) {
       case "build": {
         const { parent, timestamp } = output;
-        for (const each of this.execution.doubleSpends(parent, [...this.pool]))
-          this.pool.delete(each);
+        for (const each of this.execution.doubleSpends(parent, [...this.pool])) this.pool.delete(each);
         const payload = this.execution.build(parent, [...this.pool]);
         return this.executeLater(ctx, { type: "built", parent, timestamp, payload });
       }
@@ -326,14 +325,10 @@ function isOfGossip(timer: Timer): timer is Wrapped["Timer"] {
 export const ledgerFormat: Format<LedgerVocabulary, Ledger> = {
   message: (message) => {
     if (message.type === "gossip") return plainText(message.message);
-    return message.type === "transaction"
-      ? `transaction ${message.transaction}`
-      : chainFormat.message(message);
+    return message.type === "transaction" ? `transaction ${message.transaction}` : chainFormat.message(message);
   },
   record: (record) =>
-    record.type === "engine"
-      ? chainFormat.record(record.record)
-      : `archive block ${record.executed.block.height}`,
+    record.type === "engine" ? chainFormat.record(record.record) : `archive block ${record.executed.block.height}`,
   request: (request) => {
     if (request.type === "vote") return plainText(request);
     return request.type === "clock" ? `clock ${request.unixMs}` : `submit ${request.transaction}`;

@@ -2,8 +2,6 @@
 
 import type { StakeConfig, AuthorityConfig } from "@quorate/blockchain";
 
-export type StakeSettings = Partial<StakeConfig> &
-  Pick<StakeConfig, "crypto" | "genesis" | "peers">;
+export type StakeSettings = Partial<StakeConfig> & Pick<StakeConfig, "crypto" | "genesis" | "peers">;
 
-export type AuthoritySettings = Partial<AuthorityConfig> &
-  Pick<AuthorityConfig, "crypto" | "genesis" | "peers">;
+export type AuthoritySettings = Partial<AuthorityConfig> & Pick<AuthorityConfig, "crypto" | "genesis" | "peers">;

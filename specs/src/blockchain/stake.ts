@@ -13,31 +13,16 @@ import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
 
 /** Timeouts that are shorter than in production, so that a short run has many rounds. */
-export const ROUND_TIMES: Partial<StakeConfig> = {
-  proposeMs: 1_000,
-  voteMs: 300,
-  growthMs: 200,
-  resendMs: 300,
-};
+export const ROUND_TIMES: Partial<StakeConfig> = { proposeMs: 1_000, voteMs: 300, growthMs: 200, resendMs: 300 };
 
-export const proofOfStake: Subject<
-  LedgerVocabulary,
-  Ledger<ProofOfStake>
-> = chainSubject<ProofOfStake>({
+export const proofOfStake: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject<ProofOfStake>({
   name: "proof-of-stake",
   summary: "validators agree on each block in two voting steps (Tendermint)",
   parameters: {
     nodes: { summary: "number of validators", fallback: 4, min: 1, max: 30, swarm: [4, 5, 7] },
-    faulty: {
-      summary: "number of faulty validators",
-      fallback: 0,
-      min: 0,
-      max: 30,
-      swarm: [0, 1],
-    },
+    faulty: { summary: "number of faulty validators", fallback: 0, min: 0, max: 30, swarm: [0, 1] },
     attack: {
-      summary:
-        "behaviour of faulty validators: 0 equivocation, 1 no proposals, 2 invalid proposals and random votes",
+      summary: "behaviour of faulty validators: 0 equivocation, 1 no proposals, 2 invalid proposals and random votes",
       fallback: 0,
       min: 0,
       max: ATTACKS.length - 1,
@@ -58,11 +43,7 @@ export const proofOfStake: Subject<
     if (release > 0) return { genesis, isFaulty: true, engine: new DoubleSigner(config) };
     const isFaulty = nodes.slice(0, settings["faulty"]).includes(common.signer?.address ?? "");
     if (isFaulty) {
-      return {
-        genesis,
-        isFaulty,
-        engine: ATTACKS[settings["attack"]!]!(config, settings["faulty"]!),
-      };
+      return { genesis, isFaulty, engine: ATTACKS[settings["attack"]!]!(config, settings["faulty"]!) };
     }
     const planted = stakeBugs.find((each) => each.bug.name === bug);
     return { genesis, engine: planted?.make(config) ?? new ProofOfStake(config) };

@@ -43,13 +43,7 @@ export interface ChainProtocol<E extends Engine> {
    * Creates a node's engine. `release` counts the node's upgrades, which only happen if a run lists an `upgrade`
    * action.
    */
-  make(
-    settings: Settings,
-    common: Common,
-    nodes: readonly NodeId[],
-    bug: string | undefined,
-    release: number,
-  ): Made<E>;
+  make(settings: Settings, common: Common, nodes: readonly NodeId[], bug: string | undefined, release: number): Made<E>;
   /**
    * Returns the votes on validators that the operators ask their nodes to cast at the time `nowMs`. By default, there
    * are none.
@@ -116,21 +110,13 @@ function open<E extends Engine>(
   const followers = Array.from({ length: settings["followers"]! }, (_, i) => `f${i + 1}`);
   return {
     nodes: [...nodes, ...followers],
-    tolerates: {
-      lost: protocol.lost(settings),
-      driftPermille: 100,
-      clockSteps: true,
-      wipe: false,
-    },
+    tolerates: { lost: protocol.lost(settings), driftPermille: 100, clockSteps: true, wipe: false },
     releases: 1,
     recoveryMs: 60_000,
     create(self, release) {
       const follower = followers.indexOf(self);
       const peers = follower < 0 ? nodes.filter((node) => node !== self) : [];
-      const common = {
-        ...commonOf(settings, peers),
-        ...(follower < 0 && { signer: fakeSigner(self) }),
-      };
+      const common = { ...commonOf(settings, peers), ...(follower < 0 && { signer: fakeSigner(self) }) };
       const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release);
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {

@@ -1,11 +1,6 @@
 /** Planted bugs for proof of work. Each is a subclass of the production class with one method changed. */
 
-import {
-  type Block,
-  type EngineVocabulary,
-  ProofOfWork,
-  type WorkConfig,
-} from "@quorate/blockchain";
+import { type Block, type EngineVocabulary, ProofOfWork, type WorkConfig } from "@quorate/blockchain";
 import type { Context } from "@quorate/kernel";
 import { EagerSends } from "@quorate/lab";
 

@@ -1,12 +1,6 @@
 /** Describes proof of work to the simulator. Miners find blocks at random, in virtual time. */
 
-import {
-  type Difficulty,
-  ProofOfWork,
-  WORK_DEFAULTS,
-  type WorkConfig,
-  workGenesis,
-} from "@quorate/blockchain";
+import { type Difficulty, ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
@@ -23,10 +17,7 @@ const SPEED = 1_639;
 
 const DIFFICULTY: Difficulty = { blockS: 2, periodBlocks: 10, limitBits: LIMIT_BITS };
 
-export const proofOfWork: Subject<
-  LedgerVocabulary,
-  Ledger<ProofOfWork>
-> = chainSubject<ProofOfWork>({
+export const proofOfWork: Subject<LedgerVocabulary, Ledger<ProofOfWork>> = chainSubject<ProofOfWork>({
   name: "proof-of-work",
   summary: "miners search for nonces, and the chain with the most work wins (Nakamoto)",
   parameters: {

@@ -90,9 +90,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
 
   missing(core: readonly NodeId[]): string | undefined {
     const processes = core.map((node) => this.world.process(node));
-    const heads = processes
-      .filter((process) => process?.isFaulty !== true)
-      .map((process) => process?.engine.head);
+    const heads = processes.filter((process) => process?.isFaulty !== true).map((process) => process?.engine.head);
     const [first] = heads;
     if (first === undefined || heads.some((head) => head?.hash !== first.hash)) {
       return `the heads have heights ${heads.map((head) => head?.height ?? "-").join(", ")}`;

@@ -38,8 +38,7 @@ type Step = ServerRequest | { readonly type: "receive"; readonly sent: EventId }
  * An event, together with the server's vector timestamp and data right after it. One such value serves as the log
  * record, the report and the message.
  */
-export type Event = EventId &
-  Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };
+export type Event = EventId & Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };
 
 export type ServerVocabulary = VocabularyOf<{
   Message: Event;
@@ -96,10 +95,7 @@ export class Server implements Process<ServerVocabulary> {
   protected merge(other: Copy): void {
     const { latest, siblings } = this.copy;
     const writes = [latest, other.latest].filter((write) => write !== undefined);
-    this.copy = {
-      latest: writes.toSorted(byTimestamp).at(-1),
-      siblings: siblings.sync(other.siblings),
-    };
+    this.copy = { latest: writes.toSorted(byTimestamp).at(-1), siblings: siblings.sync(other.siblings) };
   }
 
   /** Persists the event, so that its stamp is durable before it is sent (clocks-C2). */

@@ -5,14 +5,7 @@ import type { Format, NodeId } from "@quorate/kernel";
 import type { Subject } from "@quorate/lab";
 
 import { type Planted, planted } from "../log/planted.ts";
-import {
-  byTimestamp,
-  type Copy,
-  type Event,
-  Server,
-  type ServerVocabulary,
-  stepText,
-} from "./server.ts";
+import { byTimestamp, type Copy, type Event, Server, type ServerVocabulary, stepText } from "./server.ts";
 import { ClocksWorkload, INVARIANTS, MARKS } from "./workload.ts";
 
 /** Planted bug: keeps its vector clock only in memory, so that a restart resets it. */
@@ -71,9 +64,7 @@ export const vectorClocks: Subject<ServerVocabulary, Server> = {
   name: "vector-clocks",
   version: 1,
   summary: "vector clocks, and the siblings of a key by dotted version vectors",
-  parameters: {
-    nodes: { summary: "number of servers", fallback: 3, min: 2, max: 5, swarm: [2, 3, 4] },
-  },
+  parameters: { nodes: { summary: "number of servers", fallback: 3, min: 2, max: 5, swarm: [2, 3, 4] } },
   invariants: () => INVARIANTS,
   marks: MARKS,
   bugs: BUGS.map(({ bug }) => bug),

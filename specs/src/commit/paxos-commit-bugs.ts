@@ -17,11 +17,7 @@ type Ctx = Context<CommitVocabulary>;
 type Message = CommitVocabulary["Message"];
 
 class AcceptsLowerBallots extends Acceptor {
-  override accept(
-    tx: TxId,
-    participants: readonly NodeId[],
-    accepted: Accepted,
-  ): Accepted | undefined {
+  override accept(tx: TxId, participants: readonly NodeId[], accepted: Accepted): Accepted | undefined {
     const instances = this.transactions.get(tx);
     if (instances !== undefined) instances.promised = accepted.ballot;
     return super.accept(tx, participants, accepted);

@@ -18,13 +18,7 @@ export const paxosCommit: Subject<SiteVocabulary, Site> = commitSubject<PaxosCom
       max: 4,
       swarm: [0, 1],
     },
-    fast: {
-      summary: "1: acceptors send directly to the participants",
-      fallback: 0,
-      min: 0,
-      max: 1,
-      swarm: [0, 1],
-    },
+    fast: { summary: "1: acceptors send directly to the participants", fallback: 0, min: 0, max: 1, swarm: [0, 1] },
   },
   bugs: paxosCommitBugs,
   configure: (settings, common, nodes) => {

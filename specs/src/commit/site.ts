@@ -159,10 +159,7 @@ export class Site implements Process<SiteVocabulary>, Embedding<SiteVocabulary, 
           this.asked.delete(id);
           return ctx.reply(id, response.reason);
         }
-        return invariant(
-          false,
-          `a request of this site is never rejected, but was: ${response.reason}`,
-        );
+        return invariant(false, `a request of this site is never rejected, but was: ${response.reason}`);
       case "noted":
         return;
       default:
@@ -198,9 +195,7 @@ const doneText = ({ tx, outcome }: Done): string => `${tx} ${outcome}`;
 export const siteFormat: Format<SiteVocabulary, Site> = {
   message: (message) => commitFormat.message(message),
   record: (record) =>
-    record.type === "commit"
-      ? commitFormat.record(record.record)
-      : `resource voted ${record.vote} on ${record.tx}`,
+    record.type === "commit" ? commitFormat.record(record.record) : `resource voted ${record.vote} on ${record.tx}`,
   request: (participants) => `commit at ${participants.join(" ")}`,
   response: doneText,
   output: doneText,

@@ -23,13 +23,7 @@ export const twoPhase: Subject<SiteVocabulary, Site> = commitSubject<Partial<Two
       max: 2,
       swarm: [0, 1, 2],
     },
-    cooperative: {
-      summary: "1: participants in doubt ask each other",
-      fallback: 0,
-      min: 0,
-      max: 1,
-      swarm: [0, 1],
-    },
+    cooperative: { summary: "1: participants in doubt ask each other", fallback: 0, min: 0, max: 1, swarm: [0, 1] },
   },
   bugs: twoPhaseBugs,
   configure: (settings, common) => ({

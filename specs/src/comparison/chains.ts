@@ -43,8 +43,6 @@ function chain<E extends Engine & ObservedChain>(
     arrives: ({ added }, first) => first?.type === "proposed" && added.includes(first.hash),
     isBroadcast: true,
     sizeOf: (message) =>
-      message.type === "transaction" || message.type === "gossip"
-        ? 0
-        : encode(messageCodec, message).length,
+      message.type === "transaction" || message.type === "gossip" ? 0 : encode(messageCodec, message).length,
   });
 }

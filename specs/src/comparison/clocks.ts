@@ -24,14 +24,10 @@ export interface Clock {
 const WALL_MS = 1_700_000_000_000;
 
 export const CLOCKS: readonly Clock[] = [
-  {
-    name: "Lamport clock",
-    stampBytes: (nodes) => encode(lamportCodec, new LamportClock(`n${nodes}`).tick()).length,
-  },
+  { name: "Lamport clock", stampBytes: (nodes) => encode(lamportCodec, new LamportClock(`n${nodes}`).tick()).length },
   {
     name: "Hybrid logical clock",
-    stampBytes: (nodes) =>
-      encode(hybridCodec, new HybridClock(`n${nodes}`).tick(WALL_MS, noDisk)).length,
+    stampBytes: (nodes) => encode(hybridCodec, new HybridClock(`n${nodes}`).tick(WALL_MS, noDisk)).length,
   },
   {
     name: "Vector clock",
@@ -42,8 +38,7 @@ export const CLOCKS: readonly Clock[] = [
   },
   {
     name: "Interval tree clock",
-    stampBytes: (nodes) =>
-      encode(intervalCodec, afterEvents(IntervalStamp.seed, 0, nodes).peek()).length,
+    stampBytes: (nodes) => encode(intervalCodec, afterEvents(IntervalStamp.seed, 0, nodes).peek()).length,
   },
 ];
 

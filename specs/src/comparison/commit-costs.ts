@@ -116,10 +116,7 @@ export function costsOf({ create, votes, others = [] }: Case): Costs {
     onOutput(node, { type, tx }) {
       if (type === "settle") last = simulation.now;
       const vote = votes[participants.indexOf(node)]!;
-      const answer =
-        type === "prepare"
-          ? ({ type: "vote", tx, vote } as const)
-          : ({ type: "applied", tx } as const);
+      const answer = type === "prepare" ? ({ type: "vote", tx, vote } as const) : ({ type: "applied", tx } as const);
       simulation.request(node, answer);
     },
   });

@@ -2,13 +2,7 @@
  * Builds a table of the variants of atomic commitment, with their measured costs next to those that their papers state.
  */
 
-import {
-  type Presumption,
-  PaxosCommit,
-  ThreePhaseCommit,
-  TwoPhaseCommit,
-  type Vote,
-} from "@quorate/commit";
+import { type Presumption, PaxosCommit, ThreePhaseCommit, TwoPhaseCommit, type Vote } from "@quorate/commit";
 
 import { markdownTable } from "../markdown.ts";
 import { type Case, costsOf } from "./commit-costs.ts";

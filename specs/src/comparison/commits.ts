@@ -20,11 +20,7 @@ import { type Measured, measured } from "./measured.ts";
 const ACCEPTORS = 3;
 
 export const COMMITS: readonly Measured[] = [
-  commit(
-    "Two-phase commit",
-    "blocks while the coordinator is down (Gray 1978)",
-    () => new TwoPhaseCommit(),
-  ),
+  commit("Two-phase commit", "blocks while the coordinator is down (Gray 1978)", () => new TwoPhaseCommit()),
   commit(
     "Three-phase commit",
     "a crash of the coordinator, without partitions (Skeen 1981)",
@@ -37,11 +33,7 @@ export const COMMITS: readonly Measured[] = [
   ),
 ];
 
-function commit(
-  name: string,
-  published: string,
-  make: (nodes: readonly NodeId[]) => CommitNode,
-): Measured {
+function commit(name: string, published: string, make: (nodes: readonly NodeId[]) => CommitNode): Measured {
   return measured<SiteVocabulary, Site>(
     {
       name,
@@ -56,8 +48,6 @@ function commit(
       isBlocked: ({ part }) => part.inDoubt.size > 0,
       sizeOf: (message: CommitVocabulary["Message"]) => encode(messageCodec, message).length,
     },
-    {
-      "read-only transaction": { open: (members) => () => new Site(make(members), ["readOnly"]) },
-    },
+    { "read-only transaction": { open: (members) => () => new Site(make(members), ["readOnly"]) } },
   );
 }

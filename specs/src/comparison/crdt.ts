@@ -2,14 +2,7 @@
  * CRDTs in the protocol comparison. In the measured operation, a replica accepts an edit and sends it to the others.
  */
 
-import {
-  counter,
-  DeltaSync,
-  type Editor,
-  type HandleOf,
-  syncMessageCodec,
-  type SyncVocabulary,
-} from "@quorate/crdt";
+import { counter, DeltaSync, type Editor, type HandleOf, syncMessageCodec, type SyncVocabulary } from "@quorate/crdt";
 import { encode } from "@quorate/kernel";
 
 import { type Measured, measured } from "./measured.ts";
@@ -17,14 +10,9 @@ import { type Measured, measured } from "./measured.ts";
 type Counter = HandleOf<typeof counter>;
 
 /** Applies a command, which is a number, by adding it to the counter. */
-const editor: Editor<Counter, number> = Object.freeze({
-  apply: (handle: Counter, by: number) => handle.increment(by),
-});
+const editor: Editor<Counter, number> = Object.freeze({ apply: (handle: Counter, by: number) => handle.increment(by) });
 
-export const CRDTS: Measured = measured<
-  SyncVocabulary<number, number>,
-  DeltaSync<number, Counter, number>
->({
+export const CRDTS: Measured = measured<SyncVocabulary<number, number>, DeltaSync<number, Counter, number>>({
   name: "CRDT",
   operation: "increment a counter",
   published: "crashes of all other replicas, and partitions (Shapiro et al. 2011)",

@@ -28,20 +28,8 @@ export interface Family {
 }
 
 export const FAMILIES: readonly Family[] = [
-  {
-    name: "consensus",
-    protocols: [...LOGS, LOCKS],
-    operation: "write",
-    sizes: [3, 5, 7, 9, 11],
-    spreads: false,
-  },
-  {
-    name: "commit",
-    protocols: COMMITS,
-    operation: "transaction",
-    sizes: [3, 5, 7, 9, 11],
-    spreads: false,
-  },
+  { name: "consensus", protocols: [...LOGS, LOCKS], operation: "write", sizes: [3, 5, 7, 9, 11], spreads: false },
+  { name: "commit", protocols: COMMITS, operation: "transaction", sizes: [3, 5, 7, 9, 11], spreads: false },
   {
     name: "gossip",
     protocols: [...GOSSIP, CRDTS],
@@ -49,20 +37,11 @@ export const FAMILIES: readonly Family[] = [
     sizes: [3, 5, 10, 30, 100, 1_000],
     spreads: true,
   },
-  {
-    name: "chains",
-    protocols: CHAINS,
-    operation: "block",
-    sizes: [4, 7, 10, 13, 16],
-    spreads: true,
-  },
+  { name: "chains", protocols: CHAINS, operation: "block", sizes: [4, 7, 10, 13, 16], spreads: true },
 ];
 
 export function familyText({ protocols, operation }: Family): string {
-  const row = (name: string, cell: (protocol: Measured) => string) => [
-    name,
-    ...protocols.map(cell),
-  ];
+  const row = (name: string, cell: (protocol: Measured) => string) => [name, ...protocols.map(cell)];
   return markdownTable(
     row(`a ${operation}, ${NODES} nodes`, ({ name }) => name),
     [
@@ -118,12 +97,7 @@ function linesOf(
     if (points.length === 0) continue;
     const same = lines.get(points.join());
     const names = [...(same?.names ?? []), protocol.name];
-    lines.set(points.join(), {
-      names,
-      name: prefix + names.join(", "),
-      points,
-      look: same?.look ?? i,
-    });
+    lines.set(points.join(), { names, name: prefix + names.join(", "), points, look: same?.look ?? i });
   }
   return [...lines.values()];
 }

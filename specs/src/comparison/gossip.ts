@@ -94,13 +94,7 @@ function costOfNews(nodes: number): Cost {
   simulation.request(first!, { type: "setMeta", meta: Uint8Array.of(1) });
   simulation.runFor(SPREAD_MS);
   const rounds = Math.ceil((lastMs - begun) / GOSSIP_MS);
-  return {
-    messages,
-    messageBytes: bytes / messages,
-    writes: 0,
-    delays: { messages: 0, writes: 0 },
-    rounds,
-  };
+  return { messages, messageBytes: bytes / messages, writes: 0, delays: { messages: 0, writes: 0 }, rounds };
 }
 
 /**

@@ -47,8 +47,7 @@ const STEP_MS = 100;
 
 export function followersText(sizes: readonly number[]): string {
   const nodes = Math.max(0, ...sizes.filter((size) => size <= NODES_MAX));
-  if (nodes < NODES_MIN)
-    return `Followers are measured among ${NODES_MIN} to ${NODES_MAX} nodes.\n`;
+  if (nodes < NODES_MIN) return `Followers are measured among ${NODES_MIN} to ${NODES_MAX} nodes.\n`;
   const row = (name: string, spread: Spread): string[] => {
     const { messages, copies, transactionMessages, delaysMs, included } = spread;
     const times = [0.5, 0.99, 1].map((share) => delaysMs[Math.ceil(share * delaysMs.length) - 1]!);
@@ -80,15 +79,8 @@ function withholding(nodes: number): number {
   return Math.floor(nodes / 5);
 }
 
-function spreadOf<E extends Engine>(
-  subject: Subject<LedgerVocabulary, Ledger<E>>,
-  nodes: number,
-): Spread {
-  const sizes = {
-    nodes: VALIDATORS,
-    followers: nodes - VALIDATORS,
-    withholding: withholding(nodes),
-  };
+function spreadOf<E extends Engine>(subject: Subject<LedgerVocabulary, Ledger<E>>, nodes: number): Spread {
+  const sizes = { nodes: VALIDATORS, followers: nodes - VALIDATORS, withholding: withholding(nodes) };
   const cluster = subject.open({ ...settingsOf(subject, {}), ...sizes }, undefined);
   const tally = new Tally();
   /** The block hashes of the first node's chain. */
@@ -103,8 +95,7 @@ function spreadOf<E extends Engine>(
       sent: (_from, _to, message) => tally.sent(message),
       output: (node, { added, removed }) => {
         tally.arrived(node, added, simulation.now);
-        if (node === cluster.nodes[0])
-          chain.splice(chain.length - removed.length, Infinity, ...added);
+        if (node === cluster.nodes[0]) chain.splice(chain.length - removed.length, Infinity, ...added);
       },
     },
   });
@@ -114,20 +105,13 @@ function spreadOf<E extends Engine>(
   }
   simulation.runFor(JOIN_MS / 2);
   // Set the clocks only now, because no node proposes a block until it knows the time.
-  for (const node of cluster.nodes)
-    simulation.request(node, { type: "clock", unixMs: EPOCH_S * 1000 });
-  const senders = cluster.nodes
-    .slice(VALIDATORS)
-    .filter((node) => !simulation.process(node)!.isFaulty);
+  for (const node of cluster.nodes) simulation.request(node, { type: "clock", unixMs: EPOCH_S * 1000 });
+  const senders = cluster.nodes.slice(VALIDATORS).filter((node) => !simulation.process(node)!.isFaulty);
   let included = 0;
   tally.isCounting = true;
   for (let i = 0; i < BLOCKS; i++) {
     const request = { type: "submit", transaction: `tx${i}` } as const;
-    simulation.request(
-      senders[Math.floor((i * senders.length) / BLOCKS)]!,
-      request,
-      () => included++,
-    );
+    simulation.request(senders[Math.floor((i * senders.length) / BLOCKS)]!, request, () => included++);
     while (chain.length <= i) simulation.runFor(STEP_MS);
   }
   simulation.runFor(REST_MS);
@@ -155,8 +139,7 @@ class Tally {
   sent(message: LedgerMessage): void {
     if (!this.isCounting) return;
     const { type } = message.type === "gossip" ? message.message : message;
-    if (type === "announce" || type === "want" || type === "transactions")
-      this.transactionMessages++;
+    if (type === "announce" || type === "want" || type === "transactions") this.transactionMessages++;
     else this.messages++;
     if (type === "block" || type === "proposal") this.copies++;
     if (message.type === "blocks") this.copies += message.blocks.length;

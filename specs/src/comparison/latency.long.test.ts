@@ -56,10 +56,7 @@ for (const [geography, nodes] of [
     for (const name of ["Raft", "Multi-Paxos"]) {
       const [beside, away, everywhere] = of(name);
       assert.equal(beside, commit, name);
-      assert.ok(
-        isInTime(away! - 2 * far) && isInTime(everywhere! - far),
-        `${name}: ${away}, ${everywhere}`,
-      );
+      assert.ok(isInTime(away! - 2 * far) && isInTime(everywhere! - far), `${name}: ${away}, ${everywhere}`);
     }
   });
 

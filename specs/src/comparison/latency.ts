@@ -44,9 +44,7 @@ export function latencyOf<V extends Vocabulary, P extends Process<V>>(
   const samples = Array.from({ length: SAMPLES });
   const [beside, away] = watch.places;
   const runs =
-    contender.begins === undefined
-      ? samples.map(() => watch.request(beside))
-      : samples.map(() => watch.nextProposal());
+    contender.begins === undefined ? samples.map(() => watch.request(beside)) : samples.map(() => watch.nextProposal());
   const distant = samples.map((_, i) => runs[i]!.awayMs ?? watch.request(away).responseMs);
   return {
     besideMs: median(runs.map((run) => run.responseMs)),
@@ -75,9 +73,7 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
    * The operation that is being timed. `note` is the diagnostic event that began it, and `arrivalMs` has the time that
    * it took to reach each node.
    */
-  private current:
-    | { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> }
-    | undefined;
+  private current: { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> } | undefined;
   private awaitsProposal = false;
 
   constructor(contender: Contender<V, P>, nodes: number, geography: Geography) {

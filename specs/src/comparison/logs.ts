@@ -46,8 +46,7 @@ function ordered(name: string, source: string, engine: EngineName, nodesMax: num
       published: `crashes of f of 2f+1 nodes (${source})`,
       nodesMax,
       open: open(false),
-      leader: (simulation, members) =>
-        members.find((member) => simulation.process(member)?.log.role === "leader"),
+      leader: (simulation, members) => members.find((member) => simulation.process(member)?.log.role === "leader"),
       request: () => ({ type: "execute", command: new Uint8Array(0), timeMs: 0, once: undefined }),
       succeeded: ({ type }) => type === "executed" || type === "readable",
       arrives: ({ type }) => type === "applied",

@@ -92,15 +92,9 @@ export function remembered<T>(measure: (nodes: number) => T): (nodes: number) =>
   };
 }
 
-function timed<V extends Vocabulary, P extends Process<V>>(
-  operation: string,
-  contender: Contender<V, P>,
-): Timed {
+function timed<V extends Vocabulary, P extends Process<V>>(operation: string, contender: Contender<V, P>): Timed {
   const usual = remembered((nodes) => latencyOf(contender, nodes, GEOGRAPHY));
-  return {
-    operation,
-    latency: (nodes, other) => (other ? latencyOf(contender, nodes, other) : usual(nodes)),
-  };
+  return { operation, latency: (nodes, other) => (other ? latencyOf(contender, nodes, other) : usual(nodes)) };
 }
 
 /** Measures the cost of one operation. It also returns the cluster, which is idle again. */

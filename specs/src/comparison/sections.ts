@@ -5,15 +5,7 @@ import { commitVariantsText } from "./commit-variants.ts";
 import { FAMILIES, familyPlots, familyText } from "./families.ts";
 import { followersText } from "./large-chains.ts";
 import type { Measured } from "./measured.ts";
-import {
-  bytesText,
-  clocksText,
-  costsText,
-  crashesText,
-  geographyText,
-  messagesText,
-  regionsText,
-} from "./tables.ts";
+import { bytesText, clocksText, costsText, crashesText, geographyText, messagesText, regionsText } from "./tables.ts";
 
 /** One section of the comparison. Its metrics are only measured when they are first needed. */
 export interface Section {

@@ -43,13 +43,7 @@ export function regionsText(protocols: readonly Measured[]): string {
     }
   }
   const rows = Array.from(names, ([cells, same]) => [same.join(", ")].concat(cells.split("|")));
-  const heading = [
-    "protocol",
-    "operation",
-    "nearby client",
-    "distant client",
-    "time to reach all nodes",
-  ];
+  const heading = ["protocol", "operation", "nearby client", "distant client", "time to reach all nodes"];
   return `${geographyText()}\n${markdownTable(heading, rows)}`;
 }
 
@@ -90,9 +84,7 @@ export function bytesText(protocols: readonly Measured[], sizes: readonly number
 }
 
 export function clocksText(sizes: readonly number[]): string {
-  const rows = CLOCKS.map(({ name, stampBytes }) =>
-    [name].concat(sizes.map(stampBytes).map(number)),
-  );
+  const rows = CLOCKS.map(({ name, stampBytes }) => [name].concat(sizes.map(stampBytes).map(number)));
   const caption = "Length of a stamp in bytes, when all nodes have had events.";
   return `${caption}\n\n${markdownTable(["clock", ...headingOf(sizes)], rows)}`;
 }

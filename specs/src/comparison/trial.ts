@@ -73,12 +73,7 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
   private succeeded = 0;
 
   /** Starts the cluster, runs a few warm-up operations, and waits until the cluster is idle. */
-  constructor(
-    contender: Contender<V, P>,
-    nodes: number,
-    choices: LocalNetwork,
-    observer: Observer<V, P> = {},
-  ) {
+  constructor(contender: Contender<V, P>, nodes: number, choices: LocalNetwork, observer: Observer<V, P> = {}) {
     this.contender = contender;
     this.members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
     this.simulation = new Simulation<V, P>({

@@ -12,9 +12,7 @@ testPlantedBugs(crdtText);
 /** The text of each replica after these actions. */
 function textsAfter(...actions: readonly string[]): readonly string[] {
   const replicas: TextReplica[] = [];
-  const spectator: Spectator = {
-    started: (_node, replica) => replicas.push(replica as unknown as TextReplica),
-  };
+  const spectator: Spectator = { started: (_node, replica) => replicas.push(replica as unknown as TextReplica) };
   const run = decodeRun(`crdt-text@1,nodes=2,until=900,do=${actions.join("~")}`, crdtText);
   play(crdtText, run, { spectator });
   return replicas.map(({ text }) => text.toString());

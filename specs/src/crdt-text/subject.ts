@@ -47,9 +47,7 @@ export const crdtText: Subject<TextVocabulary, TextReplica> = {
   name: "crdt-text",
   version: 1,
   summary: "a shared text, with the updates and state vectors of Yjs",
-  parameters: {
-    nodes: { summary: "number of replicas", fallback: 3, min: 2, max: 5, swarm: [2, 3, 4] },
-  },
+  parameters: { nodes: { summary: "number of replicas", fallback: 3, min: 2, max: 5, swarm: [2, 3, 4] } },
   invariants: () => INVARIANTS,
   marks: MARKS,
   bugs: BUGS.map(({ bug }) => bug),

@@ -23,9 +23,7 @@ export interface ShopHandle {
 
 export const shop: Type<Shop, ShopHandle> = map({ cart: set.string, visits: counter });
 
-export type ShopCommand =
-  | { readonly type: "add" | "remove"; readonly item: string }
-  | { readonly type: "visit" };
+export type ShopCommand = { readonly type: "add" | "remove"; readonly item: string } | { readonly type: "visit" };
 
 export type ShopVocabulary = SyncVocabulary<ShopCommand, Shop>;
 export type ShopReplica = DeltaSync<Shop, ShopHandle, ShopCommand>;

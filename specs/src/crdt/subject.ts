@@ -92,12 +92,7 @@ export const crdt: Subject<ShopVocabulary, ShopReplica> = {
       nodes,
       // All but two replicas may be lost. A replica needs just one peer, from which it gets its initial state, and can
       // serve alone after that. Clocks only drive timeouts, so they may drift and jump.
-      tolerates: {
-        lost: Math.max(0, count - 2),
-        driftPermille: 100,
-        clockSteps: true,
-        wipe: false,
-      },
+      tolerates: { lost: Math.max(0, count - 2), driftPermille: 100, clockSteps: true, wipe: false },
       releases: 1,
       recoveryMs: 20_000,
       create: (self) => make({ self, nodes, gossipMs }),

@@ -4,27 +4,14 @@
  */
 
 import { VersionVector } from "@quorate/clocks";
-import {
-  BoundedMap,
-  type Broken,
-  type Invariant,
-  type NodeId,
-  type Position,
-  type Random,
-} from "@quorate/kernel";
+import { BoundedMap, type Broken, type Invariant, type NodeId, type Position, type Random } from "@quorate/kernel";
 import { type Mark, RunError, type RunView, type Settled, type Workload } from "@quorate/lab";
 
 import { type ShopCommand, type ShopReplica, shopText, type ShopVocabulary } from "./shop.ts";
 
-const SAME_VALUE: Invariant<unknown> = {
-  name: "crdt-P3",
-  sentence: "replicas with equal versions have equal values",
-};
+const SAME_VALUE: Invariant<unknown> = { name: "crdt-P3", sentence: "replicas with equal versions have equal values" };
 
-const DURABLE: Invariant<unknown> = {
-  name: "crdt-Y2",
-  sentence: "edits that a replica acknowledges are durable",
-};
+const DURABLE: Invariant<unknown> = { name: "crdt-Y2", sentence: "edits that a replica acknowledges are durable" };
 
 export const INVARIANTS: readonly Invariant<unknown>[] = [SAME_VALUE, DURABLE];
 
@@ -102,20 +89,13 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     if (type === "collected") this.run.mark(type);
   }
 
-  ask(
-    op: number,
-    random: Random,
-    node: NodeId,
-    words?: readonly string[],
-  ): ShopVocabulary["Request"] {
+  ask(op: number, random: Random, node: NodeId, words?: readonly string[]): ShopVocabulary["Request"] {
     this.asked.set(op, node);
     if (words !== undefined) return { type: "edit", command: commandOf(words), wallMs: 0 };
     const item = ITEMS[random.below(ITEMS.length)]!;
     const draw = random.below(3);
     const command =
-      draw === 0
-        ? ({ type: "visit" } as const)
-        : ({ type: draw === 1 ? "add" : "remove", item } as const);
+      draw === 0 ? ({ type: "visit" } as const) : ({ type: draw === 1 ? "add" : "remove", item } as const);
     return { type: "edit", command, wallMs: 0 };
   }
 

@@ -79,21 +79,16 @@ function withStates(config: SerfConfig, States: typeof MemberStates): Serf {
   return new Serf(config, new Swim(swim, new States(swim)));
 }
 
-const bug = (
-  name: string,
-  sentence: string,
-  breaks: readonly string[],
-  scenarios: readonly string[],
-): Bug => ({ name, sentence, breaks, scenarios });
+const bug = (name: string, sentence: string, breaks: readonly string[], scenarios: readonly string[]): Bug => ({
+  name,
+  sentence,
+  breaks,
+  scenarios,
+});
 
 export const gossipBugs: readonly Planted[] = [
   {
-    bug: bug(
-      "no-deaths",
-      "a suspect that does not refute is declared dead (SWIM §4.2)",
-      ["liveness"],
-      ["swarm"],
-    ),
+    bug: bug("no-deaths", "a suspect that does not refute is declared dead (SWIM §4.2)", ["liveness"], ["swarm"]),
     make: (config) => withStates(config, NoSuspicionTimeouts),
   },
   {
@@ -124,12 +119,7 @@ export const gossipBugs: readonly Planted[] = [
     make: (config) => withStates(config, EarlierIncarnations),
   },
   {
-    bug: bug(
-      "events-repeat",
-      "an event is delivered once (Serf)",
-      ["gossip-I7"],
-      ["swarm", "partitions"],
-    ),
+    bug: bug("events-repeat", "an event is delivered once (Serf)", ["gossip-I7"], ["swarm", "partitions"]),
     make: (config) => new RepeatedEvents(config),
   },
 ];

@@ -37,13 +37,7 @@ export const gossip: Subject<SerfVocabulary, Serf> = {
       max: 3_600_000,
       swarm: [1000, 30_000],
     },
-    indirectChecks: {
-      summary: "members that send indirect pings",
-      fallback: 3,
-      min: 0,
-      max: 10,
-      swarm: [0, 3],
-    },
+    indirectChecks: { summary: "members that send indirect pings", fallback: 3, min: 0, max: 10, swarm: [0, 3] },
     joined: {
       summary: "1: all nodes are members from the start; 0: they have to find each other",
       fallback: 0,

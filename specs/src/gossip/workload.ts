@@ -3,13 +3,7 @@
  * member lists.
  */
 
-import {
-  gossipInvariants,
-  type Serf,
-  type SerfNote,
-  type SerfOutput,
-  type SerfVocabulary,
-} from "@quorate/gossip";
+import { gossipInvariants, type Serf, type SerfNote, type SerfOutput, type SerfVocabulary } from "@quorate/gossip";
 import { BoundedMap, type Broken, type Invariant, type NodeId, type Random } from "@quorate/kernel";
 import type { Mark, Settled, Workload, RunView } from "@quorate/lab";
 

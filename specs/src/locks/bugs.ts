@@ -184,13 +184,9 @@ export const cellBugs: readonly Planted<void, Partial<CellClasses>>[] = [
     MASTERS,
     { Cell: AnyMaster },
   ),
-  bug(
-    "deletes-locked-files",
-    "a file is not deleted while its lock is held (locks-M7)",
-    ["locks-L1"],
-    ["calm"],
-    { Cell: DeletesLockedFiles },
-  ),
+  bug("deletes-locked-files", "a file is not deleted while its lock is held (locks-M7)", ["locks-L1"], ["calm"], {
+    Cell: DeletesLockedFiles,
+  }),
   bug(
     "counts-from-answer",
     "a client counts its lease from when it sent the KeepAlive (locks-K1)",

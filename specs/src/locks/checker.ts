@@ -23,12 +23,7 @@ interface CellState {
 
 export class Checker {
   private readonly isBounded: boolean;
-  private cell: CellState = {
-    revision: 0,
-    sessions: new Set(),
-    files: new Map(),
-    holder: undefined,
-  };
+  private cell: CellState = { revision: 0, sessions: new Set(), files: new Map(), holder: undefined };
   /** The session that held the lock in each lock generation. */
   private readonly generations: Map<number, string> = new Map();
 
@@ -50,10 +45,7 @@ export class Checker {
       const other = this.generations.get(lock) ?? name;
       this.generations.set(lock, other);
       if (other !== name) {
-        return {
-          invariant: "locks-L2",
-          text: `${node} holds the lock as ${lock}, as ${other} did`,
-        };
+        return { invariant: "locks-L2", text: `${node} holds the lock as ${lock}, as ${other} did` };
       }
     }
     if (!this.isBounded) return undefined;

@@ -111,8 +111,7 @@ export class ClientNode implements Process<CellVocabulary> {
   // The session.
 
   private keepAlive(ctx: Ctx): void {
-    const call =
-      this.session?.keepAlive(ctx.now) ?? ({ type: "begin", session: this.newName() } as const);
+    const call = this.session?.keepAlive(ctx.now) ?? ({ type: "begin", session: this.newName() } as const);
     this.sessionCall = this.send(ctx, call);
     const { holdMs } = this.config.settings;
     ctx.setTimer("session", call.type === "begin" ? RETRY_MS : holdMs + RETRY_MS);
@@ -223,10 +222,7 @@ export class ClientNode implements Process<CellVocabulary> {
       return this.finish(ctx, "refused");
     }
     const { call } = taskCall;
-    this.taskCall = this.send(
-      ctx,
-      call.type === "open" ? { ...call, retries: ++this.retries } : call,
-    );
+    this.taskCall = this.send(ctx, call.type === "open" ? { ...call, retries: ++this.retries } : call);
     ctx.setTimer("call", RETRY_MS);
   }
 

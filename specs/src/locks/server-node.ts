@@ -28,8 +28,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
   /** Time of the last step. */
   now = 0;
   /** The clients' calls that have not been answered yet. */
-  private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> =
-    new Map();
+  private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> = new Map();
   private lastCall = 0;
   /** Ids of the pending requests to the replica that are reads. */
   private readonly reads: Set<RequestId> = new Set();

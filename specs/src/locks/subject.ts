@@ -4,12 +4,7 @@
  */
 
 import { Replica, REPLICA_DEFAULTS, replicaFormat, type StateMachine } from "@quorate/consensus";
-import {
-  MultiPaxos,
-  multiPaxosDefaults,
-  type MultiPaxosVocabulary,
-  paxosFormat,
-} from "@quorate/consensus/paxos";
+import { MultiPaxos, multiPaxosDefaults, type MultiPaxosVocabulary, paxosFormat } from "@quorate/consensus/paxos";
 import { type Format, plainText } from "@quorate/kernel";
 import type { Cluster, Parameters, Settings, Subject } from "@quorate/lab";
 import type { Cell, CellResult, SessionSettings } from "@quorate/locks";
@@ -40,12 +35,7 @@ const parameters: Parameters = {
   },
 };
 
-const SESSIONS: SessionSettings = {
-  leaseMs: 2000,
-  holdMs: 1000,
-  clockDriftPermille: 100,
-  graceMs: 3000,
-};
+const SESSIONS: SessionSettings = { leaseMs: 2000, holdMs: 1000, clockDriftPermille: 100, graceMs: 3000 };
 const BEYOND_PERMILLE = 900;
 
 export const chubby: Subject<CellVocabulary, CellNode> = {
@@ -82,8 +72,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<CellVocabula
     recoveryMs: 60_000,
     create: (node) => {
       if (clients.includes(node)) return new Client({ servers, settings: SESSIONS, Session });
-      if (node === FILE_SERVER)
-        return bug === IGNORES_SEQUENCERS.name ? new Unfenced() : new FileServer();
+      if (node === FILE_SERVER) return bug === IGNORES_SEQUENCERS.name ? new Unfenced() : new FileServer();
       const replica = new Replica(new MultiPaxos(paxos), new Cell(), REPLICA_DEFAULTS);
       return new ServerNode(replica, new CellServer(SESSIONS));
     },

@@ -14,9 +14,7 @@ export interface Operation {
   readonly path: string;
 }
 
-export type ClientNote = {
-  readonly type: "cached" | "stale" | "failover" | "jeopardy" | "safe" | "expired" | "held";
-};
+export type ClientNote = { readonly type: "cached" | "stale" | "failover" | "jeopardy" | "safe" | "expired" | "held" };
 
 /** Reports that the file server has received a write whose sequencer (fencing token) has this lock generation. */
 export interface WriteNote {

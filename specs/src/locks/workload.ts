@@ -14,10 +14,7 @@ export type CellNode = ServerNode | ClientNode | FileServer;
 export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "locks-S1", sentence: "a session exists as long as its client has a valid lease" },
   { name: "locks-C1", sentence: "a file in a cache under a valid lease is up to date" },
-  {
-    name: "locks-L1",
-    sentence: "a client with a valid lease holds the locks that it believes to hold",
-  },
+  { name: "locks-L1", sentence: "a client with a valid lease holds the locks that it believes to hold" },
   { name: "locks-L2", sentence: "no two clients hold a lock under the same lock generation" },
   { name: "locks-F1", sentence: "no write of a former holder follows one of a later holder" },
 ];
@@ -53,11 +50,7 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
   private written = 0;
 
   /** @param isBounded - Whether clocks drift only as much as leases allow for. */
-  constructor(
-    world: RunView<CellVocabulary, CellNode>,
-    nodes: readonly NodeId[],
-    isBounded: boolean,
-  ) {
+  constructor(world: RunView<CellVocabulary, CellNode>, nodes: readonly NodeId[], isBounded: boolean) {
     this.world = world;
     this.nodes = nodes;
     this.checker = new Checker(isBounded);

@@ -6,10 +6,7 @@ import type { Mark } from "@quorate/lab";
 /** Guarantees of every log to its clients, numbered as in protocols/consensus/PROTOCOL.md. */
 export const CLIENT_INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "log-L2", sentence: "a proposal that was answered as committed is at that index" },
-  {
-    name: "log-L3",
-    sentence: "a read sees every entry that was answered before the read was requested",
-  },
+  { name: "log-L3", sentence: "a read sees every entry that was answered before the read was requested" },
   { name: "log-L4", sentence: "a proposal that was definitely rejected is never committed" },
 ];
 

@@ -46,17 +46,11 @@ export class Operations {
   /** The numbers of the writes that were definitely rejected. None of them may ever be committed. */
   private readonly refused: BoundedMap<number, true> = new BoundedMap(REFUSED);
   /** Committed values by key. Kept only if a history is recorded, since it grows without limit. */
-  private readonly versions: Map<string, { readonly index: number; readonly value: string }[]> =
-    new Map();
+  private readonly versions: Map<string, { readonly index: number; readonly value: string }[]> = new Map();
   private readonly recorder: Recorder | undefined;
   private floor = 0;
 
-  constructor(
-    simulation: OperationsView,
-    nodes: readonly NodeId[],
-    leases: boolean,
-    successors?: readonly NodeId[],
-  ) {
+  constructor(simulation: OperationsView, nodes: readonly NodeId[], leases: boolean, successors?: readonly NodeId[]) {
     this.successors = successors;
     this.simulation = simulation;
     this.nodes = nodes;
@@ -93,13 +87,7 @@ export class Operations {
     return { type: "propose", data };
   }
 
-  private begin(
-    op: number,
-    kind: Kind,
-    node: NodeId,
-    key: number,
-    data: Uint8Array | undefined,
-  ): void {
+  private begin(op: number, kind: Kind, node: NodeId, key: number, data: Uint8Array | undefined): void {
     const token = this.invoke(op, kind, key);
     this.pending.set(op, { kind, node, key, data, floor: this.floor, token });
   }

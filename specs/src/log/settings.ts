@@ -13,18 +13,8 @@ export const NODES: Parameter = {
 };
 
 export const LEADER_PARAMETERS: Parameters = {
-  electionMs: {
-    summary: "minimum election timeout; the maximum is twice as long",
-    fallback: 500,
-    min: 3,
-    max: 60_000,
-  },
-  heartbeatMs: {
-    summary: "interval between heartbeats of an idle leader",
-    fallback: 100,
-    min: 1,
-    max: 20_000,
-  },
+  electionMs: { summary: "minimum election timeout; the maximum is twice as long", fallback: 500, min: 3, max: 60_000 },
+  heartbeatMs: { summary: "interval between heartbeats of an idle leader", fallback: 100, min: 1, max: 20_000 },
   appendBytes: {
     summary: "maximum entry bytes in one message",
     fallback: 1 << 20,
@@ -46,20 +36,13 @@ export const LEADER_PARAMETERS: Parameters = {
     max: 1 << 30,
     swarm: [200, 1 << 26],
   },
-  leaseReads: {
-    summary: "1: a leader serves reads under a lease",
-    fallback: 1,
-    min: 0,
-    max: 1,
-    swarm: [0, 1],
-  },
+  leaseReads: { summary: "1: a leader serves reads under a lease", fallback: 1, min: 0, max: 1, swarm: [0, 1] },
 };
 
 /** The parameter for how many entries a log keeps when it is compacted. The default is more than most runs produce. */
 export const KEEP_ENTRIES: Parameters = {
   keepEntries: {
-    summary:
-      "number of committed entries that a log keeps; it is compacted when it has twice as many",
+    summary: "number of committed entries that a log keeps; it is compacted when it has twice as many",
     fallback: 4_096,
     min: 1,
     max: 1 << 20,
@@ -73,9 +56,7 @@ export function nodesOf(settings: Settings): readonly NodeId[] {
   return Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
 }
 
-export function leaderSettings(
-  settings: Settings,
-): Omit<LeaderSettings, "initial" | "inflightBytes"> {
+export function leaderSettings(settings: Settings): Omit<LeaderSettings, "initial" | "inflightBytes"> {
   return {
     electionMs: settings["electionMs"]!,
     heartbeatMs: settings["heartbeatMs"]!,

@@ -3,33 +3,13 @@
  * Zab share.
  */
 
-import type {
-  Engine,
-  LeaderSettings,
-  LogVocabulary,
-  ObservedLog,
-  OrderedLog,
-} from "@quorate/consensus";
+import type { Engine, LeaderSettings, LogVocabulary, ObservedLog, OrderedLog } from "@quorate/consensus";
 import type { Format, Invariant, NodeId } from "@quorate/kernel";
-import {
-  type Mark,
-  type Parameters,
-  type Settings,
-  type Subject,
-  substitution,
-} from "@quorate/lab";
+import { type Mark, type Parameters, type Settings, type Subject, substitution } from "@quorate/lab";
 
 import { CLIENT_INVARIANTS, CLIENT_MARKS, DAMAGE_MARKS } from "./client-invariants.ts";
 import { acceptsOldCopies, type Planted, stopping } from "./planted.ts";
-import {
-  KEEP_ENTRIES,
-  LEADER_PARAMETERS,
-  leaderSettings,
-  NODES,
-  nodesOf,
-  recoveryMs,
-  tolerance,
-} from "./settings.ts";
+import { KEEP_ENTRIES, LEADER_PARAMETERS, leaderSettings, NODES, nodesOf, recoveryMs, tolerance } from "./settings.ts";
 import { LogWorkload } from "./workload.ts";
 
 /** The parts that differ between the logs. `C` is the configuration of the class `P`. */
@@ -54,17 +34,9 @@ export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
    * Builds the protocol's configuration. `common` has the settings that all logs share, and `settings` all of the run's
    * parameters.
    */
-  configure(
-    nodes: readonly NodeId[],
-    common: ReturnType<typeof leaderSettings>,
-    settings: Settings,
-  ): C;
+  configure(nodes: readonly NodeId[], common: ReturnType<typeof leaderSettings>, settings: Settings): C;
   /** The voters that replace the initial ones. Default: the initial ones stay. */
-  successors?(
-    this: void,
-    nodes: readonly NodeId[],
-    settings: Settings,
-  ): readonly NodeId[] | undefined;
+  successors?(this: void, nodes: readonly NodeId[], settings: Settings): readonly NodeId[] | undefined;
   /** Size of the largest quorum; default: a majority. */
   largestQuorum?(this: void, config: C): number | undefined;
   create(this: void, config: C): P;
@@ -72,11 +44,9 @@ export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
   markOf(this: void, note: W["Note"]): string | undefined;
 }
 
-export function logSubject<
-  W extends LogVocabulary,
-  P extends OrderedLog<W> & ObservedLog,
-  C extends LeaderSettings,
->(spec: LogSpec<W, P, C>): Subject<W, P> {
+export function logSubject<W extends LogVocabulary, P extends OrderedLog<W> & ObservedLog, C extends LeaderSettings>(
+  spec: LogSpec<W, P, C>,
+): Subject<W, P> {
   const oldCopies = acceptsOldCopies(...spec.oldCopyBreaks);
   const bugs = [...spec.bugs, ...stopping(spec.messageRules, (config: C) => spec.create(config))];
   return {
@@ -97,16 +67,10 @@ export function logSubject<
       const majority = (nodes.length >> 1) + 1;
       // While the voters are being replaced, a decision may need nodes of both the old and the new set, so no node may
       // be lost.
-      const quorum =
-        successors === undefined ? (spec.largestQuorum?.(config) ?? majority) : nodes.length;
+      const quorum = successors === undefined ? (spec.largestQuorum?.(config) ?? majority) : nodes.length;
       const create = bugs.find((each) => each.bug.name === bug)?.make ?? spec.create;
       const { markOf } = spec;
-      const options = {
-        leases: config.leaseReads,
-        keepEntries: settings["keepEntries"]!,
-        successors,
-        markOf,
-      };
+      const options = { leases: config.leaseReads, keepEntries: settings["keepEntries"]!, successors, markOf };
       return {
         nodes,
         tolerates: tolerance(nodes.length - quorum, config),

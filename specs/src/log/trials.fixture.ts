@@ -46,18 +46,8 @@ export function testLog(
 ): void {
   testInvariants(subject, 60);
   testRepair(name, subject);
-  testAction(
-    `${name} keeps its invariants when a disk is set back to an older copy`,
-    subject,
-    "restore",
-    "old-copies",
-  );
-  testAction(
-    `no node of ${name} stops because a member turns hostile`,
-    subject,
-    "subvert",
-    "hostile-member",
-  );
+  testAction(`${name} keeps its invariants when a disk is set back to an older copy`, subject, "restore", "old-copies");
+  testAction(`no node of ${name} stops because a member turns hostile`, subject, "subvert", "hostile-member");
   testSnapshots(name, subject);
   testPlantedBugs(subject, examSeeds);
   // The shrinking tests take seconds each, so skip them in a quick test run with few seeds. `quorate exam` also
@@ -86,12 +76,7 @@ function testRepair(name: string, subject: Subject): void {
 /**
  * Tests that a scenario really injects the fault that it was written for. Most of its seeds must perform that action.
  */
-function testAction(
-  title: string,
-  subject: Subject,
-  action: Action["type"],
-  scenario: string,
-): void {
+function testAction(title: string, subject: Subject, action: Action["type"], scenario: string): void {
   test(title, () => {
     let times = 0;
     const acted = ({ type }: Action): void => {

@@ -39,10 +39,7 @@ export interface LogWorkloadOptions<W extends LogVocabulary> {
   markOf(note: W["Note"]): string | undefined;
 }
 
-export class LogWorkload<
-  W extends LogVocabulary,
-  P extends OrderedLog<W> & ObservedLog,
-> implements Workload<W, P> {
+export class LogWorkload<W extends LogVocabulary, P extends OrderedLog<W> & ObservedLog> implements Workload<W, P> {
   private readonly simulation: RunView<W, P>;
   private readonly options: LogWorkloadOptions<W>;
   /** The entry that was committed first at each index. */

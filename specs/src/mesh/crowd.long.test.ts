@@ -27,10 +27,7 @@ test("1,000 members count exactly through crashes, a partition and pruning", () 
   crowd.runUntil("the crashes are detected", ({ members }) => members.size === SIZE - 10);
   for (const node of nodes.slice(10, 15)) crowd.start(node);
   count(10, 15);
-  crowd.runUntil(
-    "the new members have counted",
-    ({ replica }) => replica.store.count(VISITS) === 45,
-  );
+  crowd.runUntil("the new members have counted", ({ replica }) => replica.store.count(VISITS) === 45);
 
   simulation.partition(nodes.slice(20, 30));
   count(20, 40);

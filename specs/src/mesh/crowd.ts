@@ -2,13 +2,7 @@
 
 import { type NodeId, Writer } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
-import {
-  collectionOf,
-  meshMessageCodec,
-  MeshNode,
-  type MeshRequest,
-  type MeshVocabulary,
-} from "@quorate/mesh";
+import { collectionOf, meshMessageCodec, MeshNode, type MeshRequest, type MeshVocabulary } from "@quorate/mesh";
 
 const SET = collectionOf("set", "users");
 
@@ -20,10 +14,7 @@ export class MeshCrowd {
 
   /** Starts `size` members within 10 s. Each joins through one of three seed nodes. */
   constructor(size: number, pruneAfterMs: number = 86_400_000) {
-    const nodes = Array.from(
-      { length: size },
-      (_, i) => `10.0.${100 + (i >> 7)}.${100 + (i % 128)}:7946`,
-    );
+    const nodes = Array.from({ length: size }, (_, i) => `10.0.${100 + (i >> 7)}.${100 + (i % 128)}:7946`);
     const writer = new Writer();
     this.nodes = nodes;
     this.simulation = new Simulation<MeshVocabulary, MeshNode>({

@@ -5,10 +5,7 @@ import { BoundedMap, type Broken, type Invariant, type NodeId } from "@quorate/k
 import type { MeshOutput, Publication } from "@quorate/mesh";
 
 export const DELIVERY_INVARIANTS: readonly Invariant<unknown>[] = [
-  {
-    name: "mesh-I10",
-    sentence: "a member delivers each publisher's messages unchanged, in order and at most once",
-  },
+  { name: "mesh-I10", sentence: "a member delivers each publisher's messages unchanged, in order and at most once" },
   { name: "mesh-I11", sentence: "a member reports exactly the messages that it skips" },
 ];
 

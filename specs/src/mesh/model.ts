@@ -74,20 +74,17 @@ export class MeshModel {
     const { writes } = place;
     if (request.type === "increment") {
       const { amount, expiresMs = 0 } = request;
-      if (target === undefined)
-        writes.push({ dot, value: "", expiresMs, increments: [], replacedBy: [] });
+      if (target === undefined) writes.push({ dot, value: "", expiresMs, increments: [], replacedBy: [] });
       writes.find((each) => isSame(each.dot, target ?? dot))!.increments.push({ dot, amount });
       return;
     }
     const isShared = typeOf(collection) !== "presence" || request.type === "delete";
     for (const old of live(place, this.historyOf(replica))) {
-      if (!isSame(old.dot, dot) && (isShared || old.dot.actor === dot.actor))
-        old.replacedBy.push(dot);
+      if (!isSame(old.dot, dot) && (isShared || old.dot.actor === dot.actor)) old.replacedBy.push(dot);
     }
     const { value, expiresMs = 0 } = request.type === "write" ? request : { value: undefined };
     const merged = writes.find((each) => isSame(each.dot, dot));
-    if (merged === undefined)
-      writes.push({ dot, value, expiresMs, increments: [], replacedBy: [] });
+    if (merged === undefined) writes.push({ dot, value, expiresMs, increments: [], replacedBy: [] });
     else Object.assign(merged, { value, expiresMs });
   }
 
@@ -120,23 +117,14 @@ export class MeshModel {
   }
 }
 
-function expectedAt(
-  place: KeyHistory,
-  history: History,
-  generation: Generation,
-  nowMs: number,
-): string {
+function expectedAt(place: KeyHistory, history: History, generation: Generation, nowMs: number): string {
   const type = typeOf(place.collection);
   const writes = live(place, history).filter((write) => !hasExpired(write, nowMs));
   if (type === "counter") {
-    const increments = writes
-      .flatMap((write) => write.increments)
-      .filter(({ dot }) => has(history, dot));
+    const increments = writes.flatMap((write) => write.increments).filter(({ dot }) => has(history, dot));
     return `${increments.reduce((sum, { amount }) => sum + amount, 0)}`;
   }
-  return listText(
-    writes.filter(({ dot }) => type !== "presence" || !isPruned(generation, dot.actor)),
-  );
+  return listText(writes.filter(({ dot }) => type !== "presence" || !isPruned(generation, dot.actor)));
 }
 
 function live({ writes }: KeyHistory, history: History): readonly Written[] {

@@ -28,10 +28,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
       "each value is the result of the replica's changes: none counts twice, nothing deleted returns, nothing expires early",
   },
   { name: "mesh-I2", sentence: "a member that discards a change reports that it was pruned" },
-  {
-    name: "mesh-I3",
-    sentence: "no change is discarded while no replica lags by a third of the pruning period",
-  },
+  { name: "mesh-I3", sentence: "no change is discarded while no replica lags by a third of the pruning period" },
   { name: "mesh-I4", sentence: "a write that n replicas have confirmed was on n disks" },
   { name: "mesh-I5", sentence: "a member recovers the changes that were on its disk" },
   ...DELIVERY_INVARIANTS,
@@ -96,26 +93,17 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
    * The pending requests that wait until a node's writes are replicated. Each entry has the node's last write before
    * the request, and the number of replicas that must confirm it.
    */
-  private readonly waits: Map<
-    number,
-    { node: NodeId; actor: Actor; counter: number; replicas: number }
-  > = new Map();
+  private readonly waits: Map<number, { node: NodeId; actor: Actor; counter: number; replicas: number }> = new Map();
   /**
    * The goal of convergence, which is set when the faults stop. Every replica must get all changes in `history`. It
    * must also prune the actors in `ended`, which are earlier starts of members that no longer run. And it must free
    * the entries that have expired by `wallMs`.
    */
-  private target:
-    | { readonly history: History; readonly ended: readonly Actor[]; readonly wallMs: number }
-    | undefined;
+  private target: { readonly history: History; readonly ended: readonly Actor[]; readonly wallMs: number } | undefined;
   /** Returns the time of day at a node, which it uses for the expiry times of its writes. */
   private readonly wallMs: (node: NodeId) => number;
 
-  constructor(
-    run: RunView<MeshVocabulary, MeshNode>,
-    pruneAfterMs: number,
-    wallMs: (node: NodeId) => number,
-  ) {
+  constructor(run: RunView<MeshVocabulary, MeshNode>, pruneAfterMs: number, wallMs: (node: NodeId) => number) {
     this.wallMs = wallMs;
     this.run = run;
     this.lagMs = pruneAfterMs / 3;
@@ -129,8 +117,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const actor = before && lacks(history, before.durable);
     // A change is missing. Report that only if no replica has lagged too far in this simulation, because the mesh is
     // allowed to discard changes after such a lag.
-    if (actor !== undefined && !this.hasLagged)
-      this.report("mesh-I5", `${node} lost changes of ${actor}`);
+    if (actor !== undefined && !this.hasLagged) this.report("mesh-I5", `${node} lost changes of ${actor}`);
     this.nodes.set(node, {
       history,
       digest: replica.digest,
@@ -156,9 +143,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
 
   durable(node: NodeId, upTo: Position): void {
     const observed = this.nodes.get(node)!;
-    const synced = observed.unsynced
-      .filter(({ position }) => position <= upTo)
-      .map(({ history }) => history);
+    const synced = observed.unsynced.filter(({ position }) => position <= upTo).map(({ history }) => history);
     observed.unsynced = observed.unsynced.slice(synced.length);
     observed.durable = synced.at(-1) ?? observed.durable;
     observed.stored = union([observed.stored, ...synced]);
@@ -166,8 +151,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
 
   noted(node: NodeId, note: MeshNote): void {
     if (note.type === "swim" || note.type === "tree") return;
-    if (note.type === "wrote")
-      return this.model.onWrite(this.run.process(node)!.replica, note.change, note.request);
+    if (note.type === "wrote") return this.model.onWrite(this.run.process(node)!.replica, note.change, note.request);
     if (note.type === "sweep") this.model.sweptMs = Math.max(this.model.sweptMs, note.wallMs);
     if (note.type === "prune") this.model.onPrune(note.generation);
     this.nodes.get(node)!.isCheckDue = true;
@@ -195,12 +179,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
       const isDue = observed.isCheckDue || ++observed.changes % CHECK_EVERY === 0;
       const difference = isDue ? this.model.difference(replica) : undefined;
       if (difference !== undefined) this.report("mesh-I1", `at ${node}, ${difference}`);
-      Object.assign(observed, {
-        history,
-        digest: replica.digest,
-        isCheckDue: false,
-        hasReportedPruning: false,
-      });
+      Object.assign(observed, { history, digest: replica.digest, isCheckDue: false, hasReportedPruning: false });
     }
     const { persisted: position, history } = observed;
     if (position !== undefined) observed.unsynced.push({ position, history });
@@ -213,12 +192,10 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const key = KEYS[random.below(KEYS.length)]!;
     const value = random.chance(2, 5) ? undefined : `${op}`;
     const kind = random.below(8);
-    const named = (type: DataType, name = ""): string =>
-      collectionOf(type, `${name}${op >> NAME_BITS}`);
+    const named = (type: DataType, name = ""): string => collectionOf(type, `${name}${op >> NAME_BITS}`);
     const nowMs = Math.floor(this.wallMs(node));
     const expiresMs = random.chance(1, 4) ? nowMs + 1 + random.below(TTL_MS) : 0;
-    if (kind < 2 && random.chance(1, 20))
-      return { type: "delete", collection: named("counter", "a"), key: "" };
+    if (kind < 2 && random.chance(1, 20)) return { type: "delete", collection: named("counter", "a"), key: "" };
     if (kind < 2) {
       // The counter "a" is deleted, "b" expires, and the others last.
       const amount = random.below(7) - 2;
@@ -231,10 +208,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
       };
     }
     if (kind < 5) return { type: "write", collection: named("set"), key, value, expiresMs };
-    if (kind < 6)
-      return { type: "write", collection: named("register", key), key: "", value, expiresMs };
-    if (kind < 7 && random.chance(1, 10))
-      return { type: "delete", collection: named("presence"), key };
+    if (kind < 6) return { type: "write", collection: named("register", key), key: "", value, expiresMs };
+    if (kind < 7 && random.chance(1, 10)) return { type: "delete", collection: named("presence"), key };
     if (kind < 7) return { type: "write", collection: named("presence"), key, value, expiresMs };
     const replicas = 1 + random.below(3);
     const process = this.run.process(node);
@@ -251,13 +226,10 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const wait = this.waits.get(op);
     this.waits.delete(op);
     if (type !== "done") return { type: "refused", elsewhere: undefined };
-    if (wait === undefined || this.run.process(wait.node)?.actor !== wait.actor)
-      return { type: "served" };
+    if (wait === undefined || this.run.process(wait.node)?.actor !== wait.actor) return { type: "served" };
     const { actor, counter, replicas } = wait;
     if (counter > 0 && replicas > 1) this.run.mark("replicated");
-    const disks = [...this.nodes.values()].filter(
-      ({ stored }) => (stored.get(actor) ?? 0) >= counter,
-    );
+    const disks = [...this.nodes.values()].filter(({ stored }) => (stored.get(actor) ?? 0) >= counter);
     if (counter === 0 || disks.length >= replicas) return { type: "served" };
     const text = `${replicas} replicas have confirmed ${actor}.${counter}, which ${disks.length} have stored`;
     return { type: "broken", broken: { invariant: "mesh-I4", text } };
@@ -282,15 +254,12 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
       if (members.size !== core.length || !actors.every((actor) => members.has(actor))) {
         return `${node} has other members`;
       }
-      if (replica.generation.id !== processes[0]!.replica.generation.id)
-        return "generations differ";
-      if (lacks(this.nodes.get(node)!.history, target) !== undefined)
-        return `${node} lacks changes`;
+      if (replica.generation.id !== processes[0]!.replica.generation.id) return "generations differ";
+      if (lacks(this.nodes.get(node)!.history, target) !== undefined) return `${node} lacks changes`;
       const actor = this.target.ended.find((ended) => replica.counterOf(ended) > 0);
       if (actor !== undefined) return `${node} has not pruned ${actor}`;
       const { wallMs } = this.target;
-      if (replica.store.entries().some((entry) => hasExpired(entry, wallMs)))
-        return `${node} keeps an expired entry`;
+      if (replica.store.entries().some((entry) => hasExpired(entry, wallMs))) return `${node} keeps an expired entry`;
     }
     return this.deliveries.missing(core, actors);
   }

@@ -29,10 +29,7 @@ export const RAFT_MODELS: readonly LogRow<Raft, RaftConfig>[] = [
     electionsOnly: 1,
     led: 0,
   }),
-  raft("replication", "entries that a leader committed survive the election of another", {
-    proposals: 1,
-    inFlight: 4,
-  }),
+  raft("replication", "entries that a leader committed survive the election of another", { proposals: 1, inFlight: 4 }),
   raft("restarts", "committed entries are durable before the client gets a reply", {
     elections: 0,
     proposals: 2,
@@ -40,21 +37,12 @@ export const RAFT_MODELS: readonly LogRow<Raft, RaftConfig>[] = [
     slowDisk: 1,
   }),
   raft("growing", GROWING.summary, GROWING.settings),
-  raft("replacing", REPLACING.summary, {
-    ...REPLACING.settings,
-    proposals: 0,
-    terms: 3,
-    inFlight: 0,
-  }),
+  raft("replacing", REPLACING.summary, { ...REPLACING.settings, proposals: 0, terms: 3, inFlight: 0 }),
   raft("exchanging", EXCHANGING.summary, EXCHANGING.settings),
 ];
 
 export const PAXOS_MODELS: readonly LogRow<MultiPaxos, MultiPaxosConfig>[] = [
-  paxos("rivals", "a slot keeps its chosen value under a new leader", {
-    candidates: 2,
-    proposals: 1,
-    inFlight: 4,
-  }),
+  paxos("rivals", "a slot keeps its chosen value under a new leader", { candidates: 2, proposals: 1, inFlight: 4 }),
   paxos("beginnings", "two nodes compete with ever higher ballots and crash, and still agree", {
     led: 0,
     nodes: 2,
@@ -74,25 +62,17 @@ export const PAXOS_MODELS: readonly LogRow<MultiPaxos, MultiPaxosConfig>[] = [
   }),
   paxos("growing", GROWING.summary, GROWING.settings),
   paxos("replacing", REPLACING.summary, REPLACING.settings),
-  paxos("exchanging", EXCHANGING.summary, {
-    ...EXCHANGING.settings,
+  paxos("exchanging", EXCHANGING.summary, { ...EXCHANGING.settings, elections: 1, proposals: 1 }),
+  paxos("joining", "a leader respects the promises of new voters that took no part in its election", {
+    voters: 1,
+    joins: 2,
+    askers: 1,
+    proposals: 2,
     elections: 1,
-    proposals: 1,
+    crashes: 1,
+    slowNodes: 1,
+    inFlight: 2,
   }),
-  paxos(
-    "joining",
-    "a leader respects the promises of new voters that took no part in its election",
-    {
-      voters: 1,
-      joins: 2,
-      askers: 1,
-      proposals: 2,
-      elections: 1,
-      crashes: 1,
-      slowNodes: 1,
-      inFlight: 2,
-    },
-  ),
 ];
 
 export const ZAB_MODELS: readonly LogRow<Zab, ZabConfig>[] = [
@@ -118,9 +98,7 @@ export const ZAB_MODELS: readonly LogRow<Zab, ZabConfig>[] = [
     proposals: 1,
     slowDisk: 1,
   }),
-  zab("replication", "entries that a leader committed survive the election of another", {
-    proposals: 1,
-  }),
+  zab("replication", "entries that a leader committed survive the election of another", { proposals: 1 }),
   zab("restarts", "committed entries are durable before the client gets a reply", {
     elections: 0,
     proposals: 2,
@@ -143,10 +121,7 @@ export const ZAB_MODELS: readonly LogRow<Zab, ZabConfig>[] = [
 
 /** Defines a model of Zab, with budgets for the timers that Zab's elections have. */
 function zab(model: string, summary: string, own: Settings): LogRow<Zab, ZabConfig> {
-  const row = logRows<ZabVocabulary, Zab, ZabConfig>("zab", zabModel, [
-    establishedLeader,
-    electedRival,
-  ]);
+  const row = logRows<ZabVocabulary, Zab, ZabConfig>("zab", zabModel, [establishedLeader, electedRival]);
   return row(model, summary, { finalize: 1, stand: 0, transfer: 0, ...own });
 }
 

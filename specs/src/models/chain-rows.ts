@@ -7,12 +7,7 @@ import type { CheckableModel } from "./checkable.ts";
 
 const USUAL: StakeParameters = { faultyPower: 1, acts: 0, rounds: 0, crashes: 0 };
 
-function row(
-  model: string,
-  summary: string,
-  own: Partial<StakeParameters>,
-  breaks?: string,
-): CheckableModel {
+function row(model: string, summary: string, own: Partial<StakeParameters>, breaks?: string): CheckableModel {
   return {
     protocol: "proof-of-stake",
     model,
@@ -24,10 +19,7 @@ function row(
 }
 
 export const CHAIN_MODELS: readonly CheckableModel[] = [
-  row("faulty", "correct validators agree despite a faulty one with a fifth of the power", {
-    acts: 1,
-    crashes: 1,
-  }),
+  row("faulty", "correct validators agree despite a faulty one with a fifth of the power", { acts: 1, crashes: 1 }),
   row("rounds", "correct validators agree if a height needs two rounds", { rounds: 1 }),
   row(
     "third",

@@ -109,10 +109,7 @@ export function stakeModel(
 ): Model<LedgerVocabulary, Ledger<ProofOfStake>> {
   const { faultyPower, acts, rounds, crashes } = parameters;
   const timeouts = CORRECT.length * rounds;
-  const validators = [
-    { address: FAULTY, power: faultyPower },
-    ...CORRECT.map((address) => ({ address, power: 2 })),
-  ];
+  const validators = [{ address: FAULTY, power: faultyPower }, ...CORRECT.map((address) => ({ address, power: 2 }))];
   const nodes = validators.map(({ address }) => address);
   // Create the signers only once, because the checker would treat states with different function objects as different.
   const signers = new Map(nodes.map((node) => [node, fakeSigner(node)]));

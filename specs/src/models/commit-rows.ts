@@ -60,10 +60,7 @@ const twoPhase = rows(
   "two-phase",
   { presumption: 0, cooperative: 0 },
   ({ presumption = 0, cooperative }) =>
-    new TwoPhaseCommit({
-      presumption: PRESUMPTIONS[presumption] ?? "abort",
-      cooperative: cooperative === 1,
-    }),
+    new TwoPhaseCommit({ presumption: PRESUMPTIONS[presumption] ?? "abort", cooperative: cooperative === 1 }),
   true,
 );
 
@@ -81,8 +78,7 @@ const threePhase = rows(
 const paxosCommit = rows(
   "paxos-commit",
   { faults: 1, fast: 0 },
-  ({ faults, fast }) =>
-    new PaxosCommit({ acceptors: faults === 0 ? ["c"] : ["c", "p1", "p2"], fast: fast === 1 }),
+  ({ faults, fast }) => new PaxosCommit({ acceptors: faults === 0 ? ["c"] : ["c", "p1", "p2"], fast: fast === 1 }),
   false,
 );
 
@@ -90,30 +86,17 @@ const SYNCHRONOUS = { quorum: 0, synchronous: 1, slowDisk: 0 };
 const BOUNDED = { slowDisk: 0, sendsOnce: 1 };
 
 export const COMMIT_MODELS: readonly CheckableModel[] = [
-  twoPhase(
-    "crash",
-    "all participants commit or all abort, while one crashes and disks are slow",
-    {},
-  ),
-  twoPhase("presumed-commit", "the same with presumed commit", {
-    presumption: 1,
-  }),
+  twoPhase("crash", "all participants commit or all abort, while one crashes and disks are slow", {}),
+  twoPhase("presumed-commit", "the same with presumed commit", { presumption: 1 }),
   twoPhase("cooperative", "the same with cooperative termination", { cooperative: 1 }),
-  threePhase("crash", "without quorums, with crashes only", {
-    ...SYNCHRONOUS,
-    participants: 3,
-  }),
+  threePhase("crash", "without quorums, with crashes only", { ...SYNCHRONOUS, participants: 3 }),
   threePhase(
     "partition",
     "without quorums, with a partition",
     { ...SYNCHRONOUS, crashes: 0, partition: 1 },
     "commit-AC1",
   ),
-  threePhase("quorum", "with quorums, crashes and late messages", {
-    ...BOUNDED,
-    timeouts: 2,
-    inFlight: 3,
-  }),
+  threePhase("quorum", "with quorums, crashes and late messages", { ...BOUNDED, timeouts: 2, inFlight: 3 }),
   paxosCommit("takeover", "a participant leads a ballot, with late messages", {
     ...BOUNDED,
     crashes: 0,

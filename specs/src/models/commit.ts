@@ -92,8 +92,6 @@ export function commitModel(
     history: AGREEMENT,
     markOf: (note) => (note.type === "decided" ? note.outcome : note.type),
     marks: ["committed", "aborted", "acknowledged", "inDoubt"],
-    ...(isSymmetric && !partition
-      ? { symmetry: { nodes: ids, alike: ["participants", "asked"] } }
-      : {}),
+    ...(isSymmetric && !partition ? { symmetry: { nodes: ids, alike: ["participants", "asked"] } } : {}),
   };
 }

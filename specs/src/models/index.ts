@@ -9,10 +9,4 @@ export { type CheckableModel, type RunOptions, type Settings } from "./checkable
 export { type LogRow } from "./log-rows.ts";
 export { type GuidedSearch, RAFT_GUIDED, searchGuided } from "./raft-guided.ts";
 export { synodModel, type SynodParameters } from "./synod.ts";
-export {
-  findPlanted,
-  PLANTABLE,
-  plantedOf,
-  type PlantedVerdict,
-  undetectableBugs,
-} from "./planted.ts";
+export { findPlanted, PLANTABLE, plantedOf, type PlantedVerdict, undetectableBugs } from "./planted.ts";

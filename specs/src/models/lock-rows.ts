@@ -57,13 +57,7 @@ export const LOCK_MODELS: readonly LockRow[] = [
     ["cached", "stale"],
     [[read, read], [write]],
   ),
-  row(
-    "removal",
-    "a client has its lock while another one deletes the file",
-    {},
-    ["held"],
-    [[lock], [remove, lock]],
-  ),
+  row("removal", "a client has its lock while another one deletes the file", {}, ["held"], [[lock], [remove, lock]]),
   row(
     "handles",
     "a closed handle stays closed while an earlier copy of its open is in flight",

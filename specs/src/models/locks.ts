@@ -5,13 +5,7 @@
 
 import { type Context, copy, type NodeId, type Process } from "@quorate/kernel";
 import { type Action, type Ask, type History, type Model, Path } from "@quorate/lab/checker";
-import {
-  type Cell,
-  type CellServer,
-  type Effect,
-  type SessionSettings,
-  Step,
-} from "@quorate/locks";
+import { type Cell, type CellServer, type Effect, type SessionSettings, Step } from "@quorate/locks";
 
 import { type CellClasses, PRODUCTION } from "../locks/bugs.ts";
 import { ClientNode, isClientNote } from "../locks/client-node.ts";
@@ -73,8 +67,7 @@ class IdealServers implements Process<CellVocabulary> {
   private elections: number;
   /** Index of the server that was elected last. */
   private last = 0;
-  private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> =
-    new Map();
+  private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> = new Map();
   private lastCall = 0;
 
   constructor(classes: CellClasses, elections: number) {
@@ -228,23 +221,16 @@ export function lockModel(
   const clients = operations.map((_, i) => `c${i + 1}`);
   const asksFor = (all: Operations): Ask<CellVocabulary, LockNode>[] => {
     const when = (node: LockNode) => node instanceof ClientNode && node.isReady;
-    return all.flatMap((requests, i) =>
-      requests.map((request) => ({ node: clients[i]!, request, when })),
-    );
+    return all.flatMap((requests, i) => requests.map((request) => ({ node: clients[i]!, request, when })));
   };
   return {
     nodes: [SERVERS, ...clients],
-    create: (node) =>
-      node === SERVERS ? new IdealServers(classes, elections) : new NamedClient(config),
+    create: (node) => (node === SERVERS ? new IdealServers(classes, elections) : new NamedClient(config)),
     network: "bag",
     disk: "instant",
     tickMs: TICK_MS,
     asks: [...asksFor(before), ...asksFor(operations)],
-    budgets: {
-      ticks,
-      timeoutsOf: { session: renewals, call: retries },
-      ...(inFlight === 0 ? {} : { inFlight }),
-    },
+    budgets: { ticks, timeoutsOf: { session: renewals, call: retries }, ...(inFlight === 0 ? {} : { inFlight }) },
     history: HISTORY,
     marks,
     markOf: (note) => (isClientNote(note) ? note.type : undefined),
@@ -255,10 +241,7 @@ export function lockModel(
  * Returns the steps to perform before the search begins. In them a server becomes the master, and each client gets a
  * session and performs its `before` operations.
  */
-export function preparedBy(
-  model: LockModel,
-  { before }: LockParameters,
-): readonly Action<CellVocabulary>[] {
+export function preparedBy(model: LockModel, { before }: LockParameters): readonly Action<CellVocabulary>[] {
   const path = new Path(model);
   path.startAll();
   const isReady = (node: NodeId): boolean => {

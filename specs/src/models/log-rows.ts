@@ -36,24 +36,12 @@ const USUAL: Settings = {
 const OWN_TIMERS = ["finalize", "stand", "transfer"] as const;
 
 /** Steps that lead to the state at which a search begins. */
-export type Opening<L extends LogVocabulary, P extends OrderedLog<L>> = (
-  model: LogModel<L, P>,
-) => readonly Action<L>[];
+export type Opening<L extends LogVocabulary, P extends OrderedLog<L>> = (model: LogModel<L, P>) => readonly Action<L>[];
 
 /** A membership change in which a group of one voter grows to two. */
 export const GROWING = {
-  summary:
-    "a second voter joins while entries of the first are uncommitted, and one of them crashes",
-  settings: {
-    nodes: 2,
-    voters: 1,
-    joins: 1,
-    askers: 1,
-    proposals: 1,
-    crashes: 1,
-    slowDisk: 1,
-    inFlight: 3,
-  },
+  summary: "a second voter joins while entries of the first are uncommitted, and one of them crashes",
+  settings: { nodes: 2, voters: 1, joins: 1, askers: 1, proposals: 1, crashes: 1, slowDisk: 1, inFlight: 3 },
 } as const;
 
 /** A membership change in which the old and the new configuration have no member in common. */
@@ -75,13 +63,7 @@ export const REPLACING = {
 /** A membership change in which one of two voters is replaced. */
 export const EXCHANGING = {
   summary: "one of two voters is replaced, and each leader has all committed entries",
-  settings: {
-    voters: 2,
-    joins: 1,
-    leaves: 1,
-    crashes: 1,
-    inFlight: 4,
-  },
+  settings: { voters: 2, joins: 1, leaves: 1, crashes: 1, inFlight: 4 },
 } as const;
 
 /**
@@ -95,17 +77,12 @@ export function logRows<L extends LogVocabulary, P extends OrderedLog<L>, C>(
 ): (model: string, summary: string, own: Settings) => LogRow<P, C> {
   return (model, summary, own) => {
     const settings = { ...USUAL, ...own };
-    const search = (
-      values: Settings,
-      options: RunOptions,
-      make?: (config: C) => P,
-    ): Verdict<Vocabulary> => {
+    const search = (values: Settings, options: RunOptions, make?: (config: C) => P): Verdict<Vocabulary> => {
       const made = modelOf(parametersOf(values), make);
       const { led = 0 } = values;
       if (led === 0) return check(made, options);
       const opening = openings[led - 1];
-      if (opening === undefined)
-        throw new RangeError(`led is ${led}, but the largest value is ${openings.length}`);
+      if (opening === undefined) throw new RangeError(`led is ${led}, but the largest value is ${openings.length}`);
       return check(made, { ...options, from: opening(made) });
     };
     return {
@@ -132,10 +109,7 @@ function parametersOf(values: Settings): LogParameters {
     heartbeats: value("heartbeats"),
     quorumChecks: value("quorumChecks"),
     timers: Object.fromEntries(
-      OWN_TIMERS.filter((timer) => values[timer] !== undefined).map((timer) => [
-        timer,
-        value(timer),
-      ]),
+      OWN_TIMERS.filter((timer) => values[timer] !== undefined).map((timer) => [timer, value(timer)]),
     ),
     proposals: value("proposals"),
     joins: value("joins"),

@@ -4,13 +4,7 @@
  * the engine's invariants.
  */
 
-import type {
-  InitialMembers,
-  LogRequest,
-  LogVocabulary,
-  MembershipChange,
-  OrderedLog,
-} from "@quorate/consensus";
+import type { InitialMembers, LogRequest, LogVocabulary, MembershipChange, OrderedLog } from "@quorate/consensus";
 import { type Format, type Invariant, type NodeId, utf8 } from "@quorate/kernel";
 import { type Action, type Ask, type Model, Path, type View } from "@quorate/lab/checker";
 
@@ -83,11 +77,7 @@ export type LogModel<L extends LogVocabulary, P extends OrderedLog<L>> = Model<L
  * Builds the model of a replicated log.
  * @param make - Creates a node's process. Pass it to check a variant with a planted bug.
  */
-export function logModel<
-  L extends LogVocabulary & { Message: { readonly type: string } },
-  P extends OrderedLog<L>,
-  C,
->(
+export function logModel<L extends LogVocabulary & { Message: { readonly type: string } }, P extends OrderedLog<L>, C>(
   engine: LogEngine<L, P, C>,
   parameters: LogParameters,
   make: (settings: C) => P = (settings) => engine.make(settings),
@@ -102,23 +92,14 @@ export function logModel<
     create: () => make(settings),
     network: "merging",
     format: engine.format,
-    ...(parameters.electionsOnly
-      ? { loses: ({ message }) => engine.leaders.includes(message.type) }
-      : {}),
+    ...(parameters.electionsOnly ? { loses: ({ message }) => engine.leaders.includes(message.type) } : {}),
     disk: (node) => (isSlow(parameters.slowDisk, node) ? "asynchronous" : "instant"),
-    asks: (parameters.proposers ?? nodes).flatMap((node) =>
-      asksOf<L, P>(node, changes, parameters),
-    ),
+    asks: (parameters.proposers ?? nodes).flatMap((node) => asksOf<L, P>(node, changes, parameters)),
     budgets: {
       crashes,
       ...(duplicates === 0 ? {} : { duplicates }),
       ...(parameters.inFlight === 0 ? {} : { inFlight: parameters.inFlight }),
-      timeoutsOf: {
-        election: elections,
-        heartbeat: heartbeats,
-        quorum: quorumChecks,
-        ...parameters.timers,
-      },
+      timeoutsOf: { election: elections, heartbeat: heartbeats, quorum: quorumChecks, ...parameters.timers },
     },
     beyond: (log) => (reached.of(log) > terms ? `${reached.name} at most ${terms}` : undefined),
     invariants: engine.invariants(),
@@ -179,17 +160,14 @@ function asksOf<L extends LogVocabulary, P extends OrderedLog<L>>(
 type LogView = Pick<View<never, OrderedLog<LogVocabulary>, unknown>, "nodes">;
 
 /** Returns conditions that some state of the search must satisfy. If none does, the model checks less than intended. */
-function sometimesOf(
-  changes: readonly MembershipChange[],
-): Record<string, (view: LogView) => boolean> {
+function sometimesOf(changes: readonly MembershipChange[]): Record<string, (view: LogView) => boolean> {
   const reached = (holds: (log: OrderedLog<LogVocabulary>) => boolean) => (view: LogView) =>
     view.nodes.some(({ process }) => process !== undefined && holds(process));
   return {
     "an entry is committed": reached(({ commitIndex }) => commitIndex > 0),
     ...(changes.length > 0 && {
       "a change is committed": reached(
-        ({ configurationIndex, commitIndex }) =>
-          configurationIndex > 0 && configurationIndex <= commitIndex,
+        ({ configurationIndex, commitIndex }) => configurationIndex > 0 && configurationIndex <= commitIndex,
       ),
     }),
   };

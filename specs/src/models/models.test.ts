@@ -19,15 +19,9 @@ test("two-phase commit keeps its invariants in every run of two participants and
   );
   assert.deepEqual([coverage, violation, unreached], ["exhaustive", undefined, []]);
   const two = check(commitModel({ participants: 2, crashes: 0, transactions: 1 }, create));
-  const full = check(commitModel({ participants: 2, crashes: 0, transactions: 1 }, create), {
-    reduce: false,
-  });
+  const full = check(commitModel({ participants: 2, crashes: 0, transactions: 1 }, create), { reduce: false });
   assert.deepEqual([two.coverage, two.violation], ["exhaustive", undefined]);
-  assert.equal(
-    two.represented,
-    full.states,
-    "the orbits contain exactly the states of the full search",
-  );
+  assert.equal(two.represented, full.states, "the orbits contain exactly the states of the full search");
 });
 
 /** Planted bug: a participant that is in doubt decides the outcome on its own. */
@@ -42,10 +36,7 @@ class DecidesInDoubt extends TwoPhaseCommit {
 
 /** Planted bug: the coordinator does not persist its decisions. */
 class SkipsDecisionRecord extends TwoPhaseCommit {
-  protected override write(
-    ctx: Context<CommitVocabulary>,
-    record: CommitVocabulary["Record"],
-  ): void {
+  protected override write(ctx: Context<CommitVocabulary>, record: CommitVocabulary["Record"]): void {
     if (record.type !== "decided") super.write(ctx, record);
   }
 }
@@ -57,10 +48,7 @@ for (const [name, create] of [
   test(`${name} is found, with a run that can be replayed`, () => {
     const model = commitModel({ participants: 2, crashes: 1, transactions: 1 }, create);
     const { violation } = check(model);
-    assert.match(
-      violation?.invariant ?? "nothing",
-      /^commit-AC1: c\.1\.1 was (committed|aborted) at one node/,
-    );
+    assert.match(violation?.invariant ?? "nothing", /^commit-AC1: c\.1\.1 was (committed|aborted) at one node/);
     assert.equal(Path.along(model, violation!.trace).broken, violation!.invariant);
   });
 }
@@ -71,22 +59,13 @@ test("single-decree Paxos chooses one value in every run with two proposers", ()
   const { violation, unreached } = check(synodModel({ ...SMALL, attempts: 1 }));
   assert.equal(violation, undefined);
   assert.deepEqual(unreached, []);
-  const crash = check(
-    synodModel({ ...SMALL, proposers: 1, crashes: 1, slowDisk: true, inFlight: 0 }),
-  );
-  assert.deepEqual(
-    [crash.coverage, crash.violation, crash.unreached],
-    ["exhaustive", undefined, []],
-  );
+  const crash = check(synodModel({ ...SMALL, proposers: 1, crashes: 1, slowDisk: true, inFlight: 0 }));
+  assert.deepEqual([crash.coverage, crash.violation, crash.unreached], ["exhaustive", undefined, []]);
 });
 
 /** Planted bug: proposes its own value although another was accepted before (breaks P2c). */
 class IgnoresAcceptedValues extends Synod {
-  override onMessage(
-    ctx: Context<SynodVocabulary>,
-    from: NodeId,
-    message: SynodVocabulary["Message"],
-  ): void {
+  override onMessage(ctx: Context<SynodVocabulary>, from: NodeId, message: SynodVocabulary["Message"]): void {
     const deaf = message.type === "promise" ? { ...message, accepted: undefined } : message;
     super.onMessage(ctx, from, deaf);
   }
@@ -94,10 +73,7 @@ class IgnoresAcceptedValues extends Synod {
 
 test("a proposer that ignores accepted values is found", () => {
   const config = (acceptors: readonly NodeId[]): SynodConfig => ({ acceptors, retryMs: 100 });
-  const model = synodModel(
-    { ...SMALL, attempts: 1 },
-    (ids) => new IgnoresAcceptedValues(config(ids)),
-  );
+  const model = synodModel({ ...SMALL, attempts: 1 }, (ids) => new IgnoresAcceptedValues(config(ids)));
   const { violation } = check(model);
   assert.match(violation?.invariant ?? "nothing", /B3/);
   assert.equal(Path.along(model, violation!.trace).broken, violation!.invariant);
@@ -124,13 +100,7 @@ test("with symmetry reduction, the checker finds as many classes of Raft states 
 });
 
 test("committed entries survive a crash in every run with a slow disk", () => {
-  const model = raftModel({
-    ...RAFT,
-    elections: 0,
-    proposals: 1,
-    crashes: 1,
-    electionsOnly: false,
-  });
+  const model = raftModel({ ...RAFT, elections: 0, proposals: 1, crashes: 1, electionsOnly: false });
   const { coverage, violation } = check(model, { from: firstLeader(model) });
   assert.deepEqual([coverage, violation], ["exhaustive", undefined]);
 });

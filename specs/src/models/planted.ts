@@ -48,10 +48,7 @@ interface PlantableProtocol {
 }
 
 /** The properties that no model checks: liveness, and the invariants about clients' responses. */
-const UNCHECKED: ReadonlySet<string> = new Set([
-  "liveness",
-  ...CLIENT_INVARIANTS.map(({ name }) => name),
-]);
+const UNCHECKED: ReadonlySet<string> = new Set(["liveness", ...CLIENT_INVARIANTS.map(({ name }) => name)]);
 
 /** Every model is first searched up to this many states, since most bugs need few steps. */
 const SHALLOW = 40_000;
@@ -59,10 +56,7 @@ const SHALLOW = 40_000;
 const MAX_STATES = 2_000_000;
 
 const PROTOCOLS: ReadonlyMap<string, PlantableProtocol> = new Map([
-  [
-    "raft",
-    plantableProtocol(raftBugs, [...RAFT_GUIDED.map(guidedModel), ...RAFT_MODELS.map(targetModel)]),
-  ],
+  ["raft", plantableProtocol(raftBugs, [...RAFT_GUIDED.map(guidedModel), ...RAFT_MODELS.map(targetModel)])],
   ["paxos", plantableProtocol(paxosBugs, PAXOS_MODELS.map(targetModel))],
   ["zab", plantableProtocol(zabBugs, ZAB_MODELS.map(targetModel))],
   ["chubby", plantableProtocol(cellBugs, LOCK_MODELS.map(targetModel))],
@@ -92,11 +86,7 @@ function isChecked(claim: string): boolean {
  *
  * @throws RangeError if there is no such bug, or if no model can find it.
  */
-export function findPlanted(
-  protocol: string,
-  bug: string,
-  options: FindOptions = {},
-): PlantedVerdict {
+export function findPlanted(protocol: string, bug: string, options: FindOptions = {}): PlantedVerdict {
   const plantable = PROTOCOLS.get(protocol);
   if (plantable === undefined || !plantedOf(protocol).includes(bug)) {
     throw new RangeError(`no model of ${protocol} can find the bug ${bug}`);

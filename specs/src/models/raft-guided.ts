@@ -52,10 +52,8 @@ export const RAFT_GUIDED: readonly GuidedSearch[] = [
   {
     name: "figure-8",
     bug: "commits-earlier-terms",
-    begins:
-      "a leader of term 3 that holds an entry of term 1, where another server has one of term 2",
-    model: (create) =>
-      oneEntryAtATime({ ...NARROW, elections: 1, terms: 4, slowDisk: false }, create),
+    begins: "a leader of term 3 that holds an entry of term 1, where another server has one of term 2",
+    model: (create) => oneEntryAtATime({ ...NARROW, elections: 1, terms: 4, slowDisk: false }, create),
     from: figure8,
   },
   {

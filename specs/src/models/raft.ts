@@ -30,9 +30,6 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   isSymmetric: true,
 };
 
-export function raftModel(
-  parameters: LogParameters,
-  create?: CreateRaft,
-): LogModel<RaftVocabulary, Raft> {
+export function raftModel(parameters: LogParameters, create?: CreateRaft): LogModel<RaftVocabulary, Raft> {
   return logModel(RAFT, parameters, create);
 }

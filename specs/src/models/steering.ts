@@ -7,10 +7,7 @@ import type { Envelope, Path } from "@quorate/lab/checker";
 export type LogRun<L extends LogVocabulary, P extends OrderedLog<L>> = Path<L, P>;
 
 /** Makes a node propose the model's first command. */
-export function propose<L extends LogVocabulary, P extends OrderedLog<L>>(
-  path: LogRun<L, P>,
-  node: NodeId,
-): void {
+export function propose<L extends LogVocabulary, P extends OrderedLog<L>>(path: LogRun<L, P>, node: NodeId): void {
   path.perform({ type: "ask", node, ask: 0, request: { type: "propose", data: utf8("x") } });
 }
 

@@ -24,8 +24,7 @@ type Learnt = readonly string[];
  */
 export function synodModel(
   { acceptors, proposers, attempts, crashes, inFlight, slowDisk }: SynodParameters,
-  create: (acceptors: readonly string[]) => Synod = (ids) =>
-    new Synod({ acceptors: ids, retryMs: 100 }),
+  create: (acceptors: readonly string[]) => Synod = (ids) => new Synod({ acceptors: ids, retryMs: 100 }),
 ): Model<SynodVocabulary, Synod, Learnt> {
   const nodes = Object.freeze(Array.from({ length: acceptors }, (_, i) => `a${i + 1}`));
   return {
@@ -42,8 +41,7 @@ export function synodModel(
         const value = event.value.join(".");
         return learnt.includes(value) ? learnt : [...learnt, value];
       },
-      broken: (learnt) =>
-        learnt.length > 1 ? `synod-B3: both ${learnt.join(" and ")} are chosen` : undefined,
+      broken: (learnt) => (learnt.length > 1 ? `synod-B3: both ${learnt.join(" and ")} are chosen` : undefined),
     },
     markOf: (note) => note.type,
     marks: proposers > 1 ? ["proposing", "outbid", "adopted"] : ["proposing"],

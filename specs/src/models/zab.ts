@@ -1,13 +1,6 @@
 /** Models of Zab. Votes are ordered by the names of nodes, so nodes are not symmetric. */
 
-import {
-  Zab,
-  type ZabConfig,
-  zabDefaults,
-  zabFormat,
-  zabInvariants,
-  type ZabVocabulary,
-} from "@quorate/consensus/zab";
+import { Zab, type ZabConfig, zabDefaults, zabFormat, zabInvariants, type ZabVocabulary } from "@quorate/consensus/zab";
 import type { NodeId } from "@quorate/kernel";
 import { type Action, Path } from "@quorate/lab/checker";
 
@@ -61,9 +54,7 @@ export function electedRival(model: ZabModel): readonly Action<ZabVocabulary>[] 
   const leader = model.nodes.find((node) => path.process(node)?.role === "leader");
   const [friend, rival] = model.nodes.filter((node) => node !== leader);
   if (leader === undefined || friend === undefined || rival === undefined) {
-    throw new RangeError(
-      "the leader, its rival and the rival's voter must be three different nodes",
-    );
+    throw new RangeError("the leader, its rival and the rival's voter must be three different nodes");
   }
   if (model.asks?.some(({ request }) => request.type === "propose") !== true) {
     throw new RangeError("the rival must hold an entry, so the model must propose a command");

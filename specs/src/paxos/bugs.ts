@@ -3,12 +3,7 @@
  * that it breaks.
  */
 
-import {
-  MultiPaxos,
-  type MultiPaxosConfig,
-  type MultiPaxosVocabulary,
-  Promises,
-} from "@quorate/consensus/paxos";
+import { MultiPaxos, type MultiPaxosConfig, type MultiPaxosVocabulary, Promises } from "@quorate/consensus/paxos";
 import type { Context, NodeId } from "@quorate/kernel";
 import { ForwardingContext, EagerSends } from "@quorate/lab";
 
@@ -111,9 +106,7 @@ class ChosenOnly extends ForwardingContext<MultiPaxosVocabulary> {
 // Bugs in phase two (accept).
 
 class AcceptsAnything extends MultiPaxos {
-  protected override acceptLeader(
-    ...[ctx, from, ballot]: Parameters<MultiPaxos["acceptLeader"]>
-  ): boolean {
+  protected override acceptLeader(...[ctx, from, ballot]: Parameters<MultiPaxos["acceptLeader"]>): boolean {
     return super.acceptLeader(ctx, from, ballot) || this.role !== "leader";
   }
 }
@@ -258,16 +251,7 @@ class PromisesBesideLeader extends MultiPaxos {
 }
 
 /** When nodes disagree about the log, any of these invariants may be the first to break. */
-const DISAGREEMENT = [
-  "paxos-J1",
-  "paxos-J5",
-  "paxos-J9",
-  "paxos-J10",
-  "log-L2",
-  "log-L3",
-  "log-L4",
-  "stops",
-];
+const DISAGREEMENT = ["paxos-J1", "paxos-J5", "paxos-J9", "paxos-J10", "log-L2", "log-L3", "log-L4", "stops"];
 
 export const paxosBugs: readonly Planted<MultiPaxosConfig, MultiPaxos>[] = [
   planted(

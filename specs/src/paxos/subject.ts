@@ -25,13 +25,7 @@ const parameters: Parameters = {
     max: 9,
     swarm: [0, 0, 0, 2],
   },
-  window: {
-    summary: "maximum number of undecided slots",
-    fallback: 4096,
-    min: 1,
-    max: 1 << 20,
-    swarm: [1, 4, 4096],
-  },
+  window: { summary: "maximum number of undecided slots", fallback: 4096, min: 1, max: 1 << 20, swarm: [1, 4, 4096] },
 };
 
 export const paxos: Subject<MultiPaxosVocabulary, MultiPaxos> = logSubject<
@@ -40,8 +34,7 @@ export const paxos: Subject<MultiPaxosVocabulary, MultiPaxos> = logSubject<
   MultiPaxosConfig
 >({
   name: "paxos",
-  summary:
-    "Multi-Paxos with polls, flexible quorums, a window, ReadIndex, leases and leadership transfer",
+  summary: "Multi-Paxos with polls, flexible quorums, a window, ReadIndex, leases and leadership transfer",
   parameters,
   marks: [
     { name: "elected", text: "a leader is elected" },

@@ -10,10 +10,7 @@ import { ForwardingContext, EagerSends } from "@quorate/lab";
 import { type Planted, planted } from "../log/planted.ts";
 
 type Ctx = Context<RaftVocabulary>;
-type Message<K extends RaftVocabulary["Message"]["type"]> = Extract<
-  RaftVocabulary["Message"],
-  { readonly type: K }
->;
+type Message<K extends RaftVocabulary["Message"]["type"]> = Extract<RaftVocabulary["Message"], { readonly type: K }>;
 
 // Bugs in elections.
 

@@ -57,11 +57,7 @@ test("a run with lost sectors is shrunk and can be replayed", () => {
 test("Raft has at least fifteen planted bugs, including those that random search misses", () => {
   const names = subject.bugs.map(({ name }) => name);
   assert.ok(names.length >= 15);
-  for (const wanted of [
-    "campaigns-before-durable",
-    "commits-earlier-terms",
-    "leader-counts-itself-first",
-  ]) {
+  for (const wanted of ["campaigns-before-durable", "commits-earlier-terms", "leader-counts-itself-first"]) {
     assert.ok(names.includes(wanted), wanted);
   }
 });

@@ -22,8 +22,7 @@ export const raft: Subject<RaftVocabulary, Raft> = logSubject<RaftVocabulary, Ra
   summary: "Raft with PreVote, CheckQuorum, ReadIndex, leases and leadership transfer",
   parameters: {
     voters: {
-      summary:
-        "number of initial voters, which clients replace by the last nodes; 0: all, and they stay",
+      summary: "number of initial voters, which clients replace by the last nodes; 0: all, and they stay",
       fallback: 0,
       min: 0,
       max: 9,

@@ -11,9 +11,7 @@ type Ctx = Context<JournalVocabulary>;
 
 export interface ReplicaMutant {
   readonly bug: Bug;
-  readonly Replica: new (
-    ...args: ConstructorParameters<typeof Replica<RaftVocabulary, number>>
-  ) => JournalReplica;
+  readonly Replica: new (...args: ConstructorParameters<typeof Replica<RaftVocabulary, number>>) => JournalReplica;
   /** The first software release that has the bug. By default, all releases have it. */
   readonly release?: number;
 }
@@ -80,8 +78,7 @@ export const replicaBugs: readonly ReplicaMutant[] = [
   {
     bug: {
       name: "reads-at-once",
-      sentence:
-        "a read waits until the state machine has applied the index that a quorum confirmed (§8)",
+      sentence: "a read waits until the state machine has applied the index that a quorum confirmed (§8)",
       breaks: ["replica-S4"],
       scenarios: ["calm"],
     },
@@ -90,8 +87,7 @@ export const replicaBugs: readonly ReplicaMutant[] = [
   {
     bug: {
       name: "response-of-an-earlier-epoch",
-      sentence:
-        "the index for a read of an earlier epoch may be too low (scenario duplicate-read-context)",
+      sentence: "the index for a read of an earlier epoch may be too low (scenario duplicate-read-context)",
       breaks: ["replica-S4"],
       scenarios: ["crash-unsynced", "swarm"],
     },
@@ -100,8 +96,7 @@ export const replicaBugs: readonly ReplicaMutant[] = [
   {
     bug: {
       name: "checkpoint-without-its-log",
-      sentence:
-        "a checkpoint replaces all persisted records, so it must contain all of the state (kernel K7)",
+      sentence: "a checkpoint replaces all persisted records, so it must contain all of the state (kernel K7)",
       breaks: ["replica-S1", "log-L2", "raft-I4", "raft-I6", "stops"],
       scenarios: ["crash-unsynced", "swarm"],
     },

@@ -3,13 +3,7 @@
  * machine.
  */
 
-import {
-  Replica,
-  REPLICA_DEFAULTS,
-  type ReplicaConfig,
-  replicaFormat,
-  replicaMessageCodec,
-} from "@quorate/consensus";
+import { Replica, REPLICA_DEFAULTS, type ReplicaConfig, replicaFormat, replicaMessageCodec } from "@quorate/consensus";
 import { Journal, journalText, replicaInvariants } from "@quorate/consensus/conformance";
 import {
   raftDefaults,
@@ -19,22 +13,10 @@ import {
   raftFormat,
   type RaftVocabulary,
 } from "@quorate/consensus/raft";
-import {
-  type Cluster,
-  type Parameters,
-  type Settings,
-  type Subject,
-  substitution,
-} from "@quorate/lab";
+import { type Cluster, type Parameters, type Settings, type Subject, substitution } from "@quorate/lab";
 
 import { replicaBugs } from "./bugs.ts";
-import {
-  CLIENT_INVARIANTS,
-  type JournalReplica,
-  MARKS,
-  ReplicaWorkload,
-  type JournalVocabulary,
-} from "./workload.ts";
+import { CLIENT_INVARIANTS, type JournalReplica, MARKS, ReplicaWorkload, type JournalVocabulary } from "./workload.ts";
 
 const substitute = substitution(raftEngine.placeholderOf);
 
@@ -47,20 +29,8 @@ const parameters: Parameters = {
     max: 1 << 30,
     swarm: [200, 1_000, 1 << 20],
   },
-  keepBytes: {
-    summary: "log bytes kept behind a checkpoint",
-    fallback: 500,
-    min: 1,
-    max: 1 << 30,
-    swarm: [1, 500],
-  },
-  batchBytes: {
-    summary: "maximum bytes in one batch",
-    fallback: 1 << 18,
-    min: 1,
-    max: 1 << 30,
-    swarm: [40, 1 << 18],
-  },
+  keepBytes: { summary: "log bytes kept behind a checkpoint", fallback: 500, min: 1, max: 1 << 30, swarm: [1, 500] },
+  batchBytes: { summary: "maximum bytes in one batch", fallback: 1 << 18, min: 1, max: 1 << 30, swarm: [40, 1 << 18] },
   sessions: {
     summary: "maximum number of client sessions that are kept",
     fallback: 10_000,
@@ -68,16 +38,9 @@ const parameters: Parameters = {
     max: 1 << 20,
     swarm: [2, 10_000],
   },
-  leaseReads: {
-    summary: "1: a leader serves reads under a lease",
-    fallback: 0,
-    min: 0,
-    max: 1,
-    swarm: [0, 1],
-  },
+  leaseReads: { summary: "1: a leader serves reads under a lease", fallback: 0, min: 0, max: 1, swarm: [0, 1] },
   releases: {
-    summary:
-      "2: nodes start with an earlier release, small batches and no leases, and are upgraded",
+    summary: "2: nodes start with an earlier release, small batches and no leases, and are upgraded",
     fallback: 1,
     min: 1,
     max: 2,
@@ -114,10 +77,7 @@ export const replica: Subject<JournalVocabulary, JournalReplica> = {
   open,
 };
 
-function open(
-  settings: Settings,
-  bug: string | undefined,
-): Cluster<JournalVocabulary, JournalReplica> {
+function open(settings: Settings, bug: string | undefined): Cluster<JournalVocabulary, JournalReplica> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const leases = settings["leaseReads"] === 1;
   const initial = { voters: nodes, outgoing: [], learners: [] };

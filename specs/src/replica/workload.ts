@@ -13,15 +13,7 @@ import type {
 } from "@quorate/consensus";
 import { type Journal, REMEMBERED_COMMANDS } from "@quorate/consensus/conformance";
 import type { RaftVocabulary } from "@quorate/consensus/raft";
-import {
-  BoundedMap,
-  type Broken,
-  invariant,
-  type Invariant,
-  type NodeId,
-  type Random,
-  utf8,
-} from "@quorate/kernel";
+import { BoundedMap, type Broken, invariant, type Invariant, type NodeId, type Random, utf8 } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
 import { BoundedHistory } from "../bounded-history.ts";
@@ -31,10 +23,7 @@ export type JournalReplica = Replica<RaftVocabulary, number>;
 
 /** The invariants that the workload checks on the responses to clients. */
 export const CLIENT_INVARIANTS: readonly Invariant<unknown>[] = [
-  {
-    name: "replica-S4",
-    sentence: "a read sees every command that was answered before the read began",
-  },
+  { name: "replica-S4", sentence: "a read sees every command that was answered before the read began" },
   { name: "log-L2", sentence: "a command is answered with its own result" },
   { name: "log-L4", sentence: "a command that was definitely rejected is never executed" },
 ];
@@ -61,12 +50,7 @@ const MARK_OF: { readonly [K in ReplicaNote["type"]]?: string } = {
 };
 
 type Pending =
-  | {
-      readonly type: "execute";
-      readonly node: NodeId;
-      readonly command: string;
-      readonly isRepeated: boolean;
-    }
+  | { readonly type: "execute"; readonly node: NodeId; readonly command: string; readonly isRepeated: boolean }
   | {
       readonly type: "read";
       readonly node: NodeId;
@@ -153,13 +137,7 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
     return request;
   }
 
-  private execute(
-    op: number,
-    node: NodeId,
-    command: string,
-    once?: Once,
-    isRepeated: boolean = false,
-  ): ReplicaRequest {
+  private execute(op: number, node: NodeId, command: string, once?: Once, isRepeated: boolean = false): ReplicaRequest {
     this.pending.set(op, { type: "execute", node, command, isRepeated });
     return { type: "execute", command: utf8(command), timeMs: op, once };
   }
@@ -203,8 +181,7 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
     }
     this.simulation.mark("executed");
     if (request.isRepeated) this.simulation.mark("repeated");
-    if (this.simulation.process(request.node)?.log.role !== "leader")
-      this.simulation.mark("forwarded");
+    if (this.simulation.process(request.node)?.log.role !== "leader") this.simulation.mark("forwarded");
     this.seen = Math.max(this.seen, index + 1);
     return { type: "served" };
   }

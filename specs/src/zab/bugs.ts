@@ -10,9 +10,7 @@ import * as mutants from "./mutants.ts";
 
 /** When nodes disagree about the log, any of these invariants may be the first to break. */
 const DISAGREEMENT: readonly string[] =
-  "zab-H1 zab-H4 zab-H5 zab-H7 zab-H8 zab-H10 zab-B14 zab-B16 zab-B18 zab-B19 log-L2 log-L3 log-L4 stops".split(
-    " ",
-  );
+  "zab-H1 zab-H4 zab-H5 zab-H7 zab-H8 zab-H10 zab-B14 zab-B16 zab-B18 zab-B19 log-L2 log-L3 log-L4 stops".split(" ");
 
 export const zabBugs: readonly Planted<ZabConfig, Zab>[] = [
   planted(

@@ -5,10 +5,7 @@ import type { Context, NodeId, Position } from "@quorate/kernel";
 import { EagerSends } from "@quorate/lab";
 
 type Ctx = Context<ZabVocabulary>;
-type Message<K extends ZabVocabulary["Message"]["type"]> = Extract<
-  ZabVocabulary["Message"],
-  { readonly type: K }
->;
+type Message<K extends ZabVocabulary["Message"]["type"]> = Extract<ZabVocabulary["Message"], { readonly type: K }>;
 
 // Bugs in the discovery phase.
 

@@ -32,7 +32,6 @@ for (const text of [
 }
 
 test("a checkpoint that becomes durable before the record of its epoch replaces that record", () => {
-  const text =
-    "zab@1,appendBytes=64,uncommittedBytes=200,leaseReads=0,keepEntries=5,seed=400384,scenario=swarm";
+  const text = "zab@1,appendBytes=64,uncommittedBytes=200,leaseReads=0,keepEntries=5,seed=400384,scenario=swarm";
   assert.equal(play(subject, decodeRun(text, subject)).finding, undefined);
 });

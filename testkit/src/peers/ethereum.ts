@@ -39,13 +39,7 @@ export class EthereumPeer extends Servers<"node"> {
     const configuration = `module.exports = ${JSON.stringify({ networks: { hardhat: network } })};`;
     fs.writeFileSync(path.join(peer.directory, "hardhat.config.js"), configuration);
     fs.symlinkSync(packages, path.join(peer.directory, "node_modules"));
-    return peer.start([
-      process.execPath,
-      "node_modules/.bin/hardhat",
-      "node",
-      "--hostname",
-      peer.host,
-    ]);
+    return peer.start([process.execPath, "node_modules/.bin/hardhat", "node", "--hostname", peer.host]);
   }
 
   /** Starts the node of Hardhat 3, which needs Node 22, and resolves when it serves. */

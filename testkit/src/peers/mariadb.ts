@@ -9,10 +9,7 @@ import { peerFile } from "./installed.ts";
 
 const PORT = 3306;
 const PASSWORD = "secret";
-const MYSQL =
-  process.env["QUORATE_TEST_DATABASE"] === "mysql"
-    ? peerFile("mysql", "env/bin/mysqld")
-    : undefined;
+const MYSQL = process.env["QUORATE_TEST_DATABASE"] === "mysql" ? peerFile("mysql", "env/bin/mysqld") : undefined;
 const PROGRAM = MYSQL ?? "/usr/sbin/mariadbd";
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';

@@ -24,12 +24,7 @@ test("Apache ZooKeeper 3.9 starts", () =>
 for (const name of ["anvil", "hardhat"] as const) {
   test(`${name} starts`, async () => {
     await withServers(await EthereumPeer[name](), async ({ url }) => {
-      const body = JSON.stringify({
-        jsonrpc: "2.0",
-        id: 1,
-        method: "web3_clientVersion",
-        params: [],
-      });
+      const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "web3_clientVersion", params: [] });
       const headers = { "Content-Type": "application/json" };
       const response = await fetch(url, { method: "POST", headers, body });
       assert.match(await response.text(), new RegExp(name, "i"));

@@ -80,10 +80,7 @@ export class SerfCluster {
       await process.prints(/Serf agent running!/);
       if (options.join === undefined || options.join.length === 0) return;
       const output = (): string => process.stdout + process.stderr;
-      await until(
-        `${name} has joined or given up`,
-        () => JOINED.test(output()) || LATE.test(output()),
-      );
+      await until(`${name} has joined or given up`, () => JOINED.test(output()) || LATE.test(output()));
       if (JOINED.test(output())) return;
       // The agent has ended because its join timed out: the local profile waits for one second, which
       // may be too short on a busy machine. It is started again.
@@ -185,11 +182,7 @@ export class SerfCluster {
   }
 
   /** Waits until each agent in `by` reports the expected member list, written like `a alive, b failed`. */
-  async agree(
-    expected: string,
-    by: readonly string[] = this.names,
-    deadlineMs?: number,
-  ): Promise<void> {
+  async agree(expected: string, by: readonly string[] = this.names, deadlineMs?: number): Promise<void> {
     const seen = new Map<string, string>();
     await until(
       `${by.join(", ")} see ${expected}`,

@@ -8,12 +8,8 @@ import { Transactions } from "quorate/transactions";
 
 export const { ORDERS_URL, STOCK_URL } = process.env;
 /** The databases to test. The suite with MySQL leaves out PostgreSQL, which the suite with MariaDB has covered. */
-export const NAMES =
-  process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
-const admins = {
-  orders: new pg.Pool({ connectionString: ORDERS_URL }),
-  stock: mysql.createPool(STOCK_URL),
-};
+export const NAMES = process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
+const admins = { orders: new pg.Pool({ connectionString: ORDERS_URL }), stock: mysql.createPool(STOCK_URL) };
 const clients = [];
 
 for (const name of ["orders", "stock"]) {

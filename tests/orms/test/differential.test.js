@@ -40,15 +40,10 @@ function* programs(name) {
       const title = `after ${before}, at ${level ?? "the default level"}`;
       const isRepeatable = level === "repeatable read" || (level === undefined && !isPostgres);
       const hasWritten = before.includes("write");
-      const refusal =
-        isPostgres && isRepeatable && hasWritten ? /cannot change the level/ : undefined;
+      const refusal = isPostgres && isRepeatable && hasWritten ? /cannot change the level/ : undefined;
       // In PostgreSQL this program is wrong at REPEATABLE READ even without `run`.
       if (!(isPostgres && isRepeatable)) {
-        yield {
-          title: `one seat is sold once ${title}`,
-          expected: 1,
-          run: oneSeat(prelude, level),
-        };
+        yield { title: `one seat is sold once ${title}`, expected: 1, run: oneSeat(prelude, level) };
       }
       // InnoDB can serve this only with locking reads, for which the rival would have to wait. The seats cover that.
       if (!isPostgres && isRepeatable && hasWritten) continue;
@@ -182,14 +177,9 @@ async function compare(transactions, steps, { run, expected, refusal }) {
   };
   const outside = await outcomeWith((work) => work());
   assert.deepEqual(outside, expected);
-  const inside = outcomeWith(
-    async (work) => (await transactions.run(work, { timeoutMs: 30_000 })).value,
-  );
+  const inside = outcomeWith(async (work) => (await transactions.run(work, { timeoutMs: 30_000 })).value);
   if (refusal === undefined) assert.deepEqual(await inside, outside);
-  else
-    await assert.rejects(inside, (error) =>
-      refusal.test(`${error.message} ${error.cause?.message}`),
-    );
+  else await assert.rejects(inside, (error) => refusal.test(`${error.message} ${error.cause?.message}`));
 }
 
 const setUps = {};
@@ -204,20 +194,13 @@ for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
   for (const name of NAMES.filter((each) => each in handles)) {
     describe(`${title} on ${name}`, () => {
       const orm = ORMS[title].use(handles[name], name);
-      const check = (program) =>
-        test(program.title, () => compare(transactions, stepsOf(orm, name), program));
+      const check = (program) => test(program.title, () => compare(transactions, stepsOf(orm, name), program));
       after(() => orm.close());
       for (const program of programs(name)) check(program);
       // These two wait for a second each, so only one ORM runs them.
       if (title !== "TypeORM") return;
-      check({
-        title: "an independent transaction",
-        run: independent,
-        expected: [SHOW, 3],
-        refusal: /outside\(\)/,
-      });
-      if (name === "stock")
-        check({ title: "a gap lock", run: gapLock, expected: "ER_LOCK_WAIT_TIMEOUT" });
+      check({ title: "an independent transaction", run: independent, expected: [SHOW, 3], refusal: /outside\(\)/ });
+      if (name === "stock") check({ title: "a gap lock", run: gapLock, expected: "ER_LOCK_WAIT_TIMEOUT" });
     });
   }
 }

@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 
-const GUIDE = readFileSync(
-  new URL("docs/guides/transactions-orms.md", process.env.QUORATE_CLONE),
-  "utf8",
-);
+const GUIDE = readFileSync(new URL("docs/guides/transactions-orms.md", process.env.QUORATE_CLONE), "utf8");
 
 /**
  * Runs the first block of code below a heading of the guide, and resolves to its constants.

@@ -14,10 +14,7 @@ import { DataTypes } from "sequelize";
 import { EntitySchema } from "typeorm";
 
 const drizzleTables = {
-  orders: pgCore.pgTable("items", {
-    id: pgCore.integer(),
-    at: pgCore.timestamp({ withTimezone: true }),
-  }),
+  orders: pgCore.pgTable("items", { id: pgCore.integer(), at: pgCore.timestamp({ withTimezone: true }) }),
   stock: mysqlCore.mysqlTable("items", { id: mysqlCore.int(), at: mysqlCore.datetime() }),
 };
 const typeOrmItem = new EntitySchema({
@@ -32,16 +29,10 @@ const mikroItem = new MikroSchema({
     at: { type: "datetime", nullable: true },
   },
 });
-const contract = defineContract(
-  { requiredCapabilities: [...postgres15, ...postgresDriver] },
-  ({ field, model }) => {
-    const fields = {
-      id: field.column(int4Column).id(),
-      at: field.column(timestamptzJsDateColumn).optional(),
-    };
-    return { models: { Item: model("Item", { fields }).sql({ table: "items" }) } };
-  },
-);
+const contract = defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] }, ({ field, model }) => {
+  const fields = { id: field.column(int4Column).id(), at: field.column(timestamptzJsDateColumn).optional() };
+  return { models: { Item: model("Item", { fields }).sql({ table: "items" }) } };
+});
 let savepoints = 0;
 
 export const ORMS = {
@@ -107,8 +98,7 @@ export const ORMS = {
         );
       },
       at: (level, work) => db.transaction().setIsolationLevel(level).execute(work),
-      lock: (handle, id) =>
-        handle.selectFrom("items").select("id").where("id", "=", id).forUpdate().execute(),
+      lock: (handle, id) => handle.selectFrom("items").select("id").where("id", "=", id).forUpdate().execute(),
       close: () => db.destroy(),
     }),
   },
@@ -136,8 +126,7 @@ export const ORMS = {
       all: (handle) => handle.find(typeOrmItem),
       transaction: (handle, work) => handle.transaction(work),
       at: (level, work) => db.transaction(level.toUpperCase(), work),
-      lock: (handle, id) =>
-        handle.find(typeOrmItem, { where: { id }, lock: { mode: "pessimistic_write" } }),
+      lock: (handle, id) => handle.find(typeOrmItem, { where: { id }, lock: { mode: "pessimistic_write" } }),
       close: () => db.destroy(),
     }),
   },

@@ -25,8 +25,7 @@ for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
       const insert = (id, handle = orm.root()) => orm.insert(handle, { id });
       const transaction = (work) => orm.transaction(orm.root(), work);
       after(() => orm.close());
-      for (const tests of [atomicity, nesting, conflicts])
-        tests({ orm, name, run, insert, transaction });
+      for (const tests of [atomicity, nesting, conflicts]) tests({ orm, name, run, insert, transaction });
     });
   }
 }
@@ -51,9 +50,7 @@ function atomicity({ orm, name, run, insert, transaction }) {
   const write = async (tx) => {
     await insert(1);
     await transaction((trx) => insert(2, trx));
-    await (other === "stock" ? tx.mariadb(other) : tx.postgres(other)).query(
-      "INSERT INTO items (id) VALUES (3)",
-    );
+    await (other === "stock" ? tx.mariadb(other) : tx.postgres(other)).query("INSERT INTO items (id) VALUES (3)");
     assert.deepEqual(await ids(name), []);
   };
 
@@ -87,9 +84,7 @@ function atomicity({ orm, name, run, insert, transaction }) {
       late = end.promise.then(() => insert(2));
     });
     end.resolve();
-    await assert.rejects(late, (error) =>
-      /has ended/.test(`${error.message} ${error.cause?.message}`),
-    );
+    await assert.rejects(late, (error) => /has ended/.test(`${error.message} ${error.cause?.message}`));
     assert.deepEqual(await ids(name), [1]);
   });
 
@@ -152,8 +147,7 @@ function nesting({ orm, name, run, insert, transaction }) {
 }
 
 function conflicts({ orm, name, run, insert, transaction }) {
-  test("the victim of a deadlock runs again, whatever the application throws", () =>
-    deadlock(fail));
+  test("the victim of a deadlock runs again, whatever the application throws", () => deadlock(fail));
   if (name === "stock") {
     // The server has rolled back the whole branch, not only the savepoint.
     test("it also does if the application ignores the error", () => deadlock(() => {}));
@@ -163,9 +157,7 @@ function conflicts({ orm, name, run, insert, transaction }) {
     const rival = await connect(name);
     // MariaDB chooses the smaller transaction, PostgreSQL the one that looks for the deadlock.
     await rival.query(name === "orders" ? "BEGIN; SET LOCAL deadlock_timeout = '1h'" : "BEGIN");
-    await rival.query(
-      `INSERT INTO items (id) VALUES ${Array.from({ length: 50 }, (_, i) => `(${i + 2})`)}`,
-    );
+    await rival.query(`INSERT INTO items (id) VALUES ${Array.from({ length: 50 }, (_, i) => `(${i + 2})`)}`);
     let attempts = 0;
     let end;
     await run(async () => {
@@ -173,10 +165,7 @@ function conflicts({ orm, name, run, insert, transaction }) {
       await insert(1);
       if (++attempts === 1) {
         end = rival.query("INSERT INTO items (id) VALUES (1)").then(() => rival.query("ROLLBACK"));
-        while (
-          name === "orders" &&
-          (await rows(name, "SELECT FROM pg_locks WHERE NOT granted")).length === 0
-        );
+        while (name === "orders" && (await rows(name, "SELECT FROM pg_locks WHERE NOT granted")).length === 0);
       }
       await transaction((trx) => insert(2, trx)).catch(onError);
     });
@@ -186,9 +175,7 @@ function conflicts({ orm, name, run, insert, transaction }) {
 
   test("more waiting runs than the pool has connections leave room for the holder of the lock", async () => {
     const start = Promise.withResolvers();
-    const waiters = Array.from({ length: 12 }, () =>
-      start.promise.then(() => run(() => insert(1))).catch(() => {}),
-    );
+    const waiters = Array.from({ length: 12 }, () => start.promise.then(() => run(() => insert(1))).catch(() => {}));
     await run(async () => {
       await insert(1);
       start.resolve();
@@ -208,9 +195,7 @@ function conflicts({ orm, name, run, insert, transaction }) {
         if (name === "stock") {
           await assert.rejects(rows(name, "SELECT id FROM items FOR UPDATE NOWAIT"));
         } else {
-          assert.ok(
-            (await rows(name, "SELECT FROM pg_locks WHERE mode = 'SIReadLock'")).length > 0,
-          );
+          assert.ok((await rows(name, "SELECT FROM pg_locks WHERE mode = 'SIReadLock'")).length > 0);
         }
       }),
     );

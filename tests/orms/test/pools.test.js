@@ -27,11 +27,7 @@ const orders = pgPool(transactions, "orders", { max: 1 });
 const stock = mysqlPool(transactions, "stock", { connectionLimit: 1 });
 const POOLS = {
   orders: { pool: orders, callbacks: orders, connect: () => orders.connect() },
-  stock: {
-    pool: stock.promise(),
-    callbacks: stock,
-    connect: () => stock.promise().getConnection(),
-  },
+  stock: { pool: stock.promise(), callbacks: stock, connect: () => stock.promise().getConnection() },
 };
 after(() => Promise.all([orders.end(), stock.promise().end()]));
 
@@ -44,10 +40,7 @@ for (const [name, pool] of Object.entries(POOLS)) {
 
 function routing(name, { pool, callbacks, connect }) {
   test("a query in the callback of another belongs to the same run", async () => {
-    await aborted(
-      () =>
-        new Promise((done) => callbacks.query(insert(1), () => callbacks.query(insert(2), done))),
-    );
+    await aborted(() => new Promise((done) => callbacks.query(insert(1), () => callbacks.query(insert(2), done))));
     assert.deepEqual(await ids(name), []);
   });
 
@@ -94,17 +87,13 @@ function savepoints(name, { pool, connect }) {
   };
 
   test("a transaction that waits for a query outside it commits", async () => {
-    await run(() =>
-      within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"),
-    );
+    await run(() => within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"));
     assert.deepEqual(await ids(name), [1, 2]);
   });
 
   test("its rollback would undo that query, and fails the run", async () => {
     await assert.rejects(
-      run(() =>
-        within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK"),
-      ),
+      run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK")),
       /would undo/,
     );
     assert.deepEqual(await ids(name), []);
@@ -150,8 +139,7 @@ test("the options and settings of a pool of pg hold in the branch, and end with 
   const types = { getTypeParser: () => (text) => `<${text}>` };
   const pool = pgPool(transactions, "orders", { types, options: "-c app.tenant=7" });
   pool.on("connect", (client) => void client.query("SET TIME ZONE 'Asia/Tokyo'"));
-  const sql =
-    "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
+  const sql = "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
   const expected = [{ tenant: "<7>", zone: "<Asia/Tokyo>" }];
   assert.deepEqual((await run(() => pool.query(sql))).value.rows, expected);
   assert.deepEqual((await pool.query(sql)).rows, expected);
@@ -168,10 +156,7 @@ test("the options and settings of a pool of mysql2 hold in the branch", async ()
     assert.deepEqual(value[0], [{ day: "2024-03-31", zone: "+09:00" }]);
   }
   await pool.promise().end();
-  assert.throws(
-    () => mysqlPool(transactions, "stock", { multipleStatements: true }),
-    /add \?multipleStatements=true/,
-  );
+  assert.throws(() => mysqlPool(transactions, "stock", { multipleStatements: true }), /add \?multipleStatements=true/);
 });
 
 test("a pool with TLS is refused unless the address gives TLS to the branches, too", async () => {

@@ -34,10 +34,7 @@ test("graphile-worker enqueues if and only if the other database commits", async
   await jobs.migrate();
   await enqueue(transactions, 1, (id) => jobs.addJob("mail", { id }));
   const done = [];
-  await runOnce({
-    connectionString: ORDERS_URL,
-    taskList: { mail: ({ id }) => void done.push(id) },
-  });
+  await runOnce({ connectionString: ORDERS_URL, taskList: { mail: ({ id }) => void done.push(id) } });
   assert.deepEqual([done, await ids("stock")], [[1], [1]]);
 });
 

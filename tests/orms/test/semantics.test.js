@@ -181,10 +181,7 @@ function cancellation(name, pool) {
       const abort = new AbortController();
       const start = () => run(lockAndSleep, { signal: abort.signal });
       const rejected = assert.rejects(isNested ? run(start) : start(), FAILURE);
-      const list =
-        name === "orders"
-          ? "SELECT query FROM pg_stat_activity WHERE state = 'active'"
-          : "SHOW PROCESSLIST";
+      const list = name === "orders" ? "SELECT query FROM pg_stat_activity WHERE state = 'active'" : "SHOW PROCESSLIST";
       while (!JSON.stringify(await rows(name, list)).includes(SLEEP[name]));
       abort.abort(FAILURE);
       await rejected;
@@ -202,8 +199,7 @@ function cancellation(name, pool) {
   test("a query's own timeout fails that query, and the run goes on", async (t) => {
     const hasty = pgPool(transactions, "orders", { query_timeout: 300 });
     t.after(() => hasty.end());
-    const sleep = () =>
-      name === "orders" ? hasty.query(SLEEP[name]) : pool.query({ sql: SLEEP[name], timeout: 300 });
+    const sleep = () => (name === "orders" ? hasty.query(SLEEP[name]) : pool.query({ sql: SLEEP[name], timeout: 300 }));
     await run(async () => {
       await assert.rejects(sleep(), /timeout/);
       await pool.query(insert(1));
@@ -245,8 +241,7 @@ function overlaps(name, pool) {
 
   if (name === "orders") {
     test("SET LOCAL ends with its transaction", async () => {
-      const read =
-        "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
+      const read = "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
       const { value } = await run(async () => {
         await transaction(async (own) => {
           await own.query("SET LOCAL TIME ZONE 'Asia/Tokyo'");
@@ -263,9 +258,7 @@ function overlaps(name, pool) {
   test("a pool whose default is READ COMMITTED needs only one attempt", async (t) => {
     const own = mysqlPool(transactions, name, { flags: "-FOUND_ROWS" });
     t.after(() => own.promise().end());
-    own.on("connection", (each) =>
-      each.query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"),
-    );
+    own.on("connection", (each) => each.query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"));
     const statements = [
       insert(1),
       "SELECT id FROM items",
@@ -303,9 +296,7 @@ function sessionState(name, pool) {
       const rival = await connect(name);
       await run(async () => {
         attempts++;
-        await pool.query(
-          "INSERT INTO items (id) SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT id FROM items)",
-        );
+        await pool.query("INSERT INTO items (id) SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT id FROM items)");
         await rival.query("SET innodb_lock_wait_timeout = 1");
         await assert.rejects(rival.query(insert(2)), { code: "ER_LOCK_WAIT_TIMEOUT" });
       }).finally(() => rival.destroy());
@@ -355,9 +346,7 @@ function sessionState(name, pool) {
 function replicas(name) {
   const isPostgres = name === "orders";
   const primary = new URL(isPostgres ? ORDERS_URL : STOCK_URL);
-  const replica = Object.assign(new URL(primary), {
-    pathname: isPostgres ? "template1" : "information_schema",
-  });
+  const replica = Object.assign(new URL(primary), { pathname: isPostgres ? "template1" : "information_schema" });
   const where = `SELECT ${isPostgres ? "current_database" : "database"}() AS place`;
   const driver = (isPostgres ? pgDriver : mysqlDriver)(transactions, name);
   const type = isPostgres ? "postgres" : "mysql";

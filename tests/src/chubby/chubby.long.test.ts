@@ -69,9 +69,7 @@ test("an election survives kill -9 of the master, and two leaders never act at t
       await cluster.process(master).killed();
       const begun = performance.now();
       await file.write(`round ${round}`);
-      t.diagnostic(
-        `a write was answered ${Math.round(performance.now() - begun)} ms after the kill`,
-      );
+      t.diagnostic(`a write was answered ${Math.round(performance.now() - begun)} ms after the kill`);
       await until("a new leader acts", () => Promise.resolve(acts > before + 20));
       await cluster.start(master);
     }

@@ -19,8 +19,7 @@ import { helm, upgrade } from "./helm.ts";
 import { Kubelet } from "./kubelet.ts";
 import { find, type KubernetesObject, type PodSpec } from "./objects.ts";
 
-const VALUES =
-  "tls.enabled=true,services={zookeeper},backup.enabled=true,backup.keep=2,admissionPolicy=true";
+const VALUES = "tls.enabled=true,services={zookeeper},backup.enabled=true,backup.keep=2,admissionPolicy=true";
 const TLS = ["ca.crt", "tls.crt", "tls.key"].map((file, at) => {
   return `--${["cacert", "cert", "key"][at]}=/etc/quorate/tls/${file}`;
 });
@@ -41,16 +40,8 @@ async function startKubernetes(): Promise<void> {
   fs.writeFileSync(key, privateKey.export({ type: "sec1", format: "pem" }));
   await plane.startApiServer([`--etcd-servers=http://${await store.serves("etcd")}`], key);
   const controllers = "statefulset,job,serviceaccount,garbagecollector,pvc-protection";
-  plane.startController(
-    "kube-controller-manager",
-    "--leader-elect=false",
-    `--controllers=${controllers}`,
-  );
-  await plane.kubectl([
-    "label",
-    "namespace/default",
-    "pod-security.kubernetes.io/enforce=restricted",
-  ]);
+  plane.startController("kube-controller-manager", "--leader-elect=false", `--controllers=${controllers}`);
+  await plane.kubectl(["label", "namespace/default", "pod-security.kubernetes.io/enforce=restricted"]);
 }
 
 async function list(kinds: string): Promise<readonly KubernetesObject[]> {
@@ -139,23 +130,14 @@ async function installs(): Promise<void> {
   // Report readiness as a kubelet does, because the chart reads it at the next upgrade.
   const status = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
   for (const pod of FOUNDERS) {
-    await plane.kubectl([
-      "patch",
-      "pod",
-      pod,
-      "--subresource=status",
-      "-p",
-      JSON.stringify({ status }),
-    ]);
+    await plane.kubectl(["patch", "pod", pod, "--subresource=status", "-p", JSON.stringify({ status })]);
   }
   await plane.kubectl(["wait", "statefulset/quorate", "--for=jsonpath={.status.readyReplicas}=3"]);
 }
 
 async function grows(): Promise<void> {
   const stable = async (): Promise<unknown> => {
-    const secrets = (await list("secrets")).filter((each) =>
-      each.metadata.name.startsWith("quorate"),
-    );
+    const secrets = (await list("secrets")).filter((each) => each.metadata.name.startsWith("quorate"));
     const revision = ["get", "statefulset/quorate", "-o", "jsonpath={.status.updateRevision}"];
     return [secrets.map(({ data }) => data), await plane.kubectl(revision)];
   };
@@ -236,13 +218,7 @@ async function backsUp(): Promise<void> {
 
 async function restores(): Promise<void> {
   await kubelet.stop();
-  await helm(
-    "uninstall",
-    "quorate",
-    `--kubeconfig=${plane.kubeconfig}`,
-    "--cascade=foreground",
-    "--wait",
-  );
+  await helm("uninstall", "quorate", `--kubeconfig=${plane.kubeconfig}`, "--cascade=foreground", "--wait");
   await assert.rejects(upgrade(plane, VALUES), /cannot shrink/, "the old claims still exist");
   await plane.kubectl(["delete", "pvc", "-l", "app.kubernetes.io/component=member"]);
   for (const pod of [...FOUNDERS, ...ADDED]) {

@@ -25,9 +25,7 @@ function statusOf(address: string, host: string, page: string): Promise<number |
   return new Promise((resolve, reject) => {
     const options = { headers: { host: `${host}:7500` }, agent: false };
     http
-      .get(`http://${address}:7500${page}`, options, (answer) =>
-        resolve(answer.resume().statusCode),
-      )
+      .get(`http://${address}:7500${page}`, options, (answer) => resolve(answer.resume().statusCode))
       .on("error", reject);
   });
 }

@@ -23,10 +23,7 @@ export async function helm(...args: readonly string[]): Promise<string> {
 }
 
 /** Renders the chart without an API server. `values` has the syntax of `--set`. */
-export async function render(
-  values: string,
-  ...flags: readonly string[]
-): Promise<readonly KubernetesObject[]> {
+export async function render(values: string, ...flags: readonly string[]): Promise<readonly KubernetesObject[]> {
   const text = await helm("template", "quorate", CHART, DOMAIN, `--set=${values}`, ...flags);
   // The cast is safe because other tests have the API server validate these objects.
   const all = parseAllDocuments(text).map((each) => each.toJS() as KubernetesObject | null);

@@ -47,9 +47,7 @@ test("the documented line starts a node with every service", async (t) => {
   const translated = (text: string): string => {
     return text.replace(/^\//, `${root}/`).replaceAll(/\b(0\.0\.0\.0|127\.0\.0\.1)\b/g, host);
   };
-  const [, source = "", target = ""] = /^COPY deploy\/(\S+) (\S+)$/m.exec(
-    readDeployment("Dockerfile"),
-  )!;
+  const [, source = "", target = ""] = /^COPY deploy\/(\S+) (\S+)$/m.exec(readDeployment("Dockerfile"))!;
   fs.mkdirSync(path.dirname(translated(target)), { recursive: true });
   fs.writeFileSync(translated(target), translated(readDeployment(source)));
   const start = (given: Readonly<Record<string, string>>): Program => {
@@ -65,19 +63,13 @@ test("the documented line starts a node with every service", async (t) => {
 
   const guide = readDeployment("../docs/operating/containers.md");
   const [line = ""] = /^docker run .* quorate$/m.exec(guide) ?? assert.fail("no docker run");
-  const given = Array.from(
-    line.matchAll(/-e (\w+)=(\S+)/g),
-    ([, name = "", value = ""]) => [name, value] as const,
-  );
+  const given = Array.from(line.matchAll(/-e (\w+)=(\S+)/g), ([, name = "", value = ""]) => [name, value] as const);
   node = start(Object.fromEntries(given));
   const [, ports = ""] = await node.prints(/^n1 serves (.*)\n/m);
   const [check = "", ...args] = IMAGE.healthCheck.map(translated);
   await node.until("the health check passes", async () => (await run(check, args)).status === 0);
   const metrics = await (await fetch(`http://${host}:7500/metrics`)).text();
-  const up = Array.from(
-    metrics.matchAll(/^quorate_service_up\{service="(\w+)"\} 1$/gm),
-    (found) => found[1]!,
-  );
+  const up = Array.from(metrics.matchAll(/^quorate_service_up\{service="(\w+)"\} 1$/gm), (found) => found[1]!);
   assert.deepEqual(up.toSorted(), SERVICES, ports);
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_chainId" });
   const headers = { "content-type": "application/json" };

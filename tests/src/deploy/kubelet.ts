@@ -18,14 +18,7 @@ import { Program, type Ran } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 import { IMAGE } from "./image.ts";
-import {
-  type Container,
-  filesOf,
-  find,
-  type KubernetesObject,
-  type PodSpec,
-  type Probe,
-} from "./objects.ts";
+import { type Container, filesOf, find, type KubernetesObject, type PodSpec, type Probe } from "./objects.ts";
 
 /** The deadline for a pod to become ready. Five nodes may be starting at once on two busy cores. */
 const READY_MS = 90_000;
@@ -72,10 +65,7 @@ export class Kubelet {
   /** Starts a container of a pod, by default its main one. */
   start(pod: string, name?: string): Program {
     const container = this.container(pod, name);
-    this.processes.set(
-      pod,
-      this.spawn(pod, container, [...container.command, ...(container.args ?? [])]),
-    );
+    this.processes.set(pod, this.spawn(pod, container, [...container.command, ...(container.args ?? [])]));
     return this.process(pod);
   }
 
@@ -178,10 +168,7 @@ export class Kubelet {
       return { mountPath, directory, files: this.filesIn(volume) };
     });
     const places = new Map(mounts.map(({ mountPath, directory }) => [mountPath, directory]));
-    const pattern = new RegExp(
-      [...places.keys(), String.raw`0\.0\.0\.0`, "localhost(?=:)"].join("|"),
-      "g",
-    );
+    const pattern = new RegExp([...places.keys(), String.raw`0\.0\.0\.0`, "localhost(?=:)"].join("|"), "g");
     const translated = (text: string): string => {
       return text.replaceAll(
         pattern,
@@ -200,10 +187,7 @@ export class Kubelet {
     return translated;
   }
 
-  private filesIn({
-    configMap,
-    secret,
-  }: PodSpec["volumes"][number]): Readonly<Record<string, string>> {
+  private filesIn({ configMap, secret }: PodSpec["volumes"][number]): Readonly<Record<string, string>> {
     if (configMap) return filesOf(find(this.objects, "ConfigMap", configMap.name));
     return secret ? filesOf(find(this.objects, "Secret", secret.secretName)) : {};
   }

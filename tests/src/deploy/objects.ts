@@ -43,11 +43,7 @@ export interface KubernetesObject {
   readonly spec?: unknown;
 }
 
-export function find(
-  objects: readonly KubernetesObject[],
-  kind: string,
-  name: string,
-): KubernetesObject {
+export function find(objects: readonly KubernetesObject[], kind: string, name: string): KubernetesObject {
   const found = objects.find((each) => each.kind === kind && each.metadata.name === name);
   return found ?? assert.fail(`there is no ${kind} ${name}`);
 }

@@ -48,10 +48,7 @@ test("Prometheus notices outages", (t) =>
     const prometheus = new Prometheus(cluster);
     const backups = { areOn: true };
     const { credentials } = cluster.security!;
-    const client = new Etcd3({
-      hosts: cluster.endpoints().map((at) => `https://${at}`),
-      credentials,
-    });
+    const client = new Etcd3({ hosts: cluster.endpoints().map((at) => `https://${at}`), credentials });
     const file = path.join(cluster.directory, "backup");
     const stops = [
       repeat(200, () => client.put("key").value("value").exec()),
@@ -81,9 +78,7 @@ const TESTS: Readonly<Record<string, (scene: Scene, t: TestContext) => Promise<v
       readonly panels: readonly { readonly targets?: readonly { readonly expr: string }[] }[];
       readonly templating: { readonly list: readonly { readonly query: string }[] };
     };
-    const [, metric = "", label = ""] = /^label_values\((\w+), (\w+)\)$/.exec(
-      templating.list[1]!.query,
-    )!;
+    const [, metric = "", label = ""] = /^label_values\((\w+), (\w+)\)$/.exec(templating.list[1]!.query)!;
     const job = (await prometheus.query(metric))[0]!.metric[label]!;
     const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
     assert.ok(queries.length > 20);
@@ -130,9 +125,7 @@ const TESTS: Readonly<Record<string, (scene: Scene, t: TestContext) => Promise<v
   },
 
   async "the leader keeps changing"({ cluster, prometheus }) {
-    const stop = repeat(1000, async () =>
-      operate(cluster, "members", "step-down", await cluster.leader()),
-    );
+    const stop = repeat(1000, async () => operate(cluster, "members", "step-down", await cluster.leader()));
     try {
       await prometheus.fires("FrequentElections");
     } finally {
@@ -144,13 +137,8 @@ const TESTS: Readonly<Record<string, (scene: Scene, t: TestContext) => Promise<v
   "a disk fills up, becomes slow, and hangs": breaksDisk,
 
   async "a removed member is not missed"({ cluster, prometheus }) {
-    await until(
-      "n3 is removed",
-      async () => (await operate(cluster, "members", "remove", "n3")).status === 0,
-    );
-    await prometheus.finds(
-      'up{instance="n3"} offset 4s == 0 and on () max(quorate_group_voters) == 2',
-    );
+    await until("n3 is removed", async () => (await operate(cluster, "members", "remove", "n3")).status === 0);
+    await prometheus.finds('up{instance="n3"} offset 4s == 0 and on () max(quorate_group_voters) == 2');
     await prometheus.fires();
   },
 };

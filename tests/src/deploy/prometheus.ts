@@ -38,10 +38,7 @@ export class Prometheus {
       job_name: "any-name",
       scheme: "https",
       tls_config: { ...client, ca_file: security!.write(security!.authority.pem) },
-      static_configs: names.map((instance) => ({
-        targets: [cluster.http(instance)],
-        labels: { instance },
-      })),
+      static_configs: names.map((instance) => ({ targets: [cluster.http(instance)], labels: { instance } })),
     };
     const config = {
       global: { scrape_interval: "1s", evaluation_interval: "1s" },

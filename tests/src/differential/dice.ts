@@ -19,9 +19,7 @@ export class Dice {
 
   /** Returns a random subset of the fields. Each field is kept with a probability of one in `odds`. */
   some<T extends object>(odds: number, fields: T): Partial<T> {
-    return Object.fromEntries(
-      Object.entries(fields).filter(() => this.below(odds) === 0),
-    ) as Partial<T>;
+    return Object.fromEntries(Object.entries(fields).filter(() => this.below(odds) === 0)) as Partial<T>;
   }
 
   list<T>(least: number, most: number, item: () => T): T[] {

@@ -25,7 +25,5 @@ export const DIFFERENCES: Readonly<Record<string, readonly Difference[]>> = pars
 
 /** Patterns for the mismatches of a service that are known. */
 export function knownMismatches(service: string): readonly RegExp[] {
-  return DIFFERENCES[service]!.flatMap(({ matches }) =>
-    matches === undefined ? [] : new RegExp(matches),
-  );
+  return DIFFERENCES[service]!.flatMap(({ matches }) => (matches === undefined ? [] : new RegExp(matches)));
 }

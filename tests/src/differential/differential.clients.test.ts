@@ -40,9 +40,7 @@ async function compare<Request>(
 test(`${SEEDS} random cases have the answers of etcd 3.5`, async (t) => {
   const original = await EtcdCluster.start();
   atEnd(t, () => original.stop());
-  await withCluster({ names: ["n1"] }, (ours) =>
-    compare("etcd", etcd, ours.etcd("n1"), original.endpoint()),
-  );
+  await withCluster({ names: ["n1"] }, (ours) => compare("etcd", etcd, ours.etcd("n1"), original.endpoint()));
 });
 
 test(`${SEEDS} random cases have the answers of ZooKeeper 3.9`, async (t) => {
@@ -60,12 +58,6 @@ test(`${SEEDS} random cases have the answers on which anvil and Hardhat agree`, 
   const hardhat = await EthereumPeer.hardhat({ throwOnTransactionFailures: false });
   atEnd(t, () => hardhat.stop());
   await withCluster({ names: ["n1"], services: "ethereum" }, (ours) =>
-    compare(
-      "ethereum",
-      ethereum,
-      `http://${ours.host}:${ours.base("n1") + 7}`,
-      anvil.url,
-      hardhat.url,
-    ),
+    compare("ethereum", ethereum, `http://${ours.host}:${ours.base("n1") + 7}`, anvil.url, hardhat.url),
   );
 });

@@ -14,10 +14,7 @@ const protocol: Protocol<number> = {
 const comparison = { protocol, ours: "faulty", originals: ["right"], known: [] };
 
 test("a mismatch is shrunk to the requests that cause it", async () => {
-  assert.equal(
-    await compareSeed(comparison, 1),
-    "seed 1: 17 .echo: Quorate 0, original 17\n  4\n  17",
-  );
+  assert.equal(await compareSeed(comparison, 1), "seed 1: 17 .echo: Quorate 0, original 17\n  4\n  17");
 });
 
 test("a known mismatch, and a field on which the originals differ, are not reported", async () => {

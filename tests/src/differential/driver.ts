@@ -29,10 +29,7 @@ export interface Comparison<Request> {
  * Generates a test case from the seed and plays it against all servers. If their answers differ in a way that is not
  * yet known, it shrinks the case to a minimal list of requests and returns a report.
  */
-export async function compareSeed<Request>(
-  comparison: Comparison<Request>,
-  seed: number,
-): Promise<string | undefined> {
+export async function compareSeed<Request>(comparison: Comparison<Request>, seed: number): Promise<string | undefined> {
   let requests = comparison.protocol.generate(new Dice(seed));
   let mismatch = await firstMismatch(comparison, requests);
   if (mismatch === undefined) return undefined;
@@ -45,18 +42,14 @@ export async function compareSeed<Request>(
     }
     if (size > 1 || requests.length === before) size >>= 1;
   }
-  return [`seed ${seed}: ${mismatch}`, ...requests.map((each) => JSON.stringify(each))].join(
-    "\n  ",
-  );
+  return [`seed ${seed}: ${mismatch}`, ...requests.map((each) => JSON.stringify(each))].join("\n  ");
 }
 
 async function firstMismatch<Request>(
   { protocol, ours, originals, known }: Comparison<Request>,
   requests: readonly Request[],
 ): Promise<string | undefined> {
-  const [own, ...theirs] = await Promise.all(
-    [ours, ...originals].map((endpoint) => protocol.play(endpoint, requests)),
-  );
+  const [own, ...theirs] = await Promise.all([ours, ...originals].map((endpoint) => protocol.play(endpoint, requests)));
   return requests
     .flatMap((request, i) =>
       mismatches(
@@ -72,11 +65,7 @@ async function firstMismatch<Request>(
  * Compares Quorate's response (`own`) with the originals' (`theirs`). Returns a line for each field on which the
  * originals agree and Quorate differs.
  */
-export function mismatches(
-  path: string,
-  own: unknown,
-  theirs: readonly unknown[],
-): readonly string[] {
+export function mismatches(path: string, own: unknown, theirs: readonly unknown[]): readonly string[] {
   if (isObject(own) && theirs.every(isObject)) {
     const keys = new Set([own, ...theirs].flatMap(Object.keys));
     return [...keys].flatMap((key) =>

@@ -92,10 +92,7 @@ function revision(dice: Dice): number {
 }
 
 function span(dice: Dice): object {
-  return {
-    key: dice.pick(...KEYS),
-    ...dice.some(2, { range_end: dice.pick("\0", "\0", "b", "c") }),
-  };
+  return { key: dice.pick(...KEYS), ...dice.some(2, { range_end: dice.pick("\0", "\0", "b", "c") }) };
 }
 
 function put(dice: Dice): object {
@@ -115,11 +112,7 @@ function range(dice: Dice): object {
   const bound = `${dice.pick("min", "max")}_${dice.pick("mod", "create")}_revision`;
   return {
     ...span(dice),
-    ...dice.some(3, {
-      limit: dice.below(3),
-      sort_order: dice.below(3),
-      sort_target: dice.below(5),
-    }),
+    ...dice.some(3, { limit: dice.below(3), sort_order: dice.below(3), sort_target: dice.below(5) }),
     ...dice.some(6, {
       revision: revision(dice),
       [bound]: revision(dice),
@@ -159,8 +152,7 @@ function transaction(dice: Dice, mayNest: boolean): object {
 
 /** Resets the server to no keys and one lease. Returns the current revision. */
 async function reset({ kv, leaseClient }: Etcd3): Promise<number> {
-  for (const { ID } of (await leaseClient.leaseLeases()).leases)
-    await leaseClient.leaseRevoke({ ID });
+  for (const { ID } of (await leaseClient.leaseLeases()).leases) await leaseClient.leaseRevoke({ ID });
   await leaseClient.leaseGrant({ ID: 1, TTL: 600 });
   return Number((await kv.deleteRange(ALL)).header.revision);
 }

@@ -14,10 +14,7 @@ import { pipeline, type Protocol } from "./driver.ts";
 
 type Request = readonly [method: string, ...params: unknown[]];
 
-const SENDERS = [
-  "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266",
-  "0x70997970c51812dc3a010c7d01b50e0d17dc79c8",
-];
+const SENDERS = ["0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266", "0x70997970c51812dc3a010c7d01b50e0d17dc79c8"];
 /**
  * Bytecode of the test contracts, which live at the addresses from 0x1000 on. Each takes a storage slot and a value as
  * input.
@@ -41,8 +38,7 @@ export const ethereum: Protocol<Request> = {
 
   async play(url, requests) {
     const snapshot = await send(url, ["evm_snapshot"]);
-    for (const [i, code] of CONTRACTS.entries())
-      await send(url, ["hardhat_setCode", address(i), code]);
+    for (const [i, code] of CONTRACTS.entries()) await send(url, ["hardhat_setCode", address(i), code]);
     await send(url, ["evm_mine"]);
     const results = { tx: [] as unknown[], filter: [] as unknown[] };
     const answers = await pipeline(
@@ -63,10 +59,7 @@ export const ethereum: Protocol<Request> = {
         if (method === "eth_sendTransaction") {
           results.tx.push(result);
           // Wait for the receipt, because anvil responds before it has mined the transaction.
-          await until(
-            "a receipt",
-            async () => (await send(url, ["eth_getTransactionReceipt", result])) !== null,
-          );
+          await until("a receipt", async () => (await send(url, ["eth_getTransactionReceipt", result])) !== null);
         }
         return result;
       },
@@ -86,10 +79,7 @@ function request(dice: Dice): Request {
   const message = { from, ...target, ...dice.some(3, { value: "0x7" }) };
   const price = hex(10 ** 10);
   const fees = dice.pick({ gasPrice: price }, { maxFeePerGas: price, maxPriorityFeePerGas: price });
-  const transaction: Request = [
-    "eth_sendTransaction",
-    { ...message, ...fees, gas: hex(dice.pick(60_000, 200_000)) },
-  ];
+  const transaction: Request = ["eth_sendTransaction", { ...message, ...fees, gas: hex(dice.pick(60_000, 200_000)) }];
   const topics = dice.list(1, 2, () => dice.pick(null, word(), [word(), word()]));
   const filter = { fromBlock: "0x1", ...dice.some(3, { toBlock: block(), address: to, topics }) };
   const tx = `tx:${dice.below(4)}`;
@@ -98,15 +88,8 @@ function request(dice: Dice): Request {
     transaction,
     transaction,
     ["eth_call", message, block()],
-    [
-      dice.pick("eth_getBalance", "eth_getTransactionCount", "eth_getCode"),
-      dice.pick(from, to),
-      block(),
-    ],
-    dice.pick<Request[]>(
-      ["eth_getStorageAt", to, word(), block()],
-      ["eth_getProof", to, [word()], "latest"],
-    ),
+    [dice.pick("eth_getBalance", "eth_getTransactionCount", "eth_getCode"), dice.pick(from, to), block()],
+    dice.pick<Request[]>(["eth_getStorageAt", to, word(), block()], ["eth_getProof", to, [word()], "latest"]),
     [dice.pick("eth_getTransactionReceipt", "eth_getTransactionByHash"), tx],
     dice.pick<Request[]>(
       ["eth_getBlockByNumber", block(), dice.pick(true, false)],
@@ -130,13 +113,7 @@ function address(index: number): string {
 
 async function send(url: string, [method, ...params]: Request): Promise<unknown> {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
-  const response = await fetch(url, {
-    method: "POST",
-    headers: { "Content-Type": "application/json" },
-    body,
-  });
-  const answer = JSON.parse(await response.text(), (name, value) =>
-    TIMES.test(name) ? "time" : value,
-  );
+  const response = await fetch(url, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+  const answer = JSON.parse(await response.text(), (name, value) => (TIMES.test(name) ? "time" : value));
   return "error" in answer ? "error" : answer.result;
 }

@@ -47,10 +47,7 @@ export type Field =
   | { readonly long: number }
   | { readonly paths: readonly string[] };
 export type Single = readonly [Exclude<keyof typeof OPS, "multi" | "multiRead">, ...Field[]];
-export type Call =
-  | Single
-  | readonly ["multi" | "multiRead", readonly Single[]]
-  | readonly ["close"];
+export type Call = Single | readonly ["multi" | "multiRead", readonly Single[]] | readonly ["close"];
 
 /** The feature on which a test case focuses. Mixing all of them in one case would make nearly every call fail. */
 export type Theme = "ordinary" | "paths" | "access" | "modes" | "watches" | "quotas";
@@ -63,26 +60,8 @@ const MALFORMED = ["/a/", "/a//b", "/a/.", "/a/..", "/a/./b", "//", "/", "/x/y/"
 const UNUSUAL = ["/a/.b", "/a/...", "/ ", "/ä", "/\u0001", "/\u007f", "/\uf8ff", "/\uffff", "/😀"];
 /** Paths outside the case's own root. Other cases share them, so they are only used in calls that change nothing. */
 const OUTSIDE = ["", " ", "a", "a/b", "/", "//a", "/zookeeper", "/zookeeper/config"];
-const IDS = [
-  "world:anyone",
-  "auth:",
-  "auth:ann",
-  USER,
-  "digest:bob:x",
-  "ip:127.0.0.0/8",
-  "ip:10.0.0.1",
-  "ip:::1/64",
-];
-const INVALID_IDS = [
-  "world:all",
-  "other:x",
-  ":",
-  "digest:ann",
-  "digest:a:b:c",
-  "super:",
-  "ip:1.2.3",
-  "ip:1.2.3.4/33",
-];
+const IDS = ["world:anyone", "auth:", "auth:ann", USER, "digest:bob:x", "ip:127.0.0.0/8", "ip:10.0.0.1", "ip:::1/64"];
+const INVALID_IDS = ["world:all", "other:x", ":", "digest:ann", "digest:a:b:c", "super:", "ip:1.2.3", "ip:1.2.3.4/33"];
 
 export class Calls {
   private readonly dice: Dice;
@@ -111,8 +90,7 @@ export class Calls {
     const { dice } = this;
     if (dice.below(40) === 0) return ["close"];
     if (dice.below(6) === 0) return this.ofTheme();
-    const part = (): Single =>
-      dice.below(4) === 0 ? ["check", this.path(), this.version()] : this.write(true);
+    const part = (): Single => (dice.below(4) === 0 ? ["check", this.path(), this.version()] : this.write(true));
     // Test cases about quotas use no multi. ZooKeeper checks each part of a multi against the usage from before the
     // multi, so it ignores what the earlier parts have added.
     const multi: Call = this.theme === "quotas" ? this.write() : ["multi", dice.list(0, 3, part)];
@@ -143,10 +121,7 @@ export class Calls {
         // Truncated requests, whose last fields are missing.
         [dice.pick("create", "delete", "setData", "setAcl", "getData", "addWatch"), this.path()],
         [dice.pick("sync", "getAcl", "setWatches")],
-        [
-          dice.pick("multi", "multiRead"),
-          dice.list(1, 2, () => dice.pick(this.write(true), this.read("getData"))),
-        ],
+        [dice.pick("multi", "multiRead"), dice.list(1, 2, () => dice.pick(this.write(true), this.read("getData")))],
         ["multi", [["setAcl", this.path(), OPEN, -1]]],
       ],
       watches: [

@@ -19,8 +19,7 @@ import { mismatches } from "./driver.ts";
  * The four-letter words in the order in which they are sent. The order matters because each one changes the packet
  * counters.
  */
-const WORDS =
-  "mntr srvr stat cons conf dirs dump envi gtmk isro ruok wchc wchp wchs crst cons srst srvr";
+const WORDS = "mntr srvr stat cons conf dirs dump envi gtmk isro ruok wchc wchp wchs crst cons srst srvr";
 const COMMANDS =
   "mntr srvr stat cons conf dirs dump envi gtmk hash icfg isro lsnp lead obsr ruok voting_view wchc wchp wchs zabstate none";
 /** Fields with values that differ from run to run. */
@@ -105,16 +104,10 @@ async function observe(servers: Ensemble, id: number): Promise<Fields> {
       .replace(/(?<=proposal_stats[^}]*)\{[^}]*/, (sizes) => sizes.replaceAll(/\d+/g, "0"));
   const answers: Record<string, unknown> = {};
   for (const command of COMMANDS.split(" ")) {
-    answers[`/${command}`] = JSON.parse(
-      plain(await admin(command)).replaceAll(/"\d{7,}"/g, '"ID"'),
-      stable,
-    );
+    answers[`/${command}`] = JSON.parse(plain(await admin(command)).replaceAll(/"\d{7,}"/g, '"ID"'), stable);
   }
   for (const [index, word] of WORDS.split(" ").entries()) {
-    await until(
-      "only the session is connected",
-      async () => JSON.parse(await admin("cons")).connections.length === 1,
-    );
+    await until("only the session is connected", async () => JSON.parse(await admin("cons")).connections.length === 1);
     answers[`${index} ${word}`] = fieldsOf(plain(await servers.word(id, word)));
   }
   await connection.request(zk.multi(zk.remove("/a/e"), zk.remove("/a")));
@@ -136,17 +129,12 @@ function fieldsOf(answer: string): Fields {
   const fields: Record<string, unknown> = {};
   const others: string[] = [];
   const masked = (name: string, value: string): string =>
-    VARYING.test(name)
-      ? value.replace(/^(?!-?\d|0x).*|.*built.*/, "TEXT").replaceAll(/-?\d[\w.]*/g, "N")
-      : value;
+    VARYING.test(name) ? value.replace(/^(?!-?\d|0x).*|.*built.*/, "TEXT").replaceAll(/-?\d[\w.]*/g, "N") : value;
   for (const line of answer.split("\n")) {
     const [, name, value] = /^(?:zk_)?([a-z][\w ./]*)(?:=|: |\t)(.*)/i.exec(line) ?? [];
     if (name !== undefined) fields[name] = masked(name, value!);
     else if (!/^\d+ expire at \w+ \w+ \d\d [\d:]+ \w+ \d+:$/.test(line)) {
-      const details = line.replaceAll(
-        /(\w+)=(\w+)/g,
-        (_, key, each) => `${key}=${masked(key, each)}`,
-      );
+      const details = line.replaceAll(/(\w+)=(\w+)/g, (_, key, each) => `${key}=${masked(key, each)}`);
       others.push(details.replace(/0x\w{9,}/, "ID").replace(/Sets \(\d+/, "Sets (N"));
     }
   }
@@ -156,12 +144,7 @@ function fieldsOf(answer: string): Fields {
 /** Starts an ensemble and collects the monitoring responses of a server in each role. */
 async function answersOf(options: EnsembleOptions): Promise<Fields> {
   const servers = new Ensemble({ ...options, hasAdmin: true });
-  await servers.start(
-    "4lw.commands.whitelist=*",
-    `maxSessionTimeout=${SESSION_MS}`,
-    "initLimit=30",
-    "syncLimit=20",
-  );
+  await servers.start("4lw.commands.whitelist=*", `maxSessionTimeout=${SESSION_MS}`, "initLimit=30", "syncLimit=20");
   return withServers(servers, async () => {
     if (servers.ids.length === 1) return { standalone: await observe(servers, 1) };
     const leader = await servers.leader();
@@ -171,16 +154,11 @@ async function answersOf(options: EnsembleOptions): Promise<Fields> {
 
 for (const size of [1, 2]) {
   test(`the words and commands of ${size === 1 ? "a single server" : "a leader and a follower"} have the answers of ZooKeeper 3.9`, async () => {
-    const [ours, original] = await Promise.all([
-      answersOf({ size }),
-      answersOf({ size, apache: "3.9" }),
-    ]);
+    const [ours, original] = await Promise.all([answersOf({ size }), answersOf({ size, apache: "3.9" })]);
     const known = knownMismatches("zookeeper");
     const unknown = mismatches("", ours, [original]).filter((text) => {
       const [, absent] = /mntr\.(\w+): Quorate undefined/.exec(text) ?? [];
-      return absent === undefined
-        ? !known.some((pattern) => pattern.test(text))
-        : FIGURES.test(absent);
+      return absent === undefined ? !known.some((pattern) => pattern.test(text)) : FIGURES.test(absent);
     });
     assert.ok(unknown.length === 0, unknown.join("\n"));
   });

@@ -36,8 +36,7 @@ export const zookeeper: Protocol<Request> = {
     const sessions = [await open(endpoint, 0), await open(endpoint, 1)];
     const { zxid } = await sessions[0]!.connection.request(zk.create(root));
     const zxids = new Map([[zxid, -1]]);
-    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) =>
-      a === b && !ALONE.has(x) && !ALONE.has(y);
+    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) => a === b && !ALONE.has(x) && !ALONE.has(y);
     const answers = await pipeline(requests, overlaps, async ([session, call], index) => {
       const { connection, events, key, closed } = sessions[session]!;
       if (call[0] === "close") {
@@ -51,17 +50,11 @@ export const zookeeper: Protocol<Request> = {
         await within("the server closes the connection", closed);
         sessions[session] = await open(endpoint, session, key);
       }
-      return {
-        code,
-        events: events.splice(0).toSorted(),
-        result: code === 0 ? result(OPS[call[0]], body) : undefined,
-      };
+      return { code, events: events.splice(0).toSorted(), result: code === 0 ? result(OPS[call[0]], body) : undefined };
     });
     for (const { connection } of sessions) await connection.endSession();
     // ZooKeeper's session ids are bigints, which JSON lacks. Rounding is harmless, because they are only compared with zero.
-    const json = JSON.stringify(answers, (_, value: unknown) =>
-      typeof value === "bigint" ? Number(value) : value,
-    );
+    const json = JSON.stringify(answers, (_, value: unknown) => (typeof value === "bigint" ? Number(value) : value));
     return JSON.parse(json.replaceAll(root, ROOT), (name, value) => {
       if (name.endsWith("zxid")) return value === 0 ? 0 : (zxids.get(value) ?? "end of a session");
       return /time$|Owner$/.test(name) ? value !== 0 : value;

@@ -34,10 +34,7 @@ test("the example editor", (t) => {
 });
 
 test("the example editor keeps every letter through rolling deployments without disks", (t) => {
-  return deployWhileTyping(
-    t,
-    new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")),
-  );
+  return deployWhileTyping(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
 });
 
 test("an application moves from Hocuspocus and back, as the guide says", (t) => {
@@ -49,10 +46,7 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
     INSERT INTO "Pages" VALUES ('p', 'ann', '')`);
   const columns = { name: "id", data: "body", json: "tree", text: "words" };
   const { load, change } = postgresHooks(db, { table: "public.Pages", columns });
-  assert.deepEqual(
-    [await load({ document: "p" }), await load({ document: "q" })],
-    [undefined, undefined],
-  );
+  assert.deepEqual([await load({ document: "p" }), await load({ document: "q" })], [undefined, undefined]);
   const doc = new Y.Doc();
   const state = (edit: (text: Y.Text) => void) => {
     edit(doc.getText("text"));
@@ -70,9 +64,7 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
   );
   const words = "\\u0000 \ufffd";
   const { rows } = await db.query(`SELECT owner, tree, words FROM "Pages"`);
-  assert.deepEqual(rows, [
-    { owner: "ann", tree: { map: { a: 1, b: 1, c: 1 }, text: words }, words },
-  ]);
+  assert.deepEqual(rows, [{ owner: "ann", tree: { map: { a: 1, b: 1, c: 1 }, text: words }, words }]);
   const stored = (await load({ document: "p" }))!;
   assert.ok(!Buffer.from(stored).includes("secret"));
   Y.applyUpdate(doc, stored);

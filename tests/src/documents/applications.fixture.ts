@@ -23,13 +23,10 @@ export class Application extends Servers<string> {
     atEnd(t, () => this.stop());
     this.variables = { HOST: this.host, DATABASE_URL: databaseUrl };
     const modules = path.join(this.directory, "node_modules");
-    fs.cpSync(path.join(installed.directory, "node_modules/quorate"), `${modules}/quorate`, {
-      recursive: true,
-    });
+    fs.cpSync(path.join(installed.directory, "node_modules/quorate"), `${modules}/quorate`, { recursive: true });
     fs.symlinkSync(path.join(ROOT, "node_modules/@lmdb"), `${modules}/@lmdb`);
     const others = peerFile(peer, "node_modules");
-    for (const name of fs.readdirSync(others))
-      fs.symlinkSync(`${others}/${name}`, `${modules}/${name}`);
+    for (const name of fs.readdirSync(others)) fs.symlinkSync(`${others}/${name}`, `${modules}/${name}`);
   }
 
   /** Resolves when the program answers at the port in `PORT`. */

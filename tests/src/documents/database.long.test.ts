@@ -130,8 +130,7 @@ test("a row can be put back to an earlier state of the same document, or be remo
 
 test("a load that began before an unload does not store the replaced row", async (t) => {
   let answer: ((content: { text: string }) => void) | undefined;
-  const load = () =>
-    answer ? { text: "new" } : new Promise<{ text: string }>((resolve) => (answer = resolve));
+  const load = () => (answer ? { text: "new" } : new Promise<{ text: string }>((resolve) => (answer = resolve)));
   const { documents, content } = await start(t, { load, dataDir: newDirectory() });
   const text = content.text("page");
   await until(() => answer !== undefined);
@@ -197,10 +196,7 @@ test("two instances without disks show each other's stored edits, and an unload 
 test("a graceful stop merges its edits with those that another instance has stored", async (t) => {
   const table = new Table();
   table.set("page", "one");
-  const options = {
-    ...table.hooks,
-    flags: { documentsChangeMs: NEVER, documentsRefreshMs: NEVER },
-  };
+  const options = { ...table.hooks, flags: { documentsChangeMs: NEVER, documentsRefreshMs: NEVER } };
   const [old, next] = [await start(t, options), await start(t, options)];
   await old.content.text("page");
   await next.content.write("page", { text: "zero one" });
@@ -212,10 +208,7 @@ test("a graceful stop merges its edits with those that another instance has stor
 
 test("a stop that cannot store an edit says so, and keeps it in a directory", async (t) => {
   const table = new Table();
-  const failing = await start(t, {
-    ...table.hooks,
-    change: () => Promise.reject(new Error("down")),
-  });
+  const failing = await start(t, { ...table.hooks, change: () => Promise.reject(new Error("down")) });
   await failing.content.write("page", { text: "precious" });
   const { message } = await failing.documents.stop(50).then(
     () => assert.fail("stop has resolved"),
@@ -231,12 +224,8 @@ test("a stop that cannot store an edit says so, and keeps it in a directory", as
 
 test("a template in JSON appears once, although two instances have loaded it", async (t) => {
   const table = new Table();
-  const load: DocumentsOptions["load"] = ({ document }) =>
-    table.rows.get(document) ?? { text: "Dear " };
-  const [old, next] = [
-    await start(t, { ...table.hooks, load }),
-    await start(t, { ...table.hooks, load }),
-  ];
+  const load: DocumentsOptions["load"] = ({ document }) => table.rows.get(document) ?? { text: "Dear " };
+  const [old, next] = [await start(t, { ...table.hooks, load }), await start(t, { ...table.hooks, load })];
   const editor = await old.open("letter");
   editor.close();
   (await next.open("letter", editor.doc)).text.insert(5, "Bob");
@@ -252,26 +241,14 @@ test("JSON that is written over HTTP keeps an editor's cursor, and is applied on
   await Promise.all([1, 2].map(() => content.write("page", { text: "first two last" })));
   assert.equal(await client.text("page"), "first two last");
   await editor.shows("first two last");
-  assert.equal(
-    Y.createAbsolutePositionFromRelativePosition(cursor, editor.doc)!.index,
-    "first t".length,
-  );
-  await assert.rejects(client.write("page", { text: [] }), {
-    code: "refused",
-    message: /must be a string/,
-  });
+  assert.equal(Y.createAbsolutePositionFromRelativePosition(cursor, editor.doc)!.index, "first t".length);
+  await assert.rejects(client.write("page", { text: [] }), { code: "refused", message: /must be a string/ });
 });
 
 test("options that would lose documents are refused", async () => {
   const { hooks } = new Table();
   await assert.rejects(Documents.start({}), /without a dataDir.*load and change/);
-  await assert.rejects(
-    Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7501" } }),
-    /cluster.*dataDir/,
-  );
+  await assert.rejects(Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7501" } }), /cluster.*dataDir/);
   const flags = { documentsUnloadMs: 1000 };
-  await assert.rejects(
-    Documents.start({ dataDir: newDirectory(), flags }),
-    /needs the load and change hooks/,
-  );
+  await assert.rejects(Documents.start({ dataDir: newDirectory(), flags }), /needs the load and change hooks/);
 });

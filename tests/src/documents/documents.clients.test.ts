@@ -89,9 +89,7 @@ test(
         const shown = await Promise.all(pages.map(shownBy));
         const [first] = shown;
         const isWhole = first!.code.length === PEOPLE.length * ROUNDS * 7;
-        const areEqual = shown.every(
-          (each) => each.code === first!.code && each.html === first!.html,
-        );
+        const areEqual = shown.every((each) => each.code === first!.code && each.html === first!.html);
         return isWhole && areEqual && shown;
       });
       for (const { letters } of PEOPLE) {

@@ -32,12 +32,7 @@ function connect() {
     case "hocuspocus":
       return new HocuspocusProvider({ url, name: NAME, document: doc }).awareness;
     default: {
-      const shared = {
-        endpoints,
-        name: NAME,
-        doc: yjsReplica(Y, doc),
-        storage: indexedDbStorage(),
-      };
+      const shared = { endpoints, name: NAME, doc: yjsReplica(Y, doc), storage: indexedDbStorage() };
       return new SharedDocument(shared).awareness;
     }
   }

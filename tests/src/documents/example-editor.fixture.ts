@@ -24,12 +24,7 @@ export async function buildExample(application: Application): Promise<void> {
     recursive: true,
     filter: (file) => !/editor\/(node_modules|data)$/.test(file),
   });
-  const built = await run(
-    "npm",
-    ["run", "prestart", "--prefix", application.directory],
-    "",
-    COMMAND_MS,
-  );
+  const built = await run("npm", ["run", "prestart", "--prefix", application.directory], "", COMMAND_MS);
   assert.equal(built.status, 0, built.stderr);
 }
 
@@ -64,10 +59,7 @@ export async function useExample(t: TestContext, application: Application): Prom
   await t.test("two people type at different nodes while one is killed", async () => {
     await Promise.all([ann.click("#editor h1"), bob.click("#editor p")]);
     await ann.keyboard.press("End");
-    const typing = [
-      ann.keyboard.type(title, { delay: 80 }),
-      bob.keyboard.type(line, { delay: 80 }),
-    ];
+    const typing = [ann.keyboard.type(title, { delay: 80 }), bob.keyboard.type(line, { delay: 80 })];
     await until(async () => (await ann.evaluate<string>(TEXT)).includes("Order"));
     await application.kill("n1");
     await bob.getByText("Offline").waitFor();

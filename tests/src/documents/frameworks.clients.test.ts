@@ -85,12 +85,7 @@ for (const code of examples) {
       params: { token: "secret" },
     });
     const websocketProvider = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill });
-    const second = new HocuspocusProvider({
-      websocketProvider,
-      name,
-      document: bob,
-      token: "secret",
-    });
+    const second = new HocuspocusProvider({ websocketProvider, name, document: bob, token: "secret" });
     second.attach();
     t.after(() => {
       for (const each of [first, second, websocketProvider, ann, bob]) each.destroy();

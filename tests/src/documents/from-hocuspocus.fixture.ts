@@ -34,10 +34,7 @@ const TABLES = `
 const link = [schema.mark("strong"), schema.mark("link", { href: "/menu" })];
 const CONTENT = schema.node("doc", null, [
   schema.node("heading", { level: 2 }, schema.text("Menu")),
-  schema.node("paragraph", null, [
-    schema.text("Café", link),
-    schema.node("image", { src: "a.png" }),
-  ]),
+  schema.node("paragraph", null, [schema.text("Café", link), schema.node("image", { src: "a.png" })]),
 ]);
 
 interface Payload {
@@ -46,19 +43,13 @@ interface Payload {
   readonly context: { readonly user: string };
 }
 
-export async function moveAndReturn(
-  t: TestContext,
-  application: Application,
-  db: pg.Pool,
-): Promise<void> {
+export async function moveAndReturn(t: TestContext, application: Application, db: pg.Pool): Promise<void> {
   const { host, directory } = application;
   await db.query(TABLES);
   fs.copyFileSync(path.join(ROOT, "tests/hocuspocus/app.mjs"), `${directory}/app.mjs`);
   const received = await receiveWebhook(t, host);
   const serve = (name: string): Promise<void> => {
-    const code = blocksOf("docs/guides/documents.md").find((each) =>
-      each.startsWith(`// ${name}.mjs`),
-    );
+    const code = blocksOf("docs/guides/documents.md").find((each) => each.startsWith(`// ${name}.mjs`));
     fs.writeFileSync(`${directory}/${name}.mjs`, code!);
     const variables = { PORT: "1234", WEBHOOK_URL: `http://${host}:4000`, WEBHOOK_SECRET: SECRET };
     return application.start(name, [peerFile("node-22", "env/bin/node"), `${name}.mjs`], variables);
@@ -66,9 +57,7 @@ export async function moveAndReturn(
   const open = (token: string) => connect(t, `ws://${host}:1234`, token);
   const stored = async (): Promise<string> => {
     const doc = new Y.Doc();
-    const { rows } = await db.query<{ data: Buffer }>(
-      "SELECT data FROM documents WHERE name = 'menu'",
-    );
+    const { rows } = await db.query<{ data: Buffer }>("SELECT data FROM documents WHERE name = 'menu'");
     Y.applyUpdate(doc, rows[0]!.data);
     return doc.getXmlFragment("default").toJSON();
   };
@@ -125,12 +114,7 @@ function connect(t: TestContext, url: string, token: string) {
   const socket = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill: WebSocket, ...delays });
   let isRefused = false;
   const onAuthenticationFailed = (): void => void (isRefused = true);
-  const provider = new HocuspocusProvider({
-    websocketProvider: socket,
-    name: "menu",
-    token,
-    onAuthenticationFailed,
-  });
+  const provider = new HocuspocusProvider({ websocketProvider: socket, name: "menu", token, onAuthenticationFailed });
   provider.attach();
   const close = (): void => {
     provider.destroy();

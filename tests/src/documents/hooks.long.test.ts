@@ -82,9 +82,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
       return Y.encodeStateAsUpdate(doc);
     },
     change: (change) =>
-      isDown
-        ? assert.fail(`down ${++refusals}: ${JSON.stringify(change.context)}`)
-        : changes.push(change),
+      isDown ? assert.fail(`down ${++refusals}: ${JSON.stringify(change.context)}`) : changes.push(change),
     stateless: ({ user, payload }) => ({ toOthers: `${user}: ${payload}` }),
   });
   await withCluster({ services: "documents", flags }, async (cluster) => {
@@ -102,10 +100,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
     await inspectAt(cluster.http(NAMES.find((name) => name !== leader)!));
     const checked = asked;
     await quorate("documents", "revoke", "--document", "letter", "--endpoints", cluster.http("n1"));
-    await until(
-      "the clients of all nodes are checked again",
-      () => asked >= checked + NAMES.length,
-    );
+    await until("the clients of all nodes are checked again", () => asked >= checked + NAMES.length);
 
     banned.add("ann");
     const revoked = await quorate("documents", "revoke", "ann", "--endpoints", cluster.http("n2"));
@@ -117,10 +112,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
 
     await cluster.process(await cluster.leader()).killed();
     isDown = false;
-    const { users, update, json, context } = await until(
-      "the new leader delivers",
-      () => changes[0],
-    );
+    const { users, update, json, context } = await until("the new leader delivers", () => changes[0]);
     const delivered = new Y.Doc();
     Y.applyUpdate(delivered, update);
     assert.deepEqual([users, delivered.getText("text").toJSON()], [["ann"], "Dear Bob"]);
@@ -131,9 +123,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
 });
 
 test("the guide mounts documents into a server in ten lines", async (t) => {
-  const block = blocksOf("docs/guides/documents.md").find((code) =>
-    code.includes("createServer()"),
-  )!;
+  const block = blocksOf("docs/guides/documents.md").find((code) => code.includes("createServer()"))!;
   assert.ok(block.trim().split("\n").length <= 10);
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-guide-"));
   const host = ownAddress();

@@ -36,8 +36,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
   const retire = async (old: number): Promise<void> =>
     assert.equal(await application.process(`release ${old}`).terminate(), 0);
   const browser = await launchBrowser(t);
-  const open = (user: string): Promise<Page> =>
-    logIn(browser, `http://${host}:${BALANCER_PORT}/?note=rolling`, user);
+  const open = (user: string): Promise<Page> => logIn(browser, `http://${host}:${BALANCER_PORT}/?note=rolling`, user);
 
   await deploy();
   const first = await open("ann");
@@ -48,8 +47,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
   const [ann, bob] = [new Typist(first, "abcdefghijklm"), new Typist(second, "NOPQRSTUVWXYZ")];
   t.after(() => Promise.allSettled([ann.stop(), bob.stop()]));
   /** Waits until each of them sees a letter that the other has not typed yet. */
-  const seeEachOther = (): Promise<unknown> =>
-    Promise.all([ann.reaches(second), bob.reaches(first)]);
+  const seeEachOther = (): Promise<unknown> => Promise.all([ann.reaches(second), bob.reaches(first)]);
 
   // Ann is at the old instance and Bob at the new one, so their letters travel through the table.
   await seeEachOther();
@@ -61,10 +59,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
   await Promise.all([ann.stop(), bob.stop()]);
   const whole = `Untitled${ann.typed}|${bob.typed}`;
   const shows = (page: Page): Promise<boolean> =>
-    until(
-      `a page shows ${whole}`,
-      async () => (assert.equal(await page.evaluate(TEXT), whole), true),
-    );
+    until(`a page shows ${whole}`, async () => (assert.equal(await page.evaluate(TEXT), whole), true));
   await Promise.all([shows(first), shows(second)]);
 
   // Close both browsers, so that only the table can bring the letters to a further instance.

@@ -72,12 +72,7 @@ test("quorate kv uses the password of a user", () =>
     fs.writeFileSync(file, "pw\n");
     const asAnn = ["--user", "ann", "--password-file", file];
     const watching = ["watch", "ann/", "--prefix", "--rev", "1", ...asAnn];
-    const watcher = new Program(process.execPath, [
-      COMMAND,
-      "kv",
-      ...watching,
-      ...cluster.endpointsFor("kv"),
-    ]);
+    const watcher = new Program(process.execPath, [COMMAND, "kv", ...watching, ...cluster.endpointsFor("kv")]);
     assert.match((await kv("put", "ann/2", "b", ...asAnn)).stdout, /^OK/);
     await watcher.prints(/^put\tann\/2\tb$/m);
     await watcher.interrupt();

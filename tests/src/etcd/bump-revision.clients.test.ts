@@ -61,48 +61,42 @@ async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
 }
 
 test("after a restore with --bump-revision, resumed watches get an error", (t) =>
-  withCluster(
-    { services: "etcd,transactions", flags: ["--keyspaces", "stock"] },
-    async (cluster) => {
-      const spacesAt = (name: NodeName): readonly Etcdctl[] =>
-        [cluster.etcd(name), `${cluster.host}:${cluster.base(name) + KEY_SPACE}`].map(
-          (endpoint) => new Etcdctl(endpoint),
-        );
-      const spaces = spacesAt("n1");
-      for (const space of spaces) await space.do(["put", "key", "kept"]);
-      const file = path.join(cluster.directory, "backup");
-      await operate("backup", file, ...cluster.endpointsFor("backup"));
-      const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
-      try {
-        const failed = once(await client.watch().key("key").create(), "error");
-        const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
+  withCluster({ services: "etcd,transactions", flags: ["--keyspaces", "stock"] }, async (cluster) => {
+    const spacesAt = (name: NodeName): readonly Etcdctl[] =>
+      [cluster.etcd(name), `${cluster.host}:${cluster.base(name) + KEY_SPACE}`].map(
+        (endpoint) => new Etcdctl(endpoint),
+      );
+    const spaces = spacesAt("n1");
+    for (const space of spaces) await space.do(["put", "key", "kept"]);
+    const file = path.join(cluster.directory, "backup");
+    await operate("backup", file, ...cluster.endpointsFor("backup"));
+    const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
+    try {
+      const failed = once(await client.watch().key("key").create(), "error");
+      const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
 
-        await cluster.killAll();
-        for (const name of NAMES) {
-          const printed = await restore(cluster, name, file, BUMP);
-          assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
-        }
-        await cluster.start(...NAMES);
-        for (const watch of watches) await assertCompacted(watch);
-        assert.match(
-          String(await within("npm etcd3 reports an error", failed)),
-          /Watcher canceled/,
-        );
-      } finally {
-        client.close();
-      }
-      for (const space of NAMES.flatMap(spacesAt)) await assertKept(space, 2 + AMOUNT);
-
-      await spaces[0]!.do(["put", "key", "new"]);
-      const hashes = new Set<string>();
+      await cluster.killAll();
       for (const name of NAMES) {
-        const etcdctl = new Etcdctl(cluster.etcd(name));
-        assert.equal((await etcdctl.json("get", "key")).kvs?.[0]?.mod_revision, 3 + AMOUNT);
-        hashes.add((await etcdctl.do(["endpoint", "hashkv"])).split(", ")[1]!);
+        const printed = await restore(cluster, name, file, BUMP);
+        assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
       }
-      assert.equal(hashes.size, 1);
-    },
-  ));
+      await cluster.start(...NAMES);
+      for (const watch of watches) await assertCompacted(watch);
+      assert.match(String(await within("npm etcd3 reports an error", failed)), /Watcher canceled/);
+    } finally {
+      client.close();
+    }
+    for (const space of NAMES.flatMap(spacesAt)) await assertKept(space, 2 + AMOUNT);
+
+    await spaces[0]!.do(["put", "key", "new"]);
+    const hashes = new Set<string>();
+    for (const name of NAMES) {
+      const etcdctl = new Etcdctl(cluster.etcd(name));
+      assert.equal((await etcdctl.json("get", "key")).kvs?.[0]?.mod_revision, 3 + AMOUNT);
+      hashes.add((await etcdctl.do(["endpoint", "hashkv"])).split(", ")[1]!);
+    }
+    assert.equal(hashes.size, 1);
+  }));
 
 test("after a recovery with --bump-revision, a resumed watch gets an error", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
@@ -126,9 +120,7 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", (t)
     // written at that revision.
     const file = path.join(cluster.directory, "to-etcd");
     await survivor.do(["snapshot", "save", file]);
-    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), {
-      snapshot: file,
-    });
+    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), { snapshot: file });
   }));
 
 test("a member that was restored without the --bump-revision of the others is refused", () =>
@@ -137,8 +129,7 @@ test("a member that was restored without the --bump-revision of the others is re
     await operate("backup", file, ...cluster.endpointsFor("backup"));
     await cluster.killAll();
     const token = ["--cluster-token", "second"];
-    for (const name of ["n1", "n2"] as const)
-      await restore(cluster, name, file, [...token, ...BUMP]);
+    for (const name of ["n1", "n2"] as const) await restore(cluster, name, file, [...token, ...BUMP]);
     assert.match(await restore(cluster, "n3", file, token), /miss changes .* --bump-revision/);
     await cluster.start("n1", "n2");
     cluster.launch("n3");

@@ -81,14 +81,10 @@ export async function agree(cluster: Cluster): Promise<void> {
  */
 export async function hashKv(client: Etcd3, revision: string, timeoutMs = 60_000): Promise<number> {
   // Reach into the client for the private function through which it makes all calls.
-  const { client: calls } = client.maintenance as unknown as {
-    readonly client: ICallable<unknown>;
-  };
+  const { client: calls } = client.maintenance as unknown as { readonly client: ICallable<unknown> };
   // A hash reads the whole history, so it takes longer than other calls.
   const options = { deadline: Date.now() + timeoutMs };
-  const { hash } = (await calls.exec("Maintenance", "hashKv", { revision }, options)) as {
-    readonly hash: number;
-  };
+  const { hash } = (await calls.exec("Maintenance", "hashKv", { revision }, options)) as { readonly hash: number };
   assert.ok(hash > 0, "a hash of something");
   return hash;
 }

@@ -34,10 +34,7 @@ export function connect(...endpoints: readonly string[]): Etcd3 {
 }
 
 /** Creates a client like {@link connect}, but over TLS. */
-export function connectSecurely(
-  endpoint: string,
-  credentials: NonNullable<IOptions["credentials"]>,
-): Etcd3 {
+export function connectSecurely(endpoint: string, credentials: NonNullable<IOptions["credentials"]>): Etcd3 {
   return dial({ hosts: [`https://${endpoint}`], credentials });
 }
 

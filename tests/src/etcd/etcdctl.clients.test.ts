@@ -23,10 +23,7 @@ test("etcdctl puts, gets, watches, transacts and leases while nodes are killed",
 
     await cluster.process(leader).killed();
     await etcdctl.do(["put", "key/without-leader", "2"]);
-    assert.equal(
-      await etcdctl.do(["get", "key/", "--prefix"]),
-      "key/before\n1\nkey/without-leader\n2\n",
-    );
+    assert.equal(await etcdctl.do(["get", "key/", "--prefix"]), "key/before\n1\nkey/without-leader\n2\n");
     const txn = 'value("key/before") = "1"\n\nput key/txn 3\n\n\n\n';
     assert.match(await etcdctl.do(["txn"], txn), /^SUCCESS/);
     await watching.prints(/key\/without-leader\n2\nPUT\nkey\/txn\n3\n/);
@@ -39,10 +36,7 @@ test("etcdctl puts, gets, watches, transacts and leases while nodes are killed",
       await cluster.start(name);
       await watching.prints(new RegExp(`PUT\\nkey/without-${name}\\n${name}\\n`));
     }
-    assert.match(
-      await etcdctl.do(["lease", "timetolive", lease, "--keys"]),
-      /attached keys\(\[leased\]\)/,
-    );
+    assert.match(await etcdctl.do(["lease", "timetolive", lease, "--keys"]), /attached keys\(\[leased\]\)/);
     await watching.interrupt();
     await keeping.interrupt();
     await etcdctl.do(["lease", "revoke", lease]);
@@ -64,10 +58,7 @@ test("etcdctl works with the majority while the leader is partitioned", () =>
 
     cluster.network.isolate(leader);
     await etcdctl.do(["put", "key/without-leader", "2"]);
-    assert.equal(
-      await etcdctl.do(["get", "key/", "--prefix"]),
-      "key/before\n1\nkey/without-leader\n2\n",
-    );
+    assert.equal(await etcdctl.do(["get", "key/", "--prefix"]), "key/before\n1\nkey/without-leader\n2\n");
     const alone = new Etcdctl(cluster.etcd(leader));
     const { status, stderr } = await alone.try(["get", "key/", "--prefix"]);
     assert.notEqual(status, 0, "a node without a quorum serves no linearizable read");

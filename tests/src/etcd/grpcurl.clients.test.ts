@@ -11,10 +11,7 @@ import { peerFile } from "@quorate/testkit/peers/installed";
 import { run } from "@quorate/testkit/programs";
 
 async function grpcurl(...args: readonly string[]): Promise<string> {
-  const { status, stdout, stderr } = await run(peerFile("grpcurl", "env/bin/grpcurl"), [
-    "-plaintext",
-    ...args,
-  ]);
+  const { status, stdout, stderr } = await run(peerFile("grpcurl", "env/bin/grpcurl"), ["-plaintext", ...args]);
   assert.equal(status, 0, stderr);
   return stdout;
 }

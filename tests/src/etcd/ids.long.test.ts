@@ -19,10 +19,7 @@ async function idsAt(cluster: Cluster, name: NodeName): Promise<Readonly<Record<
   const request = { method: "POST", body: JSON.stringify({ linearizable: true }) };
   const response = await fetch(`http://${cluster.etcd(name)}/v3/cluster/member/list`, request);
   const { header, members } = (await response.json()) as MemberList;
-  return {
-    cluster: header.cluster_id,
-    ...Object.fromEntries(members.map((each) => [each.name, each.ID])),
-  };
+  return { cluster: header.cluster_id, ...Object.fromEntries(members.map((each) => [each.name, each.ID])) };
 }
 
 test("members with different addresses for each other report the same ids, also after a removal and a restart", () =>

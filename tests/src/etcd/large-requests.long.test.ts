@@ -68,14 +68,7 @@ test("concurrent lists of 60 MB from all members cause no election, and puts con
   }));
 
 test("raised limits admit longer transactions and larger requests, and no more", () => {
-  const flags = [
-    "--max-txn-ops",
-    "200",
-    "--max-request-bytes",
-    "18000000",
-    "--election-ms",
-    "5000",
-  ];
+  const flags = ["--max-txn-ops", "200", "--max-request-bytes", "18000000", "--election-ms", "5000"];
   return withCluster({ services: "etcd", flags }, async (cluster) => {
     const [first, second] = cluster.others(await cluster.leader());
     const writer = new Etcd3({ hosts: `http://${cluster.etcd(first!)}` });

@@ -36,12 +36,7 @@ const WINDOW_BYTES = 16 << 20;
 /** Deadline for operations that read the whole state. */
 const LONG_MS = 2 * DEADLINE_MS + 300 * STATE_MB;
 /** Quota flags. The memory quota is a small fraction of what the values would need in memory. */
-const QUOTAS = [
-  "--quota-bytes",
-  `${4 * STATE_BYTES}`,
-  "--quota-memory-bytes",
-  `${STATE_BYTES / 20 + 8e6}`,
-];
+const QUOTAS = ["--quota-bytes", `${4 * STATE_BYTES}`, "--quota-memory-bytes", `${STATE_BYTES / 20 + 8e6}`];
 
 async function gauge(cluster: Cluster, name: NodeName, metric: string): Promise<number> {
   const text = await (await fetch(`http://${cluster.http(name)}/metrics`)).text();
@@ -57,8 +52,7 @@ async function replaceLeader(cluster: Cluster): Promise<readonly NodeName[]> {
   await change(cluster.http(others[0]!), "remove", leader);
   await change(cluster.http(others[0]!), "add", "n4", "--address", cluster.peer("n4"));
   cluster.launchAdded("n4", cluster.peer(others[0]!));
-  const votes = async (): Promise<boolean> =>
-    (await cluster.status("n4")).group.voters.includes("n4");
+  const votes = async (): Promise<boolean> => (await cluster.status("n4")).group.voters.includes("n4");
   await cluster.process("n4").until("n4 votes", votes, LONG_MS);
   await installsSnapshot(cluster.http("n4"));
   return [...others, "n4"];
@@ -84,10 +78,7 @@ async function snapshotBytes(endpoint: string): Promise<number> {
     let bytes = 0;
     let status: unknown;
     stream.on("data", ({ length }: Buffer) => (bytes += length));
-    stream.on(
-      "trailers",
-      (trailers: http2.IncomingHttpHeaders) => (status = trailers["grpc-status"]),
-    );
+    stream.on("trailers", (trailers: http2.IncomingHttpHeaders) => (status = trailers["grpc-status"]));
     // The request is an empty gRPC message, which is just the five-byte header.
     await once(stream.end(Buffer.alloc(5)), "close");
     assert.equal(status, "0");
@@ -123,9 +114,7 @@ test(
         await large.moves(10);
         const { term } = (await cluster.status(await cluster.leader())).group;
         const seconds = Math.round((performance.now() - began) / 1000);
-        console.log(
-          `${seconds} s: ${what}; term ${term}, ${large.overwrites} overwrites, peak ${peak.megabytes} MB`,
-        );
+        console.log(`${seconds} s: ${what}; term ${term}, ${large.overwrites} overwrites, peak ${peak.megabytes} MB`);
       };
       try {
         await large.fill();
@@ -143,15 +132,7 @@ test(
         await done("a member was replaced");
 
         const file = path.join(cluster.directory, "backup");
-        others.push(
-          new Program(process.execPath, [
-            COMMAND,
-            "backup",
-            file,
-            "--endpoints",
-            cluster.http(members[0]!),
-          ]),
-        );
+        others.push(new Program(process.execPath, [COMMAND, "backup", file, "--endpoints", cluster.http(members[0]!)]));
         const { status, stderr } = await others[0]!.complete("", LONG_MS);
         assert.equal(status, 0, stderr);
         assert.ok(fs.statSync(file).size > STATE_BYTES);
@@ -176,41 +157,35 @@ test(
 );
 
 test("the space of compacted values is reused, and defragmentation returns it", () =>
-  withCluster(
-    { services: "etcd", names: ["n1"], flags: ["--checkpoint-bytes", "1000000"] },
-    async (cluster) => {
-      const [keys, rounds] = [500, 12];
-      const client = connect(cluster.etcd("n1"));
-      const large = new LargeValues([cluster.etcd("n1")], keys);
-      const options = (): { deadline: number } => ({ deadline: Date.now() + DEADLINE_MS });
-      const compact = async (): Promise<void> => {
-        const { revision } = (await client.put("last").value("1")).header;
-        await client.kv.compact({ revision, physical: true }, options());
-      };
-      try {
-        for (let i = 0; i < rounds; i++) {
-          await large.fill();
-          await compact();
-        }
-        const reused = await gauge(cluster, "n1", "values_disk_bytes");
-        assert.ok(reused < (rounds * keys * VALUE_BYTES) / 2, `${reused} bytes`);
-        await client.kv.deleteRange({
-          key: Buffer.from("large/1"),
-          range_end: Buffer.from("large0"),
-        });
+  withCluster({ services: "etcd", names: ["n1"], flags: ["--checkpoint-bytes", "1000000"] }, async (cluster) => {
+    const [keys, rounds] = [500, 12];
+    const client = connect(cluster.etcd("n1"));
+    const large = new LargeValues([cluster.etcd("n1")], keys);
+    const options = (): { deadline: number } => ({ deadline: Date.now() + DEADLINE_MS });
+    const compact = async (): Promise<void> => {
+      const { revision } = (await client.put("last").value("1")).header;
+      await client.kv.compact({ revision, physical: true }, options());
+    };
+    try {
+      for (let i = 0; i < rounds; i++) {
+        await large.fill();
         await compact();
-        await client.maintenance.defragment(options());
-        assert.ok((await gauge(cluster, "n1", "values_disk_bytes")) < 1e6);
-        await cluster.kill("n1");
-        await cluster.start("n1");
-        const value = await until(
-          "the client connects again",
-          async () => (await client.get("large/0").buffer()) ?? undefined,
-        );
-        assert.equal(value.length, VALUE_BYTES);
-      } finally {
-        client.close();
-        await large.stop();
       }
-    },
-  ));
+      const reused = await gauge(cluster, "n1", "values_disk_bytes");
+      assert.ok(reused < (rounds * keys * VALUE_BYTES) / 2, `${reused} bytes`);
+      await client.kv.deleteRange({ key: Buffer.from("large/1"), range_end: Buffer.from("large0") });
+      await compact();
+      await client.maintenance.defragment(options());
+      assert.ok((await gauge(cluster, "n1", "values_disk_bytes")) < 1e6);
+      await cluster.kill("n1");
+      await cluster.start("n1");
+      const value = await until(
+        "the client connects again",
+        async () => (await client.get("large/0").buffer()) ?? undefined,
+      );
+      assert.equal(value.length, VALUE_BYTES);
+    } finally {
+      client.close();
+      await large.stop();
+    }
+  }));

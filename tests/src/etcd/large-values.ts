@@ -57,10 +57,7 @@ export class LargeValues {
   /** Waits until `count` more overwrites have succeeded. */
   async moves(count: number): Promise<void> {
     const goal = this.overwrites + count;
-    await Promise.race([
-      this.loop,
-      until(`${count} more large writes`, () => this.overwrites >= goal, CALL_MS),
-    ]);
+    await Promise.race([this.loop, until(`${count} more large writes`, () => this.overwrites >= goal, CALL_MS)]);
   }
 
   async stop(): Promise<void> {
@@ -91,17 +88,10 @@ export class LargeValues {
 
   /** Sends a request to one member after another, until one of them answers. */
   private call<T>(request: (client: Etcd3) => Promise<T>): Promise<T> {
-    return until(
-      "a member answers",
-      () => request(this.clients[this.calls++ % this.clients.length]!),
-      CALL_MS,
-    );
+    return until("a member answers", () => request(this.clients[this.calls++ % this.clients.length]!), CALL_MS);
   }
 }
 
 function pairOf(key: number, isSecond: boolean): { readonly key: Buffer; readonly value: Buffer } {
-  return {
-    key: Buffer.from(`large/${key}`),
-    value: Buffer.alloc(VALUE_BYTES, `${key} ${isSecond} `),
-  };
+  return { key: Buffer.from(`large/${key}`), value: Buffer.alloc(VALUE_BYTES, `${key} ${isSecond} `) };
 }

@@ -185,10 +185,7 @@ test("a member keeps data that is not below `member`, and warns", async (t) => {
   b.moveDataUp();
   b.start(listOf(a, b));
   await b.hasData();
-  assert.match(
-    b.process!.stderr,
-    /scripts that test or delete \S+member will not find this member's data/,
-  );
+  assert.match(b.process!.stderr, /scripts that test or delete \S+member will not find this member's data/);
 });
 
 const FORCE = "--force-new-cluster";

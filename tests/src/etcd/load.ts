@@ -163,9 +163,7 @@ export class Load {
   }
 
   private get(client: Etcd3, name: string, key: string): Promise<boolean> {
-    return this.record(name, { type: "get", key }, async () => ({
-      value: await client.get(key).string(),
-    }));
+    return this.record(name, { type: "get", key }, async () => ({ value: await client.get(key).string() }));
   }
 
   private put(client: Etcd3, name: string, key: string): Promise<boolean> {
@@ -186,8 +184,7 @@ export class Load {
     if (!read) return false;
     const to = this.fresh();
     return this.record(name, { type: "cas", key, from, to }, async () => {
-      const compared =
-        from === null ? client.if(key, "Create", "==", 0) : client.if(key, "Value", "==", from);
+      const compared = from === null ? client.if(key, "Create", "==", 0) : client.if(key, "Value", "==", from);
       const { succeeded } = await compared.then(client.put(key).value(to)).commit();
       return { result: succeeded };
     });
@@ -198,11 +195,7 @@ export class Load {
   }
 
   /** Makes a call and records its outcome. Returns false if it failed. */
-  private async record(
-    name: string,
-    request: Request,
-    call: () => Promise<Answer>,
-  ): Promise<boolean> {
+  private async record(name: string, request: Request, call: () => Promise<Answer>): Promise<boolean> {
     const token = this.recorder.invoke(name, request, now());
     try {
       const answer = await call();

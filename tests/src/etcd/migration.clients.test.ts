@@ -28,11 +28,9 @@ async function fill(etcdctl: Etcdctl): Promise<void> {
 
 /** etcd's hash of all keys with their history up to a revision. */
 async function hashAt(etcdctl: Etcdctl, revision: number): Promise<number> {
-  const [{ HashKV } = {}] = (await etcdctl.json(
-    "endpoint",
-    "hashkv",
-    `--rev=${revision}`,
-  )) as unknown as readonly { readonly HashKV?: { readonly hash: number } }[];
+  const [{ HashKV } = {}] = (await etcdctl.json("endpoint", "hashkv", `--rev=${revision}`)) as unknown as readonly {
+    readonly HashKV?: { readonly hash: number };
+  }[];
   return HashKV?.hash ?? assert.fail("no hash");
 }
 

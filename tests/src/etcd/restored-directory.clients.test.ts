@@ -14,17 +14,8 @@ import { etcdProgram } from "@quorate/testkit/peers/installed";
 import { Program, run } from "@quorate/testkit/programs";
 import { withServers } from "@quorate/testkit/servers";
 
-function start(
-  t: TestContext,
-  name: string,
-  host: string,
-  dataDir: string,
-  ...flags: readonly string[]
-): Program {
-  const urls = [
-    `--listen-client-urls=http://${host}:2379`,
-    `--listen-peer-urls=http://${host}:2380`,
-  ];
+function start(t: TestContext, name: string, host: string, dataDir: string, ...flags: readonly string[]): Program {
+  const urls = [`--listen-client-urls=http://${host}:2379`, `--listen-peer-urls=http://${host}:2380`];
   const member = new Program(process.execPath, [
     COMMAND,
     "etcd",
@@ -50,10 +41,7 @@ async function restore(file: string, dataDir: string, ...flags: readonly string[
 
 async function hasData(member: Program, host: string, flags: readonly string[]): Promise<void> {
   const etcdctl = new Etcdctl(`${host}:2379`).with(["--user=root:secret", "--dial-timeout=10s"]);
-  assert.equal(
-    await member.until("it reads", () => etcdctl.do(["get", "key", ...flags])),
-    "key\nvalue\n",
-  );
+  assert.equal(await member.until("it reads", () => etcdctl.do(["get", "key", ...flags])), "key\nvalue\n");
 }
 
 test("members start from what etcdutl has restored, but not where etcd has run", async (t) => {
@@ -78,13 +66,7 @@ test("members start from what etcdutl has restored, but not where etcd has run",
     const checks = [];
     for (const [name, host] of hosts) {
       const dataDir = path.join(directory, name);
-      await restore(
-        file,
-        dataDir,
-        `--name=${name}`,
-        cluster,
-        `--initial-advertise-peer-urls=http://${host}:2380`,
-      );
+      await restore(file, dataDir, `--name=${name}`, cluster, `--initial-advertise-peer-urls=http://${host}:2380`);
       const member = start(sub, name, host, dataDir);
       checks.push(() => hasData(member, host, []));
     }
@@ -92,21 +74,18 @@ test("members start from what etcdutl has restored, but not where etcd has run",
     assert.deepEqual(fs.readdirSync(path.join(directory, "a")), ["member"]);
   });
 
-  await t.test(
-    "one member, with another name and a higher revision, after an interruption",
-    async (sub) => {
-      const [host, dataDir] = [ownAddress(), path.join(directory, "alone")];
-      await restore(file, dataDir, "--bump-revision=1000", "--mark-compacted");
-      fs.mkdirSync(path.join(dataDir, "member.converted", "recovering"), { recursive: true });
-      const first = start(sub, "other", host, dataDir);
-      await hasData(first, host, ["--rev=1002"]);
-      await first.killed();
-      fs.renameSync(path.join(dataDir, "member"), path.join(dataDir, "member.converted"));
-      fs.mkdirSync(path.join(dataDir, "member.original"));
-      await hasData(start(sub, "other", host, dataDir), host, []);
-      assert.deepEqual(fs.readdirSync(dataDir), ["member"]);
-    },
-  );
+  await t.test("one member, with another name and a higher revision, after an interruption", async (sub) => {
+    const [host, dataDir] = [ownAddress(), path.join(directory, "alone")];
+    await restore(file, dataDir, "--bump-revision=1000", "--mark-compacted");
+    fs.mkdirSync(path.join(dataDir, "member.converted", "recovering"), { recursive: true });
+    const first = start(sub, "other", host, dataDir);
+    await hasData(first, host, ["--rev=1002"]);
+    await first.killed();
+    fs.renameSync(path.join(dataDir, "member"), path.join(dataDir, "member.converted"));
+    fs.mkdirSync(path.join(dataDir, "member.original"));
+    await hasData(start(sub, "other", host, dataDir), host, []);
+    assert.deepEqual(fs.readdirSync(dataDir), ["member"]);
+  });
 
   await t.test("with --wal-dir, only the log that etcdutl has written is deleted", async (sub) => {
     const [dataDir, walDir] = [path.join(directory, "apart"), path.join(directory, "log")];

@@ -14,10 +14,7 @@ import { etcdProgram } from "@quorate/testkit/peers/installed";
 import { Program, type Variables } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-const PROGRAMS = {
-  etcd: [etcdProgram("etcd")],
-  "quorate etcd": [process.execPath, COMMAND, "etcd"],
-} as const;
+const PROGRAMS = { etcd: [etcdProgram("etcd")], "quorate etcd": [process.execPath, COMMAND, "etcd"] } as const;
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -90,7 +87,6 @@ async function checkAdmission(t: TestContext, command: readonly string[], way: W
 
 for (const [description, way] of Object.entries(WAYS)) {
   for (const [program, command] of Object.entries(PROGRAMS)) {
-    test(`${program} requires certificates of clients: ${description}`, (t) =>
-      checkAdmission(t, command, way));
+    test(`${program} requires certificates of clients: ${description}`, (t) => checkAdmission(t, command, way));
   }
 }

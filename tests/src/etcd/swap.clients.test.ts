@@ -22,9 +22,7 @@ import { ROOT } from "../package/installed-package.ts";
 const LOGIN = "20s";
 const NAMES = ["infra0", "infra1", "infra2"];
 const [TRY, SAVE, RESTORE] = Array.from(
-  fs
-    .readFileSync(path.join(ROOT, "docs/guides/etcd-migration.md"), "utf8")
-    .matchAll(/^ {3}```sh\n(.*?)```/gms),
+  fs.readFileSync(path.join(ROOT, "docs/guides/etcd-migration.md"), "utf8").matchAll(/^ {3}```sh\n(.*?)```/gms),
   ([, commands]) => commands!,
 );
 
@@ -44,15 +42,8 @@ class Machines {
     this.directory = temporaryDirectory(t);
     const files = new Authority("etcd-ca").credentials(this.host, "127.0.0.1");
     for (const [name, text] of Object.entries(files)) fs.writeFileSync(this.file(name), text);
-    const tls = [
-      `--cacert=${this.file("ca")}`,
-      `--cert=${this.file("cert")}`,
-      `--key=${this.file("key")}`,
-    ];
-    this.etcdctl = new Etcdctl(...NAMES.map((name) => this.url(name, 2379))).with([
-      ...tls,
-      `--dial-timeout=${LOGIN}`,
-    ]);
+    const tls = [`--cacert=${this.file("ca")}`, `--cert=${this.file("cert")}`, `--key=${this.file("key")}`];
+    this.etcdctl = new Etcdctl(...NAMES.map((name) => this.url(name, 2379))).with([...tls, `--dial-timeout=${LOGIN}`]);
   }
 
   /** Runs commands of the guide on a machine. */
@@ -70,18 +61,14 @@ class Machines {
       ETCDCTL_DIAL_TIMEOUT: LOGIN,
       ETCDCTL_COMMAND_TIMEOUT: LOGIN,
     };
-    return new Program("bash", ["-ec", `${programs}\n${commands}`], variables, {
-      cwd: this.directory,
-    }).complete();
+    return new Program("bash", ["-ec", `${programs}\n${commands}`], variables, { cwd: this.directory }).complete();
   }
 
   async start(program: string, ...args: readonly string[]): Promise<void> {
     this.members = NAMES.map((name) => new Program(program, args, this.variablesOf(name)));
     for (const member of this.members) atEnd(this.t, () => member.killed());
     for (const member of this.members) {
-      await member.until("it is ready", () =>
-        member.stderr.includes("ready to serve client requests"),
-      );
+      await member.until("it is ready", () => member.stderr.includes("ready to serve client requests"));
     }
   }
 
@@ -107,11 +94,7 @@ class Machines {
     const root = this.etcdctl.with(["--user=root:secret"]);
     assert.match((await ann.try(["get", "other"])).stderr, /permission denied/);
     const members = (await root.do(["member", "list"])).replaceAll(/^\w+/gm, "").split("\n");
-    return [
-      await ann.do(["get", "ann/", "--prefix"]),
-      await root.do(["lease", "list"]),
-      ...members.toSorted(),
-    ];
+    return [await ann.do(["get", "ann/", "--prefix"]), await root.do(["lease", "list"]), ...members.toSorted()];
   }
 
   private variablesOf(name: string): Variables {
@@ -169,10 +152,7 @@ test("only the program and the data change in a move from etcd to Quorate and ba
 
 test("the help of quorate etcd has every flag in the help of etcd", async () => {
   const flagsIn = ({ stdout, stderr }: Ran): readonly string[] => {
-    return Array.from(
-      (stdout + stderr).matchAll(/ --(?:experimental-)?([a-z][\w-]+)/g),
-      ([, name]) => name!,
-    );
+    return Array.from((stdout + stderr).matchAll(/ --(?:experimental-)?([a-z][\w-]+)/g), ([, name]) => name!);
   };
   const ours = new Set([...flagsIn(await quorate("etcd", "--help")), "help", "version"]);
   const theirs = flagsIn(await run(etcdProgram("etcd"), ["--help"]));

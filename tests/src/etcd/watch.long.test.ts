@@ -76,9 +76,7 @@ test("watchers receive every revision once and in order through a crash of the l
       await write([victim, ...clients], acknowledged, "before", 150);
       // The leader is killed during these writes.
       const writing = write(clients, acknowledged, "during", 300);
-      await until("the watcher of the leader has received some events", () =>
-        cut.keys.includes("w/during/50"),
-      );
+      await until("the watcher of the leader has received some events", () => cut.keys.includes("w/during/50"));
       await cluster.process(leader).killed();
       await until("the stream of the killed leader breaks", () => cut.disconnected);
       // This client must not reconnect, since it would deliver events twice.

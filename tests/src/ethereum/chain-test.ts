@@ -21,11 +21,7 @@ export function testChain(kind: string, confirmations: number): void {
     const project = new HardhatProject(t);
     const token = await project.compileToken();
     // The test counts blocks while a node is down, so the chain must grow without transactions too.
-    const flags = [
-      "--chain",
-      kind,
-      ...(kind === "proof-of-work" ? [] : ["--empty-block-period", "1"]),
-    ];
+    const flags = ["--chain", kind, ...(kind === "proof-of-work" ? [] : ["--empty-block-period", "1"])];
     const options = { names: NAMES, services: "etcd,ethereum", flags };
     await withCluster(options, async (cluster) => {
       const chain = new ObservedChain(cluster);
@@ -34,11 +30,7 @@ export function testChain(kind: string, confirmations: number): void {
       await Promise.all([
         viemSession({ ...place, key: keyOf(0) }, token),
         ethersSession({ ...place, key: keyOf(1) }, token),
-        project.test(
-          url,
-          `QUORATE_KEYS=${keyOf(2)},${keyOf(3)}`,
-          `QUORATE_CONFIRMATIONS=${confirmations}`,
-        ),
+        project.test(url, `QUORATE_KEYS=${keyOf(2)},${keyOf(3)}`, `QUORATE_CONFIRMATIONS=${confirmations}`),
         chain.killEach("n2", "n3", "n4"),
       ]);
       // The client continues with another node.

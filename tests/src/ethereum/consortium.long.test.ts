@@ -48,8 +48,7 @@ function clientOf(name: Name) {
 async function statsOf(name: Name): Promise<Readonly<Record<string, number>>> {
   const response = await fetch(`http://${HOST}:${PORT_BASES[name]}/status`);
   // The cast is safe because the tests of the `status` command check the format.
-  return ((await response.json()) as { stats: { ethereum: Record<string, number> } }).stats
-    .ethereum;
+  return ((await response.json()) as { stats: { ethereum: Record<string, number> } }).stats.ethereum;
 }
 
 /** Sends one transfer after another through n1, each after the last one has its receipt. */
@@ -74,12 +73,7 @@ class Transfers {
     const account = privateKeyToAccount(keyOf(0));
     const wallet = createWalletClient({ account, transport: transportOf("n1") });
     while (!this.isStopped) {
-      const hash = await wallet.sendTransaction({
-        to: PAYEE,
-        value: 1n,
-        gas: 21_000n,
-        chain: null,
-      });
+      const hash = await wallet.sendTransaction({ to: PAYEE, value: 1n, gas: 21_000n, chain: null });
       const waiting = { hash, pollingInterval: 200, timeout: CHAIN_MS, checkReplacement: false };
       assert.equal((await clientOf("n1").waitForTransactionReceipt(waiting)).status, "success");
       this.confirmed.push(hash);
@@ -109,11 +103,7 @@ class Consortium {
   async start(name: Name, command: string): Promise<void> {
     const node = this.installed.start(command);
     this.nodes.set(name, node);
-    await node.until(
-      `${name} serves`,
-      async () => (await clientOf(name).getChainId()) === 4242,
-      CHAIN_MS,
-    );
+    await node.until(`${name} serves`, async () => (await clientOf(name).getChainId()) === 4242, CHAIN_MS);
   }
 
   async kill(...names: readonly Name[]): Promise<void> {
@@ -136,8 +126,7 @@ class Consortium {
 /** Waits until a node has every one of these transfers, and checks the payee's balance after the first. */
 async function hasHistory(name: Name, transfers: readonly Hash[]): Promise<void> {
   const client = clientOf(name);
-  const receipts = () =>
-    Promise.all(transfers.map((hash) => client.getTransactionReceipt({ hash })));
+  const receipts = () => Promise.all(transfers.map((hash) => client.getTransactionReceipt({ hash })));
   const [first] = await until(`${name} has all receipts`, receipts, CHAIN_MS);
   assert.equal(await client.getBalance({ address: PAYEE, blockNumber: first!.blockNumber }), 1n);
 }
@@ -180,11 +169,7 @@ async function addFollower(network: Consortium, transfers: Transfers): Promise<v
   await network.start("f1", commands("Add a follower"));
   const follower = clientOf("f1");
   const hash = transfers.confirmed.at(-1)!;
-  await until(
-    "it has the latest transfer",
-    () => follower.getTransactionReceipt({ hash }),
-    CHAIN_MS,
-  );
+  await until("it has the latest transfer", () => follower.getTransactionReceipt({ hash }), CHAIN_MS);
   await assert.rejects(follower.getLogs({ fromBlock: 0n }), /has not executed blocks 1 to/);
   await network.kill("f1");
 }

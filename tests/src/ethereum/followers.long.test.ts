@@ -9,17 +9,11 @@ interface Status {
 }
 
 test("a follower starts with the flags that a validator logs, over TLS, and is no member", async () => {
-  const options = {
-    services: "ethereum",
-    flags: ["--accept-followers", "--empty-block-period", "1"],
-    tls: true,
-  };
+  const options = { services: "ethereum", flags: ["--accept-followers", "--empty-block-period", "1"], tls: true };
   await withCluster({ ...options, names: ["n1", "n2"] }, async (cluster) => {
     // The cast is safe because the tests of the `status` command check the format.
     const statusOf = async (name: NodeName) => (await cluster.ask(cluster.http(name))) as Status;
-    const [, contact, validators] = /--follow (\S+) .*--validators ([\w,]+),/.exec(
-      cluster.log("n1"),
-    )!;
+    const [, contact, validators] = /--follow (\S+) .*--validators ([\w,]+),/.exec(cluster.log("n1"))!;
     const flags = { "--cluster": `n3=${cluster.peer("n3")}`, "--follow": contact };
 
     assert.notEqual(await cluster.launch("n3", flags).ended(), 0);

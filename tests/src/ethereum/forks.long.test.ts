@@ -28,9 +28,7 @@ function until(what: string, attempt: () => Promise<boolean>): Promise<boolean> 
 function clientOf(cluster: Cluster, name: string, timeout = DEADLINE_MS) {
   const transport = http(`http://${cluster.address(name, "ethereum")}`, { retryCount: 0, timeout });
   const account = privateKeyToAccount(keyOf(0));
-  return createWalletClient({ account, chain: hardhat, transport, cacheTime: 0 }).extend(
-    publicActions,
-  );
+  return createWalletClient({ account, chain: hardhat, transport, cacheTime: 0 }).extend(publicActions);
 }
 
 /** Resolves to the cluster, and to clients of its first and its last node. */
@@ -67,17 +65,11 @@ test("by work, both sides grow, and a transaction of the shorter one is removed,
   const logs = await loser.createEventFilter();
   const hash = await loser.sendTransaction({ data: LOG });
   await until("the first side includes it", async () => (await blockOf(loser, hash)) !== null);
-  const [replaced, pending] = [
-    await blockOf(loser, hash),
-    await loser.createPendingTransactionFilter(),
-  ];
+  const [replaced, pending] = [await blockOf(loser, hash), await loser.createPendingTransactionFilter()];
   const height = await loser.getBlockNumber();
   await cluster.pause("n1");
   await assert.rejects(clientOf(cluster, "n1", 300).getBlockNumber(), { name: "TimeoutError" });
-  await until(
-    "the other side is longer",
-    async () => (await winner.getBlockNumber()) > height + 6n,
-  );
+  await until("the other side is longer", async () => (await winner.getBlockNumber()) > height + 6n);
   await assert.rejects(blockOf(winner, hash), { name: "TransactionNotFoundError" });
   const { timestamp } = await winner.getBlock();
   assert.ok(timestamp <= latestTimestamp(), "the chain is not ahead of the clock");
@@ -97,10 +89,7 @@ test("by work, both sides grow, and a transaction of the shorter one is removed,
     ],
   );
   assert.ok(third?.removed === false && third.blockHash !== replaced);
-  assert.ok(
-    (await loser.getFilterChanges({ filter: pending })).includes(hash),
-    "it was back in the pool",
-  );
+  assert.ok((await loser.getFilterChanges({ filter: pending })).includes(hash), "it was back in the pool");
 });
 
 test("by stake, two halves finalize nothing, and a transaction waits until they are healed", async (t) => {
@@ -109,10 +98,7 @@ test("by stake, two halves finalize nothing, and a transaction waits until they 
   await cluster.cut("n1", "n2");
   const cut = latestTimestamp();
   const hash = await one.sendTransaction({ to: RECIPIENT });
-  await until(
-    "its own side has it",
-    async () => (await blockOf(clientOf(cluster, "n2"), hash)) === null,
-  );
+  await until("its own side has it", async () => (await blockOf(clientOf(cluster, "n2"), hash)) === null);
   // Wait as long as four blocks would take.
   await pause(4000);
   for (const side of [one, other]) assert.ok((await finalized(side)).timestamp <= cut);
@@ -132,10 +118,7 @@ test("by authority, a minority stops while the majority grows, and follows it af
   const hash = await minority.sendTransaction({ to: RECIPIENT });
   await grows(majority, 4n);
   const { parentHash: blockHash, number } = await minority.getBlock();
-  assert.ok(
-    number === 0n || (await minority.getBlock({ blockHash })).timestamp <= cut,
-    "it signs one block at most",
-  );
+  assert.ok(number === 0n || (await minority.getBlock({ blockHash })).timestamp <= cut, "it signs one block at most");
 
   await cluster.heal();
   await until("the majority includes it", async () => (await blockOf(majority, hash)) !== null);

@@ -36,10 +36,7 @@ const PATIENCE_MS = 4 * DEADLINE_MS;
 async function openWallet(t: TestContext): Promise<Page> {
   // Bundle the wallet in a directory with its own packages, because the workspaces have different versions of them.
   const directory = temporaryDirectory(t);
-  fs.cpSync(PROJECT, directory, {
-    recursive: true,
-    filter: (file) => !file.endsWith("node_modules"),
-  });
+  fs.cpSync(PROJECT, directory, { recursive: true, filter: (file) => !file.endsWith("node_modules") });
   fs.symlinkSync(peerFile("metamask", "node_modules"), path.join(directory, "node_modules"));
   const html = '<!doctype html><script src="/page.js"></script>';
   const options = { globalName: "wallet", external: EXTERNAL };

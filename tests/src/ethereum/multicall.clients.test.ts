@@ -10,15 +10,7 @@ import { test, type TestContext } from "node:test";
 
 import { DevelopmentNode } from "@quorate/ethereum";
 import { peerFile } from "@quorate/testkit/peers/installed";
-import {
-  type Abi,
-  type BaseError,
-  createWalletClient,
-  encodeFunctionData,
-  type Hex,
-  http,
-  publicActions,
-} from "viem";
+import { type Abi, type BaseError, createWalletClient, encodeFunctionData, type Hex, http, publicActions } from "viem";
 import { privateKeyToAccount } from "viem/accounts";
 import { hardhat } from "viem/chains";
 
@@ -41,9 +33,7 @@ const require = createRequire(import.meta.url);
 const { abi, evm } = compile();
 
 function compile(): Contract {
-  const solc = require(peerFile("solidity", "node_modules/solc")) as {
-    compile(input: string): string;
-  };
+  const solc = require(peerFile("solidity", "node_modules/solc")) as { compile(input: string): string };
   const file = new URL("../../../services/ethereum/src/execution/Multicall.sol", import.meta.url);
   const input = {
     language: "Solidity",
@@ -54,9 +44,7 @@ function compile(): Contract {
       outputSelection: { "*": { "*": ["abi", "evm.deployedBytecode.object"] } },
     },
   };
-  const output = JSON.parse(solc.compile(JSON.stringify(input))) as {
-    contracts: { source: { Multicall: Contract } };
-  };
+  const output = JSON.parse(solc.compile(JSON.stringify(input))) as { contracts: { source: { Multicall: Contract } } };
   return output.contracts.source.Multicall;
 }
 
@@ -65,11 +53,9 @@ async function start(t: TestContext) {
   t.after(() => node.close());
   const { port } = await node.listen({ host: "127.0.0.1", port: 0 });
   const transport = http(`http://127.0.0.1:${port}`, { retryCount: 0 });
-  return createWalletClient({
-    account: privateKeyToAccount(keyOf(0)),
-    chain: hardhat,
-    transport,
-  }).extend(publicActions);
+  return createWalletClient({ account: privateKeyToAccount(keyOf(0)), chain: hardhat, transport }).extend(
+    publicActions,
+  );
 }
 
 /**
@@ -110,9 +96,7 @@ test("each function of the contract answers as that of Multicall3", async (t) =>
     ...lists.flatMap((list) => [true, false].flatMap((flag) => aggregations(list, flag))),
     ["getBlockHash", [0n]],
     ["getEthBalance", [client.account.address]],
-    ...abi.flatMap((item) =>
-      item.type === "function" && item.inputs.length === 0 ? [[item.name] as const] : [],
-    ),
+    ...abi.flatMap((item) => (item.type === "function" && item.inputs.length === 0 ? [[item.name] as const] : [])),
   ];
   for (const [functionName, args = [], value = 0n] of calls) {
     const data = encodeFunctionData({ abi, functionName, args });

@@ -67,8 +67,7 @@ export class ObservedChain {
     }
     await this.keepsBlocks();
     const balances = new Set<bigint>();
-    for (const name of names)
-      balances.add(await this.client(name).getBalance({ address: RECIPIENT }));
+    for (const name of names) balances.add(await this.client(name).getBalance({ address: RECIPIENT }));
     assert.equal(balances.size, 1);
   }
 

@@ -17,13 +17,7 @@ test("a cluster that serves only a chain gets a new member, and continues from t
     const blockAt = (name: NodeName, height: number): Promise<string> => {
       return until(`${name} has block ${height}`, async () => {
         const endpoints = ["--endpoints", cluster.http(name)];
-        const { status, stdout } = await quorate(
-          "chain",
-          "block",
-          `${height}`,
-          "--json",
-          ...endpoints,
-        );
+        const { status, stdout } = await quorate("chain", "block", `${height}`, "--json", ...endpoints);
         return status === 0 && stdout;
       });
     };

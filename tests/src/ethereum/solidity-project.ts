@@ -25,10 +25,7 @@ export class SolidityProject {
     const directory = temporaryDirectory(t);
     cpSync(path.join(ROOT, "tests/solidity"), directory, { recursive: true });
     for (const file of ["Token.sol", "token.fixture.ts"]) {
-      cpSync(
-        path.join(ROOT, "services/ethereum/src/clients", file),
-        path.join(directory, "src", file),
-      );
+      cpSync(path.join(ROOT, "services/ethereum/src/clients", file), path.join(directory, "src", file));
     }
     symlinkSync(peerFile("solidity", "node_modules"), path.join(directory, "node_modules"));
     this.directory = directory;
@@ -38,15 +35,8 @@ export class SolidityProject {
   /** Runs `script/Distribute.sol`. Resolves to the addresses of its tokens. */
   async forgeScript(url: string): Promise<{ readonly salted: Hex; readonly token: Hex }> {
     const flags = ["--broadcast", "--rpc-url", url, "--private-key", this.key];
-    const output = await this.run(foundryProgram("solidity", "forge"), [
-      "script",
-      "script/Distribute.sol",
-      ...flags,
-    ]);
-    const [salted, token] = Array.from(
-      output.matchAll(/contract Token (0x\w{40})/g),
-      ([, address]) => address as Hex,
-    );
+    const output = await this.run(foundryProgram("solidity", "forge"), ["script", "script/Distribute.sol", ...flags]);
+    const [salted, token] = Array.from(output.matchAll(/contract Token (0x\w{40})/g), ([, address]) => address as Hex);
     assert.ok(salted && token, output);
     return { salted, token };
   }
@@ -54,13 +44,7 @@ export class SolidityProject {
   /** Runs a command of Foundry's `cast`, and resolves to its output. */
   cast(url: string, command: string, ...args: readonly string[]): Promise<string> {
     const key = command === "send" ? ["--private-key", this.key] : [];
-    return this.run(foundryProgram("solidity", "cast"), [
-      command,
-      "--rpc-url",
-      url,
-      ...key,
-      ...args,
-    ]);
+    return this.run(foundryProgram("solidity", "cast"), [command, "--rpc-url", url, ...key, ...args]);
   }
 
   /** Deploys `ignition/modules/token.js`. Resolves to the address of the token. */
@@ -68,17 +52,9 @@ export class SolidityProject {
     // Hardhat 3 needs Node 22.
     const node = peerFile("node-22", "env/bin/node");
     const flags = ["--network", "quorate", "--strategy", strategy];
-    const command = [
-      "node_modules/.bin/hardhat",
-      "ignition",
-      "deploy",
-      "ignition/modules/token.js",
-    ];
+    const command = ["node_modules/.bin/hardhat", "ignition", "deploy", "ignition/modules/token.js"];
     await this.run(node, [...command, ...flags], { QUORATE_URL: url, QUORATE_KEY: this.key });
-    const file = path.join(
-      this.directory,
-      "ignition/deployments/chain-31337/deployed_addresses.json",
-    );
+    const file = path.join(this.directory, "ignition/deployments/chain-31337/deployed_addresses.json");
     return (JSON.parse(readFileSync(file, "utf8")) as Record<string, Hex>)["Tokens#Token"]!;
   }
 

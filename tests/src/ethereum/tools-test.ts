@@ -62,10 +62,7 @@ async function useFoundry(project: SolidityProject, chain: ObservedChain): Promi
   const { transactionHash, status } = JSON.parse(sent) as { transactionHash: Hex; status: Hex };
   assert.equal(status, "0x1");
   assert.equal(await project.cast(url, "call", salted, "totalSupply()(uint256)"), "7");
-  assert.match(
-    await project.cast(url, "logs", "--from-block", "0", "--address", token),
-    new RegExp(transactionHash),
-  );
+  assert.match(await project.cast(url, "logs", "--from-block", "0", "--address", token), new RegExp(transactionHash));
   await holdersHaveTokens(chain.client("n2"), token);
 }
 
@@ -75,11 +72,7 @@ async function holdersHaveTokens(client: PublicClient, token: Hex): Promise<void
     const args = [numberToHex(holder, { size: 20 })] as const;
     return { address: token, abi, functionName: "balanceOf", args } as const;
   });
-  const balances = await client.multicall({
-    contracts,
-    allowFailure: false,
-    multicallAddress: MULTICALL,
-  });
+  const balances = await client.multicall({ contracts, allowFailure: false, multicallAddress: MULTICALL });
   assert.deepEqual(balances, holders);
 }
 
@@ -95,18 +88,8 @@ async function useIgnition(
   // The token's whole supply goes to the account or contract that deploys it.
   const creator = strategy === "basic" ? sender : CREATEX;
   const token = { address, abi } as const;
-  assert.equal(
-    await client.readContract({ ...token, functionName: "balanceOf", args: [creator] }),
-    1000n,
-  );
-  assert.equal(
-    await client.readContract({ ...token, functionName: "allowance", args: [sender, address] }),
-    5n,
-  );
+  assert.equal(await client.readContract({ ...token, functionName: "balanceOf", args: [creator] }), 1000n);
+  assert.equal(await client.readContract({ ...token, functionName: "allowance", args: [sender, address] }), 5n);
   assert.equal(await project.ignite(chain.url("n2"), strategy), address);
-  assert.equal(
-    await client.getTransactionCount({ address: sender }),
-    2,
-    "nothing is sent again through another node",
-  );
+  assert.equal(await client.getTransactionCount({ address: sender }), 2, "nothing is sent again through another node");
 }

@@ -30,13 +30,10 @@ export function damagedChunk(random: Random, chunk: Uint8Array): Uint8Array {
     const at = random.below(bytes.length);
     bytes[at] = random.chance(1, 2) ? random.below(256) : EXTREMES[random.below(EXTREMES.length)]!;
     // Sometimes overwrite four bytes at once, because length and count fields are often that wide.
-    if (random.chance(1, 4) && at + 4 <= bytes.length)
-      bytes.writeUInt32BE(random.next() >>> random.below(32), at);
+    if (random.chance(1, 4) && at + 4 <= bytes.length) bytes.writeUInt32BE(random.next() >>> random.below(32), at);
   }
   if (random.chance(1, 6)) return bytes.subarray(0, random.below(bytes.length + 1));
-  return random.chance(1, 10)
-    ? Buffer.concat([bytes, randomBytes(random, random.below(100))])
-    : bytes;
+  return random.chance(1, 10) ? Buffer.concat([bytes, randomBytes(random, random.below(100))]) : bytes;
 }
 
 function randomBytes(random: Random, length: number): Uint8Array {

@@ -28,12 +28,7 @@ import {
   sealed,
   zookeeperSessions,
 } from "./sessions.ts";
-import {
-  documentSessions,
-  ethereumSessions,
-  nameQueries,
-  serviceSessions,
-} from "./web-sessions.ts";
+import { documentSessions, ethereumSessions, nameQueries, serviceSessions } from "./web-sessions.ts";
 
 const SECONDS = Number(process.env["QUORATE_FUZZ_SECONDS"] ?? 60);
 const SEED = Number(process.env["QUORATE_FUZZ_SEED"] ?? 1);
@@ -78,9 +73,7 @@ for (const engine of ENGINES) {
       }
       const memory = await watch(cluster, (SECONDS / 10) * 1000, Infinity);
       await fuzzer.stop();
-      t.diagnostic(
-        `connections: ${[...fuzzer.sent.values()].join(", ")}; memory: at most ${memory} MB`,
-      );
+      t.diagnostic(`connections: ${[...fuzzer.sent.values()].join(", ")}; memory: at most ${memory} MB`);
     }));
 }
 
@@ -145,27 +138,19 @@ function residentMegabytes(pid: number): number {
 function clientOf(cluster: Cluster, name: NodeName): ReturnType<typeof connect> {
   const { security } = cluster;
   const endpoint = cluster.etcd(name);
-  return security === undefined
-    ? connect(endpoint)
-    : connectSecurely(endpoint, security.credentials);
+  return security === undefined ? connect(endpoint) : connectSecurely(endpoint, security.credentials);
 }
 
 async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
   const { security, host } = cluster;
-  const identity = (name: string) => ({
-    ...security!.authority.issue({ names: [name] }),
-    ca: security!.authority.pem,
-  });
+  const identity = (name: string) => ({ ...security!.authority.issue({ names: [name] }), ca: security!.authority.pem });
   const client = security && identity("client");
   const etcd = await etcdSessions();
   const services = serviceSessions();
   const ethereum = ethereumSessions();
   const member = new HostileMember(cluster, SEED, { sendsLog: false });
   const keyring = security && new Keyring([KEY]);
-  const seal = (
-    open: Target["session"],
-    encrypt: (bytes: Uint8Array) => Uint8Array,
-  ): Target["session"] => {
+  const seal = (open: Target["session"], encrypt: (bytes: Uint8Array) => Uint8Array): Target["session"] => {
     if (keyring === undefined) return open;
     return (random) => open(random).map((bytes) => (random.chance(1, 10) ? bytes : encrypt(bytes)));
   };
@@ -177,20 +162,13 @@ async function targetsOf(cluster: Cluster): Promise<readonly Target[]> {
       { ...at(0, "http"), tls: client, session: oneOf(httpSessions()) },
       { ...at(0, "locks and transactions"), tls: client, session: oneOf(services) },
       { ...at(0, "documents"), tls: client, session: oneOf(documentSessions()) },
-      {
-        ...at(1, "peers"),
-        tls: security && identity(from),
-        session: (random) => member.session(random, from, name),
-      },
+      { ...at(1, "peers"), tls: security && identity(from), session: (random) => member.session(random, from, name) },
       { ...at(2, "etcd"), tls: client, session: oneOf(etcd) },
       { ...at(3, "zookeeper"), session: oneOf(zookeeperSessions()) },
       { ...at(7, "ethereum"), tls: client, session: oneOf(ethereum) },
       { ...at(9, "dns"), protocol: "udp", session: oneOf(nameQueries()) },
       { ...at(12, "a key space"), tls: client, session: oneOf(etcd) },
-      {
-        ...at(5, "gossip over TCP"),
-        session: seal(oneOf(gossipStreams()), (plain) => sealed(plain, keyring!)),
-      },
+      { ...at(5, "gossip over TCP"), session: seal(oneOf(gossipStreams()), (plain) => sealed(plain, keyring!)) },
       {
         ...at(5, "gossip over UDP"),
         protocol: "udp",

@@ -39,9 +39,7 @@ export class Fuzzer {
   attack(target: Target, random: Random): void {
     const loop = async (): Promise<void> => {
       while (!this.stopping) {
-        await (target.protocol === "udp"
-          ? this.send(target, random)
-          : this.connect(target, random));
+        await (target.protocol === "udp" ? this.send(target, random) : this.connect(target, random));
         this.sent.set(target.name, (this.sent.get(target.name) ?? 0) + 1);
         await pause(random.below(PAUSE_MS));
       }

@@ -9,13 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import {
-  decode,
-  encode,
-  InvariantViolation,
-  MalformedInput,
-  Random,
-} from "../../../kernel/dist/index.js";
+import { decode, encode, InvariantViolation, MalformedInput, Random } from "../../../kernel/dist/index.js";
 import { Distortion } from "../../../lab/dist/hostile/distortion.js";
 import { Simulation } from "../../../lab/dist/index.js";
 import { Journal } from "../../../protocols/consensus/dist/conformance/index.js";
@@ -28,11 +22,7 @@ import {
   virtualLogMessageCodec,
 } from "../../../protocols/consensus/dist/index.js";
 import { Node } from "../../../runtime/host/dist/index.js";
-import {
-  helloCodec,
-  MAGIC,
-  NEWEST_VERSION,
-} from "../../../runtime/host/dist/transport/handshake.js";
+import { helloCodec, MAGIC, NEWEST_VERSION } from "../../../runtime/host/dist/transport/handshake.js";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { NAMES } from "@quorate/testkit/cluster";
 import { damagedChunk, type Session } from "./bytes.ts";
@@ -80,10 +70,7 @@ export class HostileMember {
       to,
       settings: [],
     });
-    return [
-      framed(hello),
-      ...Array.from({ length: 1 + random.below(20) }, () => this.frame(random)),
-    ];
+    return [framed(hello), ...Array.from({ length: 1 + random.below(20) }, () => this.frame(random))];
   }
 
   private message(): Uint8Array {

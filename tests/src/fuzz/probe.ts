@@ -27,8 +27,7 @@ export class Probe {
   take(): { readonly calls: number; readonly p50: number; readonly p99: number } {
     const sorted = this.latencies.toSorted((a, b) => a - b);
     this.latencies = [];
-    const at = (share: number): number =>
-      Math.round((sorted[Math.floor(sorted.length * share)] ?? 0) * 10) / 10;
+    const at = (share: number): number => Math.round((sorted[Math.floor(sorted.length * share)] ?? 0) * 10) / 10;
     return { calls: sorted.length, p50: at(0.5), p99: at(0.99) };
   }
 

@@ -29,10 +29,7 @@ export function httpSessions(): readonly Session[] {
     gets.map((path) => head(`GET ${path}`)),
     [head("POST /members/add", json), Buffer.from(body)],
     [head("GET /status", "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n")],
-    [
-      head("POST /members/add", "Transfer-Encoding: chunked\r\n"),
-      Buffer.from("5\r\nhello\r\n0\r\n\r\n"),
-    ],
+    [head("POST /members/add", "Transfer-Encoding: chunked\r\n"), Buffer.from("5\r\nhello\r\n0\r\n\r\n")],
   ];
 }
 
@@ -57,9 +54,7 @@ export async function etcdSessions(): Promise<readonly Session[]> {
   ];
   const sessions = [];
   for (let i = 0; i < calls.length; i++) {
-    sessions.push(
-      await recorded([calls[i]!, calls[(i + 3) % calls.length]!, calls[(i + 5) % calls.length]!]),
-    );
+    sessions.push(await recorded([calls[i]!, calls[(i + 3) % calls.length]!, calls[(i + 5) % calls.length]!]));
   }
   return sessions;
 }
@@ -138,28 +133,16 @@ export function zookeeperSessions(): readonly Session[] {
   const writes = changes.map(({ op, record }) => request(op, record));
   const words = ["ruok", "mntr", "stat", "dump"].map((word) => [Buffer.from(word)]);
   const all = multi(...changes);
-  return [
-    [hello, ...writes, ...reads],
-    [hello, request(all.op, all.record), request(11, new Uint8Array(0))],
-    ...words,
-  ];
+  return [[hello, ...writes, ...reads], [hello, request(all.op, all.record), request(11, new Uint8Array(0))], ...words];
 }
 
 /** Valid sessions for Serf's RPC port. */
 export function rpcSessions(): readonly Session[] {
   const call = (command: string, body?: object): Uint8Array =>
-    Buffer.concat([
-      encodeAny({ Command: command, Seq: 1 }),
-      ...(body === undefined ? [] : [encodeAny(body)]),
-    ]);
+    Buffer.concat([encodeAny({ Command: command, Seq: 1 }), ...(body === undefined ? [] : [encodeAny(body)])]);
   const hello = call("handshake", { Version: 1 });
   return [
-    [
-      hello,
-      call("members"),
-      call("stats"),
-      call("event", { Name: "e", Payload: VALUE, Coalesce: true }),
-    ],
+    [hello, call("members"), call("stats"), call("event", { Name: "e", Payload: VALUE, Coalesce: true })],
     [hello, call("stream", { Type: "*" }), call("monitor", { LogLevel: "DEBUG" })],
     [hello, call("query", { Name: "q", Payload: KEY, RequestAck: true, Timeout: 1_000_000 })],
     [hello, call("members-filtered", { Tags: { a: "^b.*$" }, Status: "alive", Name: ".*" })],
@@ -174,11 +157,7 @@ export function gossipStreams(): readonly Session[] {
   const source = { name: "n9", address: "127.0.0.1:1" };
   const state = { type: "pushPull", reply: false, members: MEMBERS, state: STATE } as const;
   const ping = { type: "streamPing", exchange: 1, seq: 4, node: "n1", source } as const;
-  const messages = [
-    { ...state, exchange: 1, join: true },
-    { ...state, exchange: 2, join: false },
-    ping,
-  ];
+  const messages = [{ ...state, exchange: 1, join: true }, { ...state, exchange: 2, join: false }, ping];
   return [true, false].flatMap((compress) =>
     messages.map((each) => [encodeStream(each, { keyring: undefined, compress })]),
   );

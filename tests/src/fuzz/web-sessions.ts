@@ -66,9 +66,7 @@ const ETHEREUM_CALLS: readonly (readonly [method: string, ...params: unknown[]])
 export function serviceSessions(): readonly Session[] {
   const calls = [
     ...Object.entries(LOCK_CALLS).map(([name, body]) => [`/chubby/${name}`, body] as const),
-    ...Object.entries(TRANSACTION_CALLS).map(
-      ([name, body]) => [`/transactions/${name}`, body] as const,
-    ),
+    ...Object.entries(TRANSACTION_CALLS).map(([name, body]) => [`/transactions/${name}`, body] as const),
   ];
   const posts = calls.flatMap(([path, body]) => variations(body).map((each) => [post(path, each)]));
   const frames = Object.entries(LOCK_CALLS).flatMap(([name, body]) => {
@@ -114,9 +112,7 @@ export function documentSessions(): readonly Session[] {
 export function nameQueries(): readonly Session[] {
   const header = Buffer.from([0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0]);
   const name = Buffer.from("\x03web\x07example\x03com\0", "latin1");
-  return [1, 16, 28, 255].map((type) => [
-    Buffer.concat([header, name, Buffer.from([0, type, 0, 1])]),
-  ]);
+  return [1, 16, 28, 255].map((type) => [Buffer.concat([header, name, Buffer.from([0, type, 0, 1])])]);
 }
 
 /**

@@ -46,9 +46,7 @@ const hosts = new Hosts();
 await hosts.open(directory);
 fs.chmodSync(directory, 0o755);
 // The user may have no right to read the clone, so the programs are copied.
-fs.cpSync(path.join(ROOT, "tests/stand-ins"), path.join(directory, "stand-ins"), {
-  recursive: true,
-});
+fs.cpSync(path.join(ROOT, "tests/stand-ins"), path.join(directory, "stand-ins"), { recursive: true });
 const desk = new Machine(hosts, directory, "desk", "10.0.0.100");
 const founders = [1, 2, 3].map((i) => new Machine(hosts, directory, `n${i}`, `10.0.0.${i}`));
 const n4 = new Machine(hosts, directory, "n4", "10.0.0.4");
@@ -106,18 +104,14 @@ async function use(): Promise<void> {
   await eventually(desk, "quorate kv get greeting ${CLUSTER//operator/billing}");
   const asClient = await desk.try("quorate backup stolen ${CLUSTER//operator/billing}");
   assert.match(asClient.stderr, /only with a certificate for DNS:operator/);
-  const anonymous = await desk.try(
-    "quorate status --endpoints 10.0.0.1:7500 --cacert certs/n1/ca.pem",
-  );
+  const anonymous = await desk.try("quorate status --endpoints 10.0.0.1:7500 --cacert certs/n1/ca.pem");
   assert.notEqual(anonymous.status, 0, "a client without a certificate is served");
 }
 
 /** Adds a host. Before that, it checks the guide's claim that a node rejoins by itself after it has lost its disk. */
 async function grow(): Promise<void> {
   const n2 = founders[1]!;
-  await n2.type(
-    "systemctl --user stop quorate; rm -r quorate/data; systemctl --user start quorate",
-  );
+  await n2.type("systemctl --user stop quorate; rm -r quorate/data; systemctl --user start quorate");
   await hasGreeting(n2);
   await leaderOf(3);
 

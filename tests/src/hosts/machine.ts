@@ -31,12 +31,7 @@ export class Machine {
     execFileSync("ip", ["-n", name, "address", "add", `${address}/24`, "dev", "peers"]);
     fs.mkdirSync(this.home);
     fs.chownSync(this.home, USER, USER);
-    const search = [
-      path.join(directory, "stand-ins"),
-      path.dirname(process.execPath),
-      "/usr/bin",
-      "/bin",
-    ];
+    const search = [path.join(directory, "stand-ins"), path.dirname(process.execPath), "/usr/bin", "/bin"];
     const asUser = ["setpriv", `--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"];
     const variables = [`HOME=${this.home}`, `HOMES=${directory}`, `PATH=${search.join(":")}`];
     // The machine has no route to a registry, so npm must not wait for one.

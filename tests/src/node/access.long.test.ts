@@ -40,10 +40,7 @@ test("clients read and write, and only operators change the members, on every po
     try {
       await client.put("key").value("value");
       assert.equal(await client.get("key").string(), "value");
-      await assert.rejects(
-        add(client),
-        /permission denied: only with a certificate for DNS:operator/,
-      );
+      await assert.rejects(add(client), /permission denied: only with a certificate for DNS:operator/);
       await assert.rejects(client.maintenance.moveLeader({ targetID: "1" }), /permission denied/);
       const flags = ["--cacert", security.write(security.authority.pem)];
       const shown = ["--cert", security.write(app.cert), "--key", security.write(app.key)];
@@ -74,9 +71,7 @@ test("a client on the node's machine, such as a proxy, is an operator only with 
       [etcd, { ID: "5" }, /member not found/],
     ] as const) {
       const token = operatorHeaders(cluster.http("n1"));
-      await until("an operator gets an answer", async () =>
-        answer.test(await ask(url, body, token)),
-      );
+      await until("an operator gets an answer", async () => answer.test(await ask(url, body, token)));
       assert.match(await ask(url, body), /only with the operator token/);
     }
   }));
@@ -156,12 +151,7 @@ function openAddress(): string | undefined {
  * Sends a POST request for a membership change as a browser would from a page at `host`, and returns the HTTP status.
  */
 function changeFrom(address: string, host: string): Promise<number | undefined> {
-  const headers = {
-    host,
-    origin: `http://${host}`,
-    "content-type": "application/json",
-    ...operatorHeaders(address),
-  };
+  const headers = { host, origin: `http://${host}`, "content-type": "application/json", ...operatorHeaders(address) };
   return new Promise((resolve, reject) => {
     const url = `http://${address}/members/remove`;
     const request = http.request(url, { method: "POST", headers, agent: false }, (response) => {

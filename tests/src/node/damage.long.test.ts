@@ -29,11 +29,7 @@ function command(cluster: Cluster, name: NodeName, ...words: readonly string[]):
   return quorate(...words, "--endpoints", cluster.http(name));
 }
 
-async function using<T>(
-  cluster: Cluster,
-  name: NodeName,
-  use: (client: Etcd3) => Promise<T>,
-): Promise<T> {
+async function using<T>(cluster: Cluster, name: NodeName, use: (client: Etcd3) => Promise<T>): Promise<T> {
   const client = connect(cluster.etcd(name));
   try {
     return await use(client);
@@ -67,19 +63,14 @@ async function checkpoint(cluster: Cluster, group: string): Promise<void> {
 async function fill(cluster: Cluster): Promise<void> {
   await works(cluster, "n1");
   await using(cluster, "n1", (client) =>
-    Promise.all(
-      Array.from({ length: KEYS }, (_, key) => client.put(`key${key}`).value(valueOf(key)).exec()),
-    ),
+    Promise.all(Array.from({ length: KEYS }, (_, key) => client.put(`key${key}`).value(valueOf(key)).exec())),
   );
   await cluster.caughtUp(...cluster.names);
   await checkpoint(cluster, "etcd");
 }
 
 /** Kills all nodes, and on each one damages the values of the keys that `keysOf` returns for it. */
-async function damage(
-  cluster: Cluster,
-  keysOf: (index: number) => readonly (number | string)[],
-): Promise<void> {
+async function damage(cluster: Cluster, keysOf: (index: number) => readonly (number | string)[]): Promise<void> {
   await cluster.killAll();
   for (const [index, name] of cluster.names.entries()) {
     for (const key of keysOf(index)) flipValue(cluster.dataDir(name), markerOf(key));
@@ -112,10 +103,7 @@ test("members that have each lost other values fetch only those, for a get, a co
     await works(cluster, "n1");
     await agree(cluster);
     for (const name of cluster.names) {
-      assert.deepEqual(
-        [await events(cluster, name, "valueRepaired"), await events(cluster, name, "restored")],
-        [5, 0],
-      );
+      assert.deepEqual([await events(cluster, name, "valueRepaired"), await events(cluster, name, "restored")], [5, 0]);
     }
     assert.match(cluster.log("n2"), /the value of key \\"key1\\" at revision \d+ was repaired/);
   }));
@@ -126,10 +114,7 @@ test("the scrub repairs values that no client reads, and replaces a damaged chec
     await damage(cluster, (index) => [index]);
     await cluster.start(...cluster.names);
     for (const name of cluster.names) {
-      await until(
-        `${name} repairs its value`,
-        async () => (await events(cluster, name, "valueRepaired")) === 1,
-      );
+      await until(`${name} repairs its value`, async () => (await events(cluster, name, "valueRepaired")) === 1);
     }
     for (const [count, kind] of (["checkpoint", "segment"] as const).entries()) {
       // Write a record after the last checkpoint, because the scrub skips log segments that no group still needs.
@@ -157,9 +142,7 @@ test("a member that finds its checkpoint damaged at a start sets its data aside 
     // The node exits with status 75, after which service managers and Kubernetes restart it.
     assert.equal(await cluster.launch("n3").ended(), 75);
     await cluster.start("n3");
-    await until("n3 votes again", async () =>
-      (await cluster.status("n3")).group.voters.includes("n3"),
-    );
+    await until("n3 votes again", async () => (await cluster.status("n3")).group.voters.includes("n3"));
     await works(cluster, "n3");
     await agree(cluster);
     assert.ok(fs.readdirSync(cluster.dataDir("n3")).some((name) => name.startsWith("set-aside-")));
@@ -171,8 +154,7 @@ test("without a good copy only that key fails, by its name, and backup and recov
     await damage(cluster, () => [7, 8]);
     await cluster.start(...cluster.names);
     await works(cluster, "n1");
-    const lost =
-      /the value of key "key7" at revision \d+ is damaged, and no member that is reachable has a good copy/;
+    const lost = /the value of key "key7" at revision \d+ is damaged, and no member that is reachable has a good copy/;
     await using(cluster, "n1", async (client) => {
       await assert.rejects(client.put("key7").value("new").getPrevious(), lost);
       await assert.rejects(client.get("key7").string(), lost);
@@ -198,26 +180,15 @@ test("without a good copy only that key fails, by its name, and backup and recov
     await using(cluster, "n2", async (client) => {
       await client.put("key7").value(valueOf("new"));
       await client.delete().key("key8");
-      assert.deepEqual(
-        [await client.get("key7").string(), await client.get("key8").string()],
-        [valueOf("new"), null],
-      );
+      assert.deepEqual([await client.get("key7").string(), await client.get("key8").string()], [valueOf("new"), null]);
     });
     await checkpoint(cluster, "etcd");
 
     await damage(cluster, (index) => (index === 0 ? [9] : []));
     const recover = ["recover", "--force", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
     assert.match((await quorate(...recover)).stderr, /is damaged: .* --values-from/);
-    const recovered = await quorate(
-      ...recover,
-      "--omit-damaged",
-      "--values-from",
-      cluster.dataDir("n2"),
-    );
-    assert.deepEqual(recovered.stdout.match(/(?<=Omitted .*)key\d+/g)?.toSorted(), [
-      "key7",
-      "key8",
-    ]);
+    const recovered = await quorate(...recover, "--omit-damaged", "--values-from", cluster.dataDir("n2"));
+    assert.deepEqual(recovered.stdout.match(/(?<=Omitted .*)key\d+/g)?.toSorted(), ["key7", "key8"]);
     cluster.launch("n1", { "--cluster": undefined });
     await works(cluster, "n1");
     assert.equal(await using(cluster, "n1", (client) => client.get("key9").string()), valueOf(9));
@@ -225,22 +196,10 @@ test("without a good copy only that key fails, by its name, and backup and recov
 
 test("documents and znodes are repaired one by one, too, and a document without a good copy can be deleted", () =>
   withCluster({ services: "documents,zookeeper", flags: NO_SCRUB }, async (cluster) => {
-    const zookeeper = (name: NodeName) =>
-      connectAny(`zookeeper://${cluster.host}:${cluster.base(name) + 3}`);
+    const zookeeper = (name: NodeName) => connectAny(`zookeeper://${cluster.host}:${cluster.base(name) + 3}`);
     for (const name of ["d0", "d1", "d2", "lost"]) {
-      const words = [
-        "documents",
-        "import",
-        name,
-        "--text",
-        "text",
-        "--endpoints",
-        cluster.http("n1"),
-      ];
-      assert.equal(
-        (await run(process.execPath, [cluster.program, ...words], valueOf(name))).status,
-        0,
-      );
+      const words = ["documents", "import", name, "--text", "text", "--endpoints", cluster.http("n1")];
+      assert.equal((await run(process.execPath, [cluster.program, ...words], valueOf(name))).status, 0);
       assert.equal((await command(cluster, "n1", "documents", "keep", name, "first")).status, 0);
     }
     {
@@ -251,9 +210,7 @@ test("documents and znodes are repaired one by one, too, and a document without 
       await until(`all members have applied ${group}`, async () => {
         const statuses = await Promise.all(cluster.names.map((name) => cluster.status(name)));
         return (
-          new Set(
-            statuses.map(({ groups }) => groups.find(({ name }) => name === group)?.appliedIndex),
-          ).size === 1
+          new Set(statuses.map(({ groups }) => groups.find(({ name }) => name === group)?.appliedIndex)).size === 1
         );
       });
       await checkpoint(cluster, group);
@@ -263,22 +220,11 @@ test("documents and znodes are repaired one by one, too, and a document without 
     for (const [index, name] of cluster.names.entries()) {
       await using q = zookeeper(name);
       assert.equal(await q.get(`key${index}`), valueOf(index));
-      const { stdout, stderr } = await command(
-        cluster,
-        name,
-        "documents",
-        "export",
-        `d${index}`,
-        "--text",
-        "text",
-      );
+      const { stdout, stderr } = await command(cluster, name, "documents", "export", `d${index}`, "--text", "text");
       assert.ok(stdout.startsWith(valueOf(`d${index}`)), stderr);
       for (const group of ["documents", "zookeeper"]) {
         assert.deepEqual(
-          [
-            await events(cluster, name, "valueRepaired", group),
-            await events(cluster, name, "restored", group),
-          ],
+          [await events(cluster, name, "valueRepaired", group), await events(cluster, name, "restored", group)],
           [1, 0],
         );
       }

@@ -87,29 +87,21 @@ async function rolesAt(http: string): Promise<Readonly<Record<string, Roles>>> {
 
 interface ComposeFile {
   readonly services: Readonly<
-    Record<
-      string,
-      {
-        readonly command: readonly string[];
-        readonly environment: Readonly<Record<string, string>>;
-      }
-    >
+    Record<string, { readonly command: readonly string[]; readonly environment: Readonly<Record<string, string>> }>
   >;
 }
 
 test("the members of the Compose file serve, and one returns after the loss of its volume", async () => {
   const { services } = parse(readDeployment("compose.yaml"), { merge: true }) as ComposeFile;
-  const contained = Object.entries(services).map(
-    ([name, { command, environment }]): [string, Contained] => [
-      name,
-      {
-        command: [...IMAGE.entrypoint, ...command],
-        environment: { ...IMAGE.environment, ...environment },
-        hostName: name,
-        mount: IMAGE.volume,
-      },
-    ],
-  );
+  const contained = Object.entries(services).map(([name, { command, environment }]): [string, Contained] => [
+    name,
+    {
+      command: [...IMAGE.entrypoint, ...command],
+      environment: { ...IMAGE.environment, ...environment },
+      hostName: name,
+      mount: IMAGE.volume,
+    },
+  ]);
   const deployment = new Deployment(new Map(contained));
   const isReady = async (name: string): Promise<boolean> => {
     return (await deployment.run(name, IMAGE.healthCheck)).status === 0;
@@ -133,18 +125,15 @@ test("the members of the unit file serve, reload their settings, and stop withou
   assert.deepEqual(setting("ExecReload"), ["/bin/kill", "-HUP", "$MAINPID"]);
   const example = readDeployment("node.json");
   const { cluster } = JSON.parse(example) as { readonly cluster: string };
-  const members = Array.from(
-    cluster.matchAll(/(\w+)=([\d.]+):/g),
-    ([, name = "", hostName = ""]) => {
-      const text = example
-        .replace(/"name": "\w+"/, `"name": "${name}"`)
-        // Use 0.0.0.0 as the host, which the test harness replaces with the member's own address.
-        .replace(/"host": "[\d.]+"/, '"host": "0.0.0.0"');
-      const file = { path: command[command.indexOf("--config") + 1]!, text };
-      const mount = command[command.indexOf("--data-dir") + 1]!;
-      return [name, { command, environment: {}, hostName, mount, file }] as const;
-    },
-  );
+  const members = Array.from(cluster.matchAll(/(\w+)=([\d.]+):/g), ([, name = "", hostName = ""]) => {
+    const text = example
+      .replace(/"name": "\w+"/, `"name": "${name}"`)
+      // Use 0.0.0.0 as the host, which the test harness replaces with the member's own address.
+      .replace(/"host": "[\d.]+"/, '"host": "0.0.0.0"');
+    const file = { path: command[command.indexOf("--config") + 1]!, text };
+    const mount = command[command.indexOf("--data-dir") + 1]!;
+    return [name, { command, environment: {}, hostName, mount, file }] as const;
+  });
   const deployment = new Deployment(new Map(members));
   const health = async (name: string): Promise<boolean> => {
     return (await fetch(`http://${deployment.host(name)}:7500/health`)).ok;

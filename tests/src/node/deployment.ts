@@ -14,10 +14,7 @@ import { Program, type Ran, run, type Variables } from "@quorate/testkit/program
 import { until } from "@quorate/testkit/wait";
 
 export function readDeployment(file: string): string {
-  return fs.readFileSync(
-    fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url)),
-    "utf8",
-  );
+  return fs.readFileSync(fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url)), "utf8");
 }
 
 /** The process of one container, according to the deployment files. */

@@ -12,9 +12,7 @@ export function fingerprint(directory: string): ReadonlyMap<string, string> {
     .filter((entry) => entry.isFile() && !/^lock\.|\.mdb-lock$/.test(entry.name))
     .map((entry) => path.join(entry.parentPath, entry.name))
     .toSorted();
-  return new Map(
-    files.map((file) => [file, createHash("sha256").update(fs.readFileSync(file)).digest("hex")]),
-  );
+  return new Map(files.map((file) => [file, createHash("sha256").update(fs.readFileSync(file)).digest("hex")]));
 }
 
 /** Files of the log with this prefix, oldest first. */
@@ -66,10 +64,7 @@ function writtenBytes(file: string): number {
 }
 
 /** Moves a directory onto its own disk: `mount` mounts the disk at the same path, and the content is copied onto it. */
-export function moveToDisk<Disk>(
-  directory: string,
-  mount: () => Disk | undefined,
-): Disk | undefined {
+export function moveToDisk<Disk>(directory: string, mount: () => Disk | undefined): Disk | undefined {
   const aside = `${directory}.aside`;
   fs.renameSync(directory, aside);
   fs.mkdirSync(directory);

@@ -14,8 +14,7 @@ import { until } from "@quorate/testkit/wait";
 test("a founder that has heard of its cluster helps no other empty founder to begin a new one", (t) => {
   const flags = ["--rejoin"];
   return withCluster({ services: "etcd", flags }, async (cluster) => {
-    const kv = (...words: readonly string[]) =>
-      quorate("kv", ...words, "--endpoints", cluster.etcd("n1"));
+    const kv = (...words: readonly string[]) => quorate("kv", ...words, "--endpoints", cluster.etcd("n1"));
     assert.equal((await kv("put", "a", "kept")).status, 0);
     await cluster.caughtUp("n1", "n2", "n3");
 

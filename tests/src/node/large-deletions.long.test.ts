@@ -65,47 +65,34 @@ function* batches<T>(item: (number: number) => T): Generator<T[]> {
 }
 
 test("etcd deletes a prefix and the keys of a lease in slices, and compacts them, without an election", () =>
-  withCluster(
-    { services: "etcd", flags: [...FLAGS, "--max-txn-ops", `${AT_ONCE}`] },
-    async (cluster) => {
-      const call = (path: string, request: object) =>
-        post(`${cluster.etcd("n1")}/v3/${path}`, request);
-      const all = { key: btoa("k"), range_end: btoa("l") };
-      let lastPut = 0;
-      // Probe the key that gets deleted first. If it is missing, the response must have a revision after the last put,
-      // which shows that the whole deletion has taken effect.
-      const count = async () => {
-        const { kvs, header } = await call("kv/range", { key: btoa("k0"), serializable: true });
-        if (kvs === undefined) assert.ok(revisionOf(header) > lastPut);
-        return kvs === undefined ? 0 : KEYS;
-      };
-      const { term } = (await cluster.status("n1")).group;
-      await call("lease/grant", { ID: 7, TTL: 600 });
-      for (const remove of [
-        () => call("kv/deleterange", all),
-        () => call("lease/revoke", { ID: 7 }),
-      ]) {
-        for (const success of batches((i) => ({ request_put: { key: btoa(`k${i}`), lease: 7 } }))) {
-          lastPut = revisionOf((await call("kv/txn", { success }))["header"]);
-        }
-        await assertSliced(cluster, "keys", remove, count);
+  withCluster({ services: "etcd", flags: [...FLAGS, "--max-txn-ops", `${AT_ONCE}`] }, async (cluster) => {
+    const call = (path: string, request: object) => post(`${cluster.etcd("n1")}/v3/${path}`, request);
+    const all = { key: btoa("k"), range_end: btoa("l") };
+    let lastPut = 0;
+    // Probe the key that gets deleted first. If it is missing, the response must have a revision after the last put,
+    // which shows that the whole deletion has taken effect.
+    const count = async () => {
+      const { kvs, header } = await call("kv/range", { key: btoa("k0"), serializable: true });
+      if (kvs === undefined) assert.ok(revisionOf(header) > lastPut);
+      return kvs === undefined ? 0 : KEYS;
+    };
+    const { term } = (await cluster.status("n1")).group;
+    await call("lease/grant", { ID: 7, TTL: 600 });
+    for (const remove of [() => call("kv/deleterange", all), () => call("lease/revoke", { ID: 7 })]) {
+      for (const success of batches((i) => ({ request_put: { key: btoa(`k${i}`), lease: 7 } }))) {
+        lastPut = revisionOf((await call("kv/txn", { success }))["header"]);
       }
-      const { revision } = (await cluster.status("n1")).group.stats;
-      await call("kv/compaction", { revision, physical: true });
-      assert.equal((await cluster.status("n1")).group.term, term);
-    },
-  ));
+      await assertSliced(cluster, "keys", remove, count);
+    }
+    const { revision } = (await cluster.status("n1")).group.stats;
+    await call("kv/compaction", { revision, physical: true });
+    assert.equal((await cluster.status("n1")).group.term, term);
+  }));
 
 test("ZooKeeper deletes the nodes of a session in slices, without an election", (t) =>
   withCluster({ services: "zookeeper", flags: FLAGS }, async (cluster) => {
-    const [owner, reader] = [
-      await zookeeperAt(t, cluster, "n1"),
-      await zookeeperAt(t, cluster, "n2"),
-    ];
-    for (const nodes of [
-      [create("/k")],
-      ...batches((i) => create(`/k/${i}`, { flags: EPHEMERAL })),
-    ]) {
+    const [owner, reader] = [await zookeeperAt(t, cluster, "n1"), await zookeeperAt(t, cluster, "n2")];
+    for (const nodes of [[create("/k")], ...batches((i) => create(`/k/${i}`, { flags: EPHEMERAL }))]) {
       const { op, record } = multi(...nodes);
       owner.begin(op, record);
       await owner.reply();

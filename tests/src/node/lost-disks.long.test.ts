@@ -7,13 +7,7 @@ import { test } from "node:test";
 
 import { connect } from "quorate";
 
-import {
-  type Cluster,
-  NAMES,
-  type NodeName,
-  testOnEngines,
-  withCluster,
-} from "@quorate/testkit/cluster";
+import { type Cluster, NAMES, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
 
 import { fill, works } from "../etcd/checks.ts";

@@ -51,10 +51,7 @@ testOnEngines(
 
       const back = cluster.launch(leader);
       assert.equal(await back.ended(), 1);
-      assert.match(
-        back.errorLines.join("\n"),
-        new RegExp(`^quorate: ${leader} was removed from the cluster; [^\n]+$`),
-      );
+      assert.match(back.errorLines.join("\n"), new RegExp(`^quorate: ${leader} was removed from the cluster; [^\n]+$`));
       const again = await members(http, "add", leader, "--address", cluster.peer("n6"));
       assert.match(again.stderr, /is the name of a removed member, and names cannot be reused/);
     }),

@@ -40,11 +40,7 @@ async function tryPost(target: string, request: object): Promise<string> {
 async function isServingGrpc(address: string): Promise<boolean> {
   const session = http2.connect(`http://${address}`);
   try {
-    const headers = {
-      ":method": "POST",
-      ":path": "/grpc.health.v1.Health/Check",
-      "content-type": "application/grpc",
-    };
+    const headers = { ":method": "POST", ":path": "/grpc.health.v1.Health/Check", "content-type": "application/grpc" };
     const response = await buffer(session.request(headers).end(Buffer.alloc(5)));
     assert.equal(response.length, 7);
     return response.at(-1) === 1;
@@ -61,97 +57,83 @@ async function countAt(cluster: Cluster, name: NodeName): Promise<number> {
 async function restartAlone(cluster: Cluster): Promise<void> {
   await Promise.all(cluster.names.map((name) => cluster.process(name).killed()));
   await cluster.launch("n1").until("n1 listens", async () => {
-    const { reason } = JSON.parse((await get(`${cluster.http("n1")}/health`)).slice(4)) as {
-      readonly reason: string;
-    };
+    const { reason } = JSON.parse((await get(`${cluster.http("n1")}/health`)).slice(4)) as { readonly reason: string };
     return reason.includes("has no leader");
   });
 }
 
-testOnEngines(
-  "a member that restarts alone shows etcd's clients nothing, but can be backed up",
-  (engine) =>
-    withCluster({ engine, services: "etcd" }, async (cluster) => {
-      const [etcd, http] = [cluster.etcd("n1"), cluster.http("n1")];
-      await fill(cluster, "n1", KEYS);
-      const { appliedIndex } = (await cluster.status("n1")).group;
-      // Write a few more entries, because a member only persists its commit index together with the next entry.
-      await fill(cluster, "n1", 20, 10, "later/");
-      await restartAlone(cluster);
+testOnEngines("a member that restarts alone shows etcd's clients nothing, but can be backed up", (engine) =>
+  withCluster({ engine, services: "etcd" }, async (cluster) => {
+    const [etcd, http] = [cluster.etcd("n1"), cluster.http("n1")];
+    await fill(cluster, "n1", KEYS);
+    const { appliedIndex } = (await cluster.status("n1")).group;
+    // Write a few more entries, because a member only persists its commit index together with the next entry.
+    await fill(cluster, "n1", 20, 10, "later/");
+    await restartAlone(cluster);
 
-      const view = tryPost(`${http}/views/etcd/list`, { path: "" });
-      const refusals = await Promise.all([
-        tryPost(`${etcd}/v3/kv/range`, COUNT),
-        tryPost(`${etcd}/v3/watch`, { create_request: RANGE }),
-        tryPost(`${etcd}/v3/auth/status`, {}),
-        ...["snapshot", "status", "hash"].map((call) =>
-          tryPost(`${etcd}/v3/maintenance/${call}`, {}),
-        ),
-        ...["livez", "readyz", "health?serializable=true"].map((page) => get(`${etcd}/${page}`)),
-      ]);
-      for (const answer of refusals) assert.match(answer, NOT_CAUGHT_UP);
-      assert.match(await view, /^503/);
-      assert.equal(await isServingGrpc(etcd), false);
-      assert.match(await get(`${etcd}/livez?exclude=serializable_read`), /^200/);
-      assert.deepEqual((await cluster.status("n1")).group.stats, {});
+    const view = tryPost(`${http}/views/etcd/list`, { path: "" });
+    const refusals = await Promise.all([
+      tryPost(`${etcd}/v3/kv/range`, COUNT),
+      tryPost(`${etcd}/v3/watch`, { create_request: RANGE }),
+      tryPost(`${etcd}/v3/auth/status`, {}),
+      ...["snapshot", "status", "hash"].map((call) => tryPost(`${etcd}/v3/maintenance/${call}`, {})),
+      ...["livez", "readyz", "health?serializable=true"].map((page) => get(`${etcd}/${page}`)),
+    ]);
+    for (const answer of refusals) assert.match(answer, NOT_CAUGHT_UP);
+    assert.match(await view, /^503/);
+    assert.equal(await isServingGrpc(etcd), false);
+    assert.match(await get(`${etcd}/livez?exclude=serializable_read`), /^200/);
+    assert.deepEqual((await cluster.status("n1")).group.stats, {});
 
-      const file = path.join(cluster.directory, "backup");
-      const saved = await quorate("backup", file, "--serializable", "--json", "--endpoints", http);
-      const { groups } = JSON.parse(saved.stdout) as { groups: readonly { index: number }[] };
-      assert.ok(groups[0]!.index >= appliedIndex, saved.stdout);
+    const file = path.join(cluster.directory, "backup");
+    const saved = await quorate("backup", file, "--serializable", "--json", "--endpoints", http);
+    const { groups } = JSON.parse(saved.stdout) as { groups: readonly { index: number }[] };
+    assert.ok(groups[0]!.index >= appliedIndex, saved.stdout);
 
-      // A watch without a start revision begins only once the member has caught up, so it cannot report an old event as
-      // new.
-      const body = JSON.stringify({ create_request: RANGE });
-      const watching = until("a watch begins", async () => {
-        const response = await fetch(`http://${etcd}/v3/watch`, { method: "POST", body });
-        const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-        return (await reader.read()).value?.includes('"created":true') === true && reader;
-      });
-      await cluster.start("n2", "n3");
-      const watch = await watching;
-      assert.equal(await countAt(cluster, "n1"), KEYS);
-      await post(`${etcd}/v3/kv/put`, { key: btoa("fill/new") });
-      assert.deepEqual((await watch.read()).value?.match(/"key":"[^"]*"/g), [
-        `"key":"${btoa("fill/new")}"`,
-      ]);
-      await watch.cancel();
+    // A watch without a start revision begins only once the member has caught up, so it cannot report an old event as
+    // new.
+    const body = JSON.stringify({ create_request: RANGE });
+    const watching = until("a watch begins", async () => {
+      const response = await fetch(`http://${etcd}/v3/watch`, { method: "POST", body });
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      return (await reader.read()).value?.includes('"created":true') === true && reader;
+    });
+    await cluster.start("n2", "n3");
+    const watch = await watching;
+    assert.equal(await countAt(cluster, "n1"), KEYS);
+    await post(`${etcd}/v3/kv/put`, { key: btoa("fill/new") });
+    assert.deepEqual((await watch.read()).value?.match(/"key":"[^"]*"/g), [`"key":"${btoa("fill/new")}"`]);
+    await watch.cancel();
 
-      // Without a restart, a member that loses its majority still answers. Patroni's failsafe mode relies on that.
-      await Promise.all(cluster.others("n1").map((name) => cluster.process(name).killed()));
-      await until(
-        "n1 has no leader",
-        async () => (await cluster.status("n1")).group.leader === null,
-      );
-      assert.equal(await countAt(cluster, "n1"), KEYS + 1);
-      assert.equal(await isServingGrpc(etcd), true);
-      for (const page of ["livez", "health?serializable=true"]) {
-        assert.match(await get(`${etcd}/${page}`), /^200/);
-      }
-    }),
+    // Without a restart, a member that loses its majority still answers. Patroni's failsafe mode relies on that.
+    await Promise.all(cluster.others("n1").map((name) => cluster.process(name).killed()));
+    await until("n1 has no leader", async () => (await cluster.status("n1")).group.leader === null);
+    assert.equal(await countAt(cluster, "n1"), KEYS + 1);
+    assert.equal(await isServingGrpc(etcd), true);
+    for (const page of ["livez", "health?serializable=true"]) {
+      assert.match(await get(`${etcd}/${page}`), /^200/);
+    }
+  }),
 );
 
 test("a single member comes up by itself, and its first answers have all keys and all users", () =>
-  withCluster(
-    { names: ["n1"], services: "etcd", flags: ["--bcrypt-cost", "4"] },
-    async (cluster) => {
-      const etcd = `${cluster.etcd("n1")}/v3`;
-      const restart = async (): Promise<string> => {
-        await cluster.process("n1").killed();
-        return cluster.launch("n1").until("n1 answers", async () => {
-          const answer = await tryPost(`${etcd}/kv/range`, COUNT);
-          return !answer.startsWith("503") && answer;
-        });
-      };
-      await fill(cluster, "n1", 1000, 10_000);
-      assert.match(await restart(), /"count":"1000"/);
-      await post(`${etcd}/auth/user/add`, { name: "root", password: "secret" });
-      await post(`${etcd}/auth/role/add`, { name: "root" });
-      await post(`${etcd}/auth/user/grant`, { user: "root", role: "root" });
-      await post(`${etcd}/auth/enable`, {});
-      assert.match(await restart(), /user name is empty/);
-    },
-  ));
+  withCluster({ names: ["n1"], services: "etcd", flags: ["--bcrypt-cost", "4"] }, async (cluster) => {
+    const etcd = `${cluster.etcd("n1")}/v3`;
+    const restart = async (): Promise<string> => {
+      await cluster.process("n1").killed();
+      return cluster.launch("n1").until("n1 answers", async () => {
+        const answer = await tryPost(`${etcd}/kv/range`, COUNT);
+        return !answer.startsWith("503") && answer;
+      });
+    };
+    await fill(cluster, "n1", 1000, 10_000);
+    assert.match(await restart(), /"count":"1000"/);
+    await post(`${etcd}/auth/user/add`, { name: "root", password: "secret" });
+    await post(`${etcd}/auth/role/add`, { name: "root" });
+    await post(`${etcd}/auth/user/grant`, { user: "root", role: "root" });
+    await post(`${etcd}/auth/enable`, {});
+    assert.match(await restart(), /user name is empty/);
+  }));
 
 /** The error code of a DNS query to the lock service of `n1`, for a name that does not exist. */
 function queryDns(cluster: Cluster): Promise<unknown> {
@@ -181,10 +163,7 @@ test("the other services of a member that restarts alone show nothing either, ex
     const reader = await readOnlySession(t, cluster);
     assert.ok(reader.isReadOnly);
     assert.equal((await reader.request(EXISTS, read("exists", "/kept").record)).code, 0);
-    const answers = await Promise.all([
-      get(`${http}/transactions`),
-      tryPost(`${http}/views/chubby/locks`, {}),
-    ]);
+    const answers = await Promise.all([get(`${http}/transactions`), tryPost(`${http}/views/chubby/locks`, {})]);
     assert.match(answers[0], NOT_CAUGHT_UP);
     assert.match(answers[1], /^503/);
     // No group may report statistics yet. That includes the documents service, which runs in its own thread.

@@ -7,14 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import {
-  type Cluster,
-  ENGINES,
-  testOnEngines,
-  NAMES,
-  type NodeName,
-  withCluster,
-} from "@quorate/testkit/cluster";
+import { type Cluster, ENGINES, testOnEngines, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
 
 import { agree, installsSnapshot, outgrowLog, works } from "../etcd/checks.ts";
@@ -104,9 +97,7 @@ test("a node killed during a move and one that was paused reach the same generat
       const victim = victimLeads ? leader : cluster.others(leader)[0]!;
       const to = round % 2 === 0 ? "paxos" : "raft";
       // Limit the wait, because the command would otherwise wait until the killed node is back.
-      const asked = consensus(cluster, "move", "etcd", "--to", to, "--wait", "1").catch(
-        () => undefined,
-      );
+      const asked = consensus(cluster, "move", "etcd", "--to", to, "--wait", "1").catch(() => undefined);
       await pause(20);
       await cluster.process(victim).killed();
       // The leader may have crashed before it replied, so the command is repeated.
@@ -140,12 +131,7 @@ test("after a move a node joins and votes, and one that was down catches up", (t
     load.start();
     await load.moves(100);
     /** Moves the group while `away` is down, adds `addedNode`, and restarts `away`. */
-    const round = async (
-      to: string,
-      generation: number,
-      away: NodeName,
-      addedNode: NodeName,
-    ): Promise<void> => {
+    const round = async (to: string, generation: number, away: NodeName, addedNode: NodeName): Promise<void> => {
       await cluster.process(away).killed();
       const [contact] = cluster.others(away);
       await until(`the rest is on ${to}`, async () => {
@@ -186,18 +172,9 @@ test("an invalid move is rejected with the reason", () =>
       consensus(cluster, "move", "etcd", "--to", "viewstamped"),
       /etcd cannot use "viewstamped", only raft or paxos or zab/,
     );
-    await assert.rejects(
-      consensus(cluster, "move", "redis", "--to", "paxos"),
-      /there is no group "redis", only etcd/,
-    );
+    await assert.rejects(consensus(cluster, "move", "redis", "--to", "paxos"), /there is no group "redis", only etcd/);
     const already = await consensus(cluster, "move", "etcd", "--to", "raft");
-    assert.deepEqual(already, {
-      group: "etcd",
-      engine: "raft",
-      generation: 1,
-      moved: false,
-      behind: [],
-    });
+    assert.deepEqual(already, { group: "etcd", engine: "raft", generation: 1, moved: false, behind: [] });
     const { groups } = (await consensus(cluster, "status")) as {
       readonly groups: readonly { readonly engine: string; readonly behind: readonly string[] }[];
     };

@@ -72,18 +72,15 @@ test("the loss of the quorum is a warning that names the missing members, and do
   }));
 
 test("a node warns if its host name is a loopback address, or if --cluster lists it elsewhere", () =>
-  withServers(
-    new Cluster({ names: ["n1"], services: "etcd", flags: ["--insecure"] }),
-    async (cluster) => {
-      cluster.setNames("n1", { addresses: { "debian.test": [cluster.host] } });
-      cluster.launch("n1", { "--host": "debian.test" });
-      await logs(cluster, "n1", /debian\.test resolves to 127\.\S+ .* listens on loopback/);
-      assert.doesNotMatch(cluster.log("n1"), /--cluster lists/);
-      await cluster.kill("n1");
-      cluster.launch("n1", { "--cluster": `n1=${ownAddress()}:7501` });
-      await logs(cluster, "n1", /--cluster lists n1 at \S+, but this node listens on /);
-    },
-  ));
+  withServers(new Cluster({ names: ["n1"], services: "etcd", flags: ["--insecure"] }), async (cluster) => {
+    cluster.setNames("n1", { addresses: { "debian.test": [cluster.host] } });
+    cluster.launch("n1", { "--host": "debian.test" });
+    await logs(cluster, "n1", /debian\.test resolves to 127\.\S+ .* listens on loopback/);
+    assert.doesNotMatch(cluster.log("n1"), /--cluster lists/);
+    await cluster.kill("n1");
+    cluster.launch("n1", { "--cluster": `n1=${ownAddress()}:7501` });
+    await logs(cluster, "n1", /--cluster lists n1 at \S+, but this node listens on /);
+  }));
 
 test("a disk with 20 MB left is in the log, in status, in doctor and in the metrics", (t) =>
   withServers(new Cluster({ names: ["n1"], services: "etcd" }), async (cluster) => {
@@ -114,10 +111,7 @@ test("the default quota follows the memory limit, members agree on one, and a me
     await cluster.serving(...NAMES);
     const quota = 'quorate_state_memory_quota_bytes{group="etcd"}';
     for (const name of NAMES) {
-      await until(
-        `${name} has the median`,
-        async () => (await metric(cluster, name, quota)) === 64 * MIB,
-      );
+      await until(`${name} has the median`, async () => (await metric(cluster, name, quota)) === 64 * MIB);
     }
     const shortage = /has only 0 MiB left of its 16 MiB of memory/;
     await logs(cluster, "n3", shortage);

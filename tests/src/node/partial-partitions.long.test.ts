@@ -26,22 +26,19 @@ testOnEngines("a leader that cannot send is replaced", async (engine, t) => {
   );
 });
 
-testOnEngines(
-  "the cluster works while any two nodes cannot reach each other",
-  async (engine, t) => {
-    t.diagnostic(
-      await underLoad(engine, async (cluster, load) => {
-        for (const [one, other] of [
-          ["n1", "n2"],
-          ["n2", "n3"],
-          ["n3", "n1"],
-        ] as const) {
-          cluster.network.part(one, other);
-          await load.moves(50);
-          cluster.network.repair("lost");
-          await load.moves(20);
-        }
-      }),
-    );
-  },
-);
+testOnEngines("the cluster works while any two nodes cannot reach each other", async (engine, t) => {
+  t.diagnostic(
+    await underLoad(engine, async (cluster, load) => {
+      for (const [one, other] of [
+        ["n1", "n2"],
+        ["n2", "n3"],
+        ["n3", "n1"],
+      ] as const) {
+        cluster.network.part(one, other);
+        await load.moves(50);
+        cluster.network.repair("lost");
+        await load.moves(20);
+      }
+    }),
+  );
+});

@@ -10,11 +10,7 @@ import { connect } from "../etcd/client.ts";
 import { post, zookeeperAt } from "./requests.ts";
 
 /** The election timeout is so long that no election begins while the node is cut off. */
-const OPTIONS = {
-  services: "etcd,zookeeper,chubby,transactions",
-  flags: ["--election-ms", "10000"],
-  proxied: true,
-};
+const OPTIONS = { services: "etcd,zookeeper,chubby,transactions", flags: ["--election-ms", "10000"], proxied: true };
 
 test("after SIGTERM a node answers the calls that it has accepted, and ends those that wait for a lock", (t) =>
   withCluster(OPTIONS, async (cluster) => {
@@ -35,10 +31,7 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
     const lock = { name: btoa("lock") };
     await post(`${json}/lock/lock`, lock);
     const waiting = assert.rejects(post(`${json}/lock/lock`, lock), /server stopped/);
-    await until(
-      "the second call waits",
-      async () => (await etcd.getAll().prefix("lock").count()) === 2,
-    );
+    await until("the second call waits", async () => (await etcd.getAll().prefix("lock").count()) === 2);
 
     cluster.network.isolate(name);
     const { op, record } = create("/a");
@@ -50,10 +43,7 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
       etcd.put("grpc").value("1").exec(),
       transactions.run((tx) => tx.keyspace("etcd").put("second", "1")),
     ]);
-    await until(
-      "the calls are accepted",
-      async () => (await groupAt(name, 0)).stats["pending"] === 2,
-    );
+    await until("the calls are accepted", async () => (await groupAt(name, 0)).stats["pending"] === 2);
     const ended = cluster.process(name).terminate();
     // Delay the network, so that the stop signal reaches the node before the other nodes' responses do.
     cluster.network.throttle({ delayMs: 30 });

@@ -29,8 +29,7 @@ test("recover and restore are refused while the cluster works, and name what wou
     await cluster.process("n3").terminate();
     await cluster.leader();
     await fill(cluster, "n1", 20);
-    const working =
-      /a leader runs on n1 and n2\. The new cluster would lack \d+ later entr\w+ of etcd\./;
+    const working = /a leader runs on n1 and n2\. The new cluster would lack \d+ later entr\w+ of etcd\./;
 
     const recover = ["recover", "--data-dir", cluster.dataDir("n3"), "--as", "n3"];
     await refused(recover, working);
@@ -48,17 +47,14 @@ test("recover and restore are refused while the cluster works, and name what wou
   }));
 
 test("a member is not removed if a chain would stop without it", () =>
-  withCluster(
-    { services: "etcd,ethereum", flags: ["--chain", "proof-of-stake"] },
-    async (cluster) => {
-      const remove = ["members", "remove", "n3", "--dry-run", ...cluster.endpointsFor("members")];
-      await refused(remove, /without n3 the chain of ethereum would stop/);
-      await cluster.kill("n3");
-      await cluster.serving("n1", "n2");
-      const { stdout } = await cluster.process("n1").until("a dry run passes", async () => {
-        const ran = await quorate(...remove);
-        return ran.status === 0 && ran;
-      });
-      assert.match(stdout, /Removal is permanent.*\nWithout it, no more may fail\./);
-    },
-  ));
+  withCluster({ services: "etcd,ethereum", flags: ["--chain", "proof-of-stake"] }, async (cluster) => {
+    const remove = ["members", "remove", "n3", "--dry-run", ...cluster.endpointsFor("members")];
+    await refused(remove, /without n3 the chain of ethereum would stop/);
+    await cluster.kill("n3");
+    await cluster.serving("n1", "n2");
+    const { stdout } = await cluster.process("n1").until("a dry run passes", async () => {
+      const ran = await quorate(...remove);
+      return ran.status === 0 && ran;
+    });
+    assert.match(stdout, /Removal is permanent.*\nWithout it, no more may fail\./);
+  }));

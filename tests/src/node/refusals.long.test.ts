@@ -26,11 +26,7 @@ async function refuses(node: NodeProcess, line: RegExp, status = 1): Promise<voi
 }
 
 /** Asserts that a node rejects its data directory and does not change it. */
-async function assertRejectsUnchanged(
-  cluster: Cluster,
-  name: NodeName,
-  line: RegExp,
-): Promise<void> {
+async function assertRejectsUnchanged(cluster: Cluster, name: NodeName, line: RegExp): Promise<void> {
   const before = fingerprint(cluster.dataDir(name));
   await refuses(cluster.launch(name), line);
   assert.deepEqual(fingerprint(cluster.dataDir(name)), before, "nothing was modified");
@@ -69,11 +65,7 @@ test("a node with a corrupt checkpoint does not start until it is repaired", () 
     });
     await cluster.process("n3").killed();
     const repair = flipBit(walFiles(cluster.dataDir("n3"), "checkpoint").at(-1)!);
-    await assertRejectsUnchanged(
-      cluster,
-      "n3",
-      /^quorate: .*checkpoint-.*\.ckpt is damaged at offset \d+/,
-    );
+    await assertRejectsUnchanged(cluster, "n3", /^quorate: .*checkpoint-.*\.ckpt is damaged at offset \d+/);
     await works(cluster, "n1");
     repair();
     await cluster.start("n3");

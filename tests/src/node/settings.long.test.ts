@@ -35,8 +35,7 @@ test("a founder with another chain, order of key spaces or engine stops and name
 
 test("status, /health and the metrics show a setting that differs, until it is corrected", () =>
   withServers(new Cluster({ services: "etcd" }), async (cluster) => {
-    const page = async (path: string) =>
-      (await fetch(`http://${cluster.http("n1")}${path}`)).text();
+    const page = async (path: string) => (await fetch(`http://${cluster.http("n1")}${path}`)).text();
     cluster.launch("n3", { "--max-txn-ops": "5" });
     await cluster.start("n1", "n2");
     const difference = "--max-txn-ops is 128 on n1, but 5 on n3";

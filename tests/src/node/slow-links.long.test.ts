@@ -50,27 +50,24 @@ testOnEngines("large writes cross a slow link once, and cause no election", (eng
 );
 
 test("a snapshot crosses a slow link once, and causes no election", () =>
-  withCluster(
-    { proxied: true, flags: [...FLAGS, "--checkpoint-bytes", "100000"] },
-    async (cluster) => {
-      const leader = await cluster.leader();
-      const { term } = (await cluster.status(leader)).group;
-      const late = cluster.others(leader)[0]!;
-      await cluster.process(late).killed();
-      // Write more log than the leader keeps in memory. Compact the history along the way, so that the store keeps only
-      // the last three values.
-      for (let i = 0; i < 24; i++) {
-        await put(cluster, leader, MB);
-        if (i >= 2) await post(`${cluster.etcd(leader)}/v3/kv/compaction`, { revision: i });
-      }
-      cluster.network.throttle(SPEED);
-      const wires = cluster.others(late).map((from) => cluster.network.wire(from, late));
-      for (const wire of wires) wire.bytes = 0;
-      await cluster.start(late);
-      await installsSnapshot(cluster.http(late));
-      await cluster.caughtUp(...cluster.names);
-      assert.equal((await cluster.status(leader)).group.term, term);
-      const carried = wires[0]!.bytes + wires[1]!.bytes;
-      assert.ok(carried < 3.5 * MB, `${carried} bytes`);
-    },
-  ));
+  withCluster({ proxied: true, flags: [...FLAGS, "--checkpoint-bytes", "100000"] }, async (cluster) => {
+    const leader = await cluster.leader();
+    const { term } = (await cluster.status(leader)).group;
+    const late = cluster.others(leader)[0]!;
+    await cluster.process(late).killed();
+    // Write more log than the leader keeps in memory. Compact the history along the way, so that the store keeps only
+    // the last three values.
+    for (let i = 0; i < 24; i++) {
+      await put(cluster, leader, MB);
+      if (i >= 2) await post(`${cluster.etcd(leader)}/v3/kv/compaction`, { revision: i });
+    }
+    cluster.network.throttle(SPEED);
+    const wires = cluster.others(late).map((from) => cluster.network.wire(from, late));
+    for (const wire of wires) wire.bytes = 0;
+    await cluster.start(late);
+    await installsSnapshot(cluster.http(late));
+    await cluster.caughtUp(...cluster.names);
+    assert.equal((await cluster.status(leader)).group.term, term);
+    const carried = wires[0]!.bytes + wires[1]!.bytes;
+    assert.ok(carried < 3.5 * MB, `${carried} bytes`);
+  }));

@@ -5,12 +5,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { works } from "../etcd/checks.ts";
-import {
-  type Cluster,
-  type ClusterOptions,
-  type NodeName,
-  withCluster,
-} from "@quorate/testkit/cluster";
+import { type Cluster, type ClusterOptions, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { mountFreezable, moveToDisk } from "./disk.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";

@@ -96,16 +96,8 @@ test("both ends log why a connection was rejected", () =>
     const own = shown({ names: ["operator"] });
     const expired = shown({ names: ["operator"], until: new Date(0), from: new Date(0) });
     const cases: readonly (readonly [readonly string[], RegExp, string])[] = [
-      [
-        [],
-        /closed the connection without an answer, as a port that requires TLS/,
-        "it does not use TLS",
-      ],
-      [
-        ca,
-        /it requires a certificate, but got none/,
-        "it must present a certificate, but has none",
-      ],
+      [[], /closed the connection without an answer, as a port that requires TLS/, "it does not use TLS"],
+      [ca, /it requires a certificate, but got none/, "it must present a certificate, but has none"],
       [
         [...ca, ...shown({ names: ["operator"] }, stranger)],
         /it rejects this end's certificate/,
@@ -118,11 +110,7 @@ test("both ends log why a connection was rejected", () =>
       ],
       [[...ca, ...expired], /^quorate: --cert: \S+ expired on /, ""],
       [[...ca, ...own.slice(0, 2), ...expired.slice(2)], /^quorate: --key: .* not the key of /, ""],
-      [
-        ["--cacert", import.meta.filename, ...own],
-        /--cacert: .* contains no certificate in PEM/,
-        "",
-      ],
+      [["--cacert", import.meta.filename, ...own], /--cacert: .* contains no certificate in PEM/, ""],
       [own.slice(2), /--cert and --key must be given together/, ""],
     ];
     for (const [flags, words, logged] of cases) {
@@ -166,11 +154,7 @@ test("a node with unusable certificates does not start or is rejected, with the 
     const none = ["--peer-cert-file", "--peer-key-file", "--peer-trusted-ca-file"];
     cluster.launch("n3", Object.fromEntries(none.map((flag) => [flag, undefined])));
     await complains(cluster, "n1", "it does not use TLS");
-    await complains(
-      cluster,
-      "n3",
-      "it closed the connection without an answer, as a port that requires TLS does",
-    );
+    await complains(cluster, "n3", "it closed the connection without an answer, as a port that requires TLS does");
     await complains(cluster, "n3", "it uses TLS, which is not configured here");
     await cluster.process("n3").killed();
     await cluster.start("n3");

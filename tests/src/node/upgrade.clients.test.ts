@@ -28,14 +28,7 @@ async function checkContent(cluster: Cluster): Promise<void> {
     const client = connect(cluster.etcd(name));
     try {
       const keys = await client.getAll().prefix("config/").keys();
-      assert.deepEqual(keys, [
-        "config/0",
-        "config/1",
-        "config/2",
-        "config/4",
-        "config/5",
-        "config/6",
-      ]);
+      assert.deepEqual(keys, ["config/0", "config/1", "config/2", "config/4", "config/5", "config/6"]);
       const { kvs } = await client.get("session").exec();
       assert.notEqual(kvs[0]?.lease, "0", "the key is still attached to its lease");
       const revision = String(HashKV.header.revision);

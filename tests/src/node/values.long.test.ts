@@ -23,9 +23,7 @@ test("documents and ZooKeeper keep their values through a kill, and defrag retur
     };
     const fileBytes = async (group: string): Promise<number> => {
       const metrics = await (await fetch(`http://${cluster.http("n1")}/metrics`)).text();
-      return Number(
-        new RegExp(`^quorate_values_disk_bytes{group="${group}"} (.*)`, "m").exec(metrics)?.[1],
-      );
+      return Number(new RegExp(`^quorate_values_disk_bytes{group="${group}"} (.*)`, "m").exec(metrics)?.[1]);
     };
     const zookeeper = () => connect(`zookeeper://${cluster.host}:${cluster.base("n1") + 3}`);
     {
@@ -36,10 +34,7 @@ test("documents and ZooKeeper keep their values through a kill, and defrag retur
     await quorate("documents import notes --text text", long);
     await quorate("documents keep notes first");
     for (const group of ["zookeeper", "documents"]) {
-      await until(
-        `${group} has its values on disk`,
-        async () => (await fileBytes(group)) > 4 * MIB,
-      );
+      await until(`${group} has its values on disk`, async () => (await fileBytes(group)) > 4 * MIB);
     }
 
     await cluster.kill("n1");

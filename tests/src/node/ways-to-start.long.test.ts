@@ -15,11 +15,7 @@ import { Cluster } from "quorate/testing";
 const services = ["etcd", "chubby"];
 const flags = { maxTxnOps: 1, etcdClientsAreOperators: true };
 const FLAGS = ["--services=etcd,chubby", "--max-txn-ops=1", "--etcd-clients-are-operators"];
-const VARIABLES = {
-  QUORATE_SERVICES: "etcd,chubby",
-  QUORATE_MAX_TXN_OPS: "1",
-  QUORATE_PORT_BASE: "0",
-};
+const VARIABLES = { QUORATE_SERVICES: "etcd,chubby", QUORATE_MAX_TXN_OPS: "1", QUORATE_PORT_BASE: "0" };
 const ANY = "http://127.0.0.1:0";
 
 /** Returns the address of a port by its name. */
@@ -31,19 +27,11 @@ const WAYS: Readonly<Record<string, (t: TestContext, dataDir: string) => Promise
   "quorate serve": (t, dataDir) =>
     command(t, ["serve", "--name=n1", "--port-base=0", `--data-dir=${dataDir}`, ...FLAGS]),
   "quorate etcd": (t, dataDir) => {
-    const urls = [
-      `--listen-client-urls=${ANY}`,
-      `--listen-peer-urls=${ANY}`,
-      `--initial-cluster=n1=${ANY}`,
-    ];
-    return command(
-      t,
-      ["etcd", "--name=n1", `--data-dir=${dataDir}`, "--log-outputs=stdout", ...urls],
-      {
-        ...VARIABLES,
-        QUORATE_HTTP_PORT: "0",
-      },
-    );
+    const urls = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`, `--initial-cluster=n1=${ANY}`];
+    return command(t, ["etcd", "--name=n1", `--data-dir=${dataDir}`, "--log-outputs=stdout", ...urls], {
+      ...VARIABLES,
+      QUORATE_HTTP_PORT: "0",
+    });
   },
   "quorate/node": async (t, dataDir) => {
     const node = new Node({ name: "n1", dataDir, services, flags });
@@ -58,11 +46,7 @@ const WAYS: Readonly<Record<string, (t: TestContext, dataDir: string) => Promise
   },
 };
 
-async function command(
-  t: TestContext,
-  args: readonly string[],
-  variables?: Variables,
-): Promise<Ports> {
+async function command(t: TestContext, args: readonly string[], variables?: Variables): Promise<Ports> {
   const program = new Program(process.execPath, [COMMAND, ...args], variables);
   atEnd(t, () => program.terminate());
   const [line] = await program.prints(/(serves|"ready").*\n/);
@@ -118,11 +102,7 @@ function copy(t: TestContext, options: NodeOptions) {
 test("a node within a program joins a cluster, gets its machines' states, and restarts without join", async (t) => {
   const host = ownAddress();
   const second = { name: "n2", dataDir: temporaryDirectory(t), flags: { host, portBase: 7520 } };
-  const founder = copy(t, {
-    name: "n1",
-    dataDir: temporaryDirectory(t),
-    flags: { host, portBase: 7500 },
-  });
+  const founder = copy(t, { name: "n1", dataDir: temporaryDirectory(t), flags: { host, portBase: 7500 } });
   await founder.node.start();
   await founder.counter.execute(5);
 

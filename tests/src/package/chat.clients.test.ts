@@ -24,9 +24,7 @@ interface Socket {
 
 const installed = new InstalledPackage();
 const modules = peerFile("chat", "node_modules");
-const { io } = createRequire(`${modules}/`)("socket.io-client") as {
-  io: (url: string, options: object) => Socket;
-};
+const { io } = createRequire(`${modules}/`)("socket.io-client") as { io: (url: string, options: object) => Socket };
 
 before(async () => {
   await installed.install();
@@ -76,8 +74,7 @@ test("users hear each other once and in order while every instance is killed or 
     for (const speaker of running) {
       for (let i = 0; i < 20; i++) {
         speaker.socket.emit("say", `${++lines}`);
-        for (const each of running)
-          due.set(each, [...(due.get(each) ?? []), `${speaker.user}: ${lines}`]);
+        for (const each of running) due.set(each, [...(due.get(each) ?? []), `${speaker.user}: ${lines}`]);
       }
     }
   };
@@ -103,8 +100,7 @@ test("users hear each other once and in order while every instance is killed or 
     socket.close();
     // These messages are sent before the others have noticed, so some of them go to the instance that has gone.
     talk();
-    if (signal === "SIGTERM")
-      await until("it exits cleanly", () => program.child.exitCode === 0, COMMAND_MS);
+    if (signal === "SIGTERM") await until("it exits cleanly", () => program.child.exitCode === 0, COMMAND_MS);
     running.push(await new Instance(user).start(t, running));
     talk();
     await allHaveHeard();

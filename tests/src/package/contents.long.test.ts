@@ -53,9 +53,7 @@ test("the package has the guides and the deployment files, and no link in them i
     assert.ok(fs.existsSync(path.join(PACKAGE, "deploy", file)), file);
   }
   assert.match(read("README.md"), /\]\(docs\/operating\/deployment\.md\)/);
-  const pages = filesIn(PACKAGE).filter(
-    (file) => file.endsWith(".md") && !file.startsWith("deploy"),
-  );
+  const pages = filesIn(PACKAGE).filter((file) => file.endsWith(".md") && !file.startsWith("deploy"));
   for (const page of pages) {
     const prose = read(page).replaceAll(/^```[^]*?^```|`[^`\n]*`/gm, "");
     for (const [, target] of prose.matchAll(/\]\((?!\w+:)([^)#\s]+)/g)) {

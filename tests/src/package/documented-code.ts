@@ -11,15 +11,7 @@ export const ENTRY_POINTS: readonly string[] = Object.keys(exports)
   .filter((subpath) => !["./package.json", "./pg", "./mysql2"].includes(subpath))
   .map((subpath) => `quorate${subpath.slice(1)}`);
 
-export const LIBRARIES: readonly string[] = [
-  "blockchain",
-  "clocks",
-  "commit",
-  "consensus",
-  "crdt",
-  "gossip",
-  "lab",
-];
+export const LIBRARIES: readonly string[] = ["blockchain", "clocks", "commit", "consensus", "crdt", "gossip", "lab"];
 
 /** The blocks of code in a page. */
 export function blocksOf(file: string): readonly string[] {
@@ -52,9 +44,7 @@ export function crdtGuide(): string {
 /** Returns an example from the guides for each library, keyed by the file name under which it is to be saved. */
 export function guideExamples(): ReadonlyMap<string, string> {
   const blocks = [...blocksOf("docs/guides/libraries.md"), crdtGuide()];
-  return new Map(
-    blocks.map((code) => [`${/quorate\/(\w+)/.exec(code)![1]}.mjs`, withChecks(code)]),
-  );
+  return new Map(blocks.map((code) => [`${/quorate\/(\w+)/.exec(code)![1]}.mjs`, withChecks(code)]));
 }
 
 /** The files of a recipe: the code blocks of a page that begin with their path in a comment, keyed by that path. */

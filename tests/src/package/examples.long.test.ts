@@ -26,8 +26,7 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
       assert.ok(index.includes(`](${file})`), "the README lists it");
       const { packages, command, output } = instructionsIn(text);
-      if (command.includes("postgres://") && !PostgresServer.isInstalled)
-        return t.skip("needs PostgreSQL");
+      if (command.includes("postgres://") && !PostgresServer.isInstalled) return t.skip("needs PostgreSQL");
       const folder = temporaryDirectory(t);
       fs.writeFileSync(path.join(folder, file), text);
       for (const name of packages) provide(name, folder);
@@ -41,18 +40,12 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
 });
 
 test("the first example of the guide to transactions works in an empty folder", async (t) => {
-  if (!PostgresServer.isInstalled || !MariaDbServer.isInstalled)
-    return t.skip("needs PostgreSQL and MariaDB");
+  if (!PostgresServer.isInstalled || !MariaDbServer.isInstalled) return t.skip("needs PostgreSQL and MariaDB");
   const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
   atEnd(t, () => Promise.all([postgres.remove(), mariadb.remove()]));
   await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start()]);
-  const [ORDERS_URL, STOCK_URL] = [postgres, mariadb].map(({ url, password }) =>
-    url.replace("@", `:${password}@`),
-  );
-  const [orders, stock] = [
-    new pg.Pool({ connectionString: ORDERS_URL }),
-    mysql.createPool(STOCK_URL!),
-  ];
+  const [ORDERS_URL, STOCK_URL] = [postgres, mariadb].map(({ url, password }) => url.replace("@", `:${password}@`));
+  const [orders, stock] = [new pg.Pool({ connectionString: ORDERS_URL }), mysql.createPool(STOCK_URL!)];
   atEnd(t, () => Promise.all([orders.end(), stock.end()]));
   const guide = "docs/guides/transactions.md";
   const page = fs.readFileSync(path.join(ROOT, guide), "utf8");
@@ -62,12 +55,7 @@ test("the first example of the guide to transactions works in an empty folder", 
   const folder = temporaryDirectory(t);
   const start = (file: string, code: string): Program => {
     fs.writeFileSync(path.join(folder, file), code);
-    const program = new Program(
-      process.execPath,
-      [file],
-      { ORDERS_URL, STOCK_URL },
-      { cwd: folder },
-    );
+    const program = new Program(process.execPath, [file], { ORDERS_URL, STOCK_URL }, { cwd: folder });
     atEnd(t, () => program.kill());
     return program;
   };
@@ -84,22 +72,13 @@ test("the first example of the guide to transactions works in an empty folder", 
     await transactions.close();`,
   );
   await waiting.prints(/orders: its driver is missing: npm install pg\n/, COMMAND_MS);
-  for (const name of /^npm install quorate (.*)$/m.exec(page)![1]!.split(" "))
-    provide(name, folder);
-  assert.match(
-    (await waiting.complete("", COMMAND_MS)).stdout,
-    /committed\n$/,
-    "no restart is needed",
-  );
+  for (const name of /^npm install quorate (.*)$/m.exec(page)![1]!.split(" ")) provide(name, folder);
+  assert.match((await waiting.complete("", COMMAND_MS)).stdout, /committed\n$/, "no restart is needed");
 
-  const order = () =>
-    start("order.mjs", exampleOf("Without a framework", guide)).complete("", COMMAND_MS);
+  const order = () => start("order.mjs", exampleOf("Without a framework", guide)).complete("", COMMAND_MS);
   assert.deepEqual(await order(), { status: 0, stdout: "committed\n", stderr: "" });
   assert.equal((await order()).status, 1);
-  const [[counts], { rows }] = [
-    await stock.query("SELECT count FROM stock"),
-    await orders.query("TABLE orders"),
-  ];
+  const [[counts], { rows }] = [await stock.query("SELECT count FROM stock"), await orders.query("TABLE orders")];
   assert.deepEqual([counts, rows], [[{ count: 0 }], [{ item: "lamp" }]]);
 });
 

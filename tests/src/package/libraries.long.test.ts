@@ -11,14 +11,7 @@ import { gzipSync } from "node:zlib";
 
 import { build, type BuildOptions } from "esbuild";
 
-import {
-  blocksOf,
-  crdtGuide,
-  ENTRY_POINTS,
-  guideExamples,
-  LIBRARIES,
-  withChecks,
-} from "./documented-code.ts";
+import { blocksOf, crdtGuide, ENTRY_POINTS, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -50,9 +43,7 @@ function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
       .filter((file) => file.endsWith(".ts"))
       .map((file) => fs.readFileSync(path.join(directory, file), "utf8"));
   });
-  const found = texts
-    .join("")
-    .matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
+  const found = texts.join("").matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
   return new Map(Array.from(found, ([, code, name]) => [name!, code!.replaceAll(/^ \* ?/gm, "")]));
 }
 
@@ -131,13 +122,8 @@ test("the tutorial's commands print what it shows", async () => {
     const { status, stdout, stderr } = await installed.shell(
       `PATH="node_modules/.bin:$PATH" env -u NODE_TEST_CONTEXT ${command}`,
     );
-    assert.equal(
-      status,
-      /(protocol|strict)\.mjs/.test(command!) ? 1 : 0,
-      `${command}\n${stdout}${stderr}`,
-    );
-    for (const part of shown!.split("…\n"))
-      assert.ok(stdout.includes(part), `${command}\n${stdout}`);
+    assert.equal(status, /(protocol|strict)\.mjs/.test(command!) ? 1 : 0, `${command}\n${stdout}${stderr}`);
+    for (const part of shown!.split("…\n")) assert.ok(stdout.includes(part), `${command}\n${stdout}`);
   }
 });
 
@@ -203,8 +189,7 @@ test("a browser project compiles without the types of Node, and the package has 
 });
 
 test("a bundle for browsers has only what the program uses", async () => {
-  const only = (name: string, library: string) =>
-    bundled(`export { ${name} } from "quorate/${library}";`);
+  const only = (name: string, library: string) => bundled(`export { ${name} } from "quorate/${library}";`);
   const { length } = gzipSync(await only("VectorClock", "clocks"));
   assert.ok(length <= 2000, `a vector clock has ${length} bytes`);
   for (const [library, kept, dropped, text] of [

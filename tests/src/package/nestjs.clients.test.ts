@@ -39,9 +39,7 @@ before(async () => {
 after(() => installed.remove());
 
 test("two instances get the client injected, share a lock and a job, and close the client on SIGTERM", async (t) => {
-  const node = installed.start(
-    "npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd",
-  );
+  const node = installed.start("npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd");
   atEnd(t, () => node.killed());
   const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   const instances = [1, 2].map(() => {
@@ -59,10 +57,7 @@ test("two instances get the client injected, share a lock and a job, and close t
       return (await fetch(`${url}/invoices`, request)).text();
     }),
   );
-  assert.deepEqual(
-    new Set(numbers),
-    new Set([1, 2, 3, 4].map((number) => JSON.stringify({ number }))),
-  );
+  assert.deepEqual(new Set(numbers), new Set([1, 2, 3, 4].map((number) => JSON.stringify({ number }))));
 
   const runs = () => instances.flatMap(({ stdout }) => stdout.match(/cleaning up for \d+/g) ?? []);
   await until("the job has run", () => runs().length > 0, COMMAND_MS);

@@ -55,9 +55,7 @@ async function post(route: string, body: object = {}): Promise<unknown> {
 test("the client works when Next.js bundles it", async (t) => {
   add("lib/client.js", "app/invoices/route.js");
   installed.write("next.config.mjs", 'export default { output: "standalone" };');
-  const node = installed.start(
-    "npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd",
-  );
+  const node = installed.start("npx quorate serve --name n1 --data-dir data --port-base 0 --services etcd");
   atEnd(t, () => node.killed());
   const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   await buildAndStart(t, { QUORATE_ENDPOINTS: endpoint });

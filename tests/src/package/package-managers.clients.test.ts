@@ -71,9 +71,11 @@ after(() => {
 
 for (const [name, { add, node, exec }] of Object.entries(MANAGERS)) {
   describe(name, () => {
-    const [project, home, temporary] = ["project", "home", "tmp"].map((folder) =>
-      path.join(root, name, folder),
-    ) as [string, string, string];
+    const [project, home, temporary] = ["project", "home", "tmp"].map((folder) => path.join(root, name, folder)) as [
+      string,
+      string,
+      string,
+    ];
 
     function start(command: string): Program {
       // Drop the settings that `npm test` exports, and use an empty home, so that no cache or configuration applies.

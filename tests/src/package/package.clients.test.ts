@@ -94,12 +94,8 @@ test("the libraries and the client of documents run in a browser, from bundles o
   );
   await build({ entryPoints: [entry], bundle: true, outfile: `${installed.directory}/esbuild.js` });
   installed.write("index.html", `<script type="module" src="./page.mjs"></script>`);
-  await installed.succeeds(
-    `${NEWEST_NODE} ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`,
-  );
-  const node = installed.start(
-    "npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents",
-  );
+  await installed.succeeds(`${NEWEST_NODE} ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`);
+  const node = installed.start("npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents");
   t.after(() => node.kill());
   const [, address] = await node.prints(/n1 serves .*http ([\d.:]+)/, COMMAND_MS);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
@@ -125,9 +121,7 @@ test("arethetypeswrong finds no fault", async () => {
 
 test("a node replaces an etcd", async (t) => {
   const host = ownAddress();
-  const [serve = "", ...etcdctl] = exampleOf("Replace an etcd", "docs/start/package.md")
-    .trim()
-    .split("\n");
+  const [serve = "", ...etcdctl] = exampleOf("Replace an etcd", "docs/start/package.md").trim().split("\n");
   const node = installed.start(`env QUORATE_HOST=${host} ${serve.replace("npx ", "")}`);
   t.after(() => node.kill());
   await node.prints(/n1 serves/, COMMAND_MS);

@@ -32,11 +32,7 @@ test("the package has the licences of what it bundles", () => {
   const notices = fs.readFileSync(file, "utf8").split("-".repeat(80));
   for (const name of ["commander", "preact", "re2js"]) {
     const own = new RegExp(`^${name} .*\\n(.+\\n)*Copyright`, "m");
-    assert.match(
-      notices.find((text) => own.test(text)) ?? "",
-      /Permission is hereby granted/,
-      name,
-    );
+    assert.match(notices.find((text) => own.test(text)) ?? "", /Permission is hereby granted/, name);
   }
 });
 
@@ -46,9 +42,7 @@ test("the watchdog ends the command of a killed lock holder", async (t) => {
   t.after(() => node.kill());
   const [, address] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   installed.write("job.sh", 'trap "echo ended; exit" TERM; kill -9 $PPID; sleep 100 & wait');
-  const { stdout } = await installed.shell(
-    `npx quorate lock run job --endpoints ${address} sh job.sh | cat`,
-  );
+  const { stdout } = await installed.shell(`npx quorate lock run job --endpoints ${address} sh job.sh | cat`);
   assert.equal(stdout, "ended\n");
 });
 
@@ -56,8 +50,7 @@ test("large values are on disk where lmdb's binary is installed, and in memory w
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { optionalDependencies } = JSON.parse(fs.readFileSync(file, "utf8"));
   assert.ok(`@lmdb/lmdb-${process.platform}-${process.arch}` in optionalDependencies);
-  const flags =
-    "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
+  const flags = "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
   const serve = () => {
     const node = installed.start(`npx quorate serve ${flags}`);
     t.after(() => node.kill());
@@ -115,9 +108,7 @@ test("the pools are those of the application's drivers, also for the compiler", 
     await transactions.close();`,
   );
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
-  await installed.succeeds(
-    `node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`,
-  );
+  await installed.succeeds(`node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`);
   assert.equal(await installed.succeeds("node pools.mjs"), "true true ECONNREFUSED\n");
 });
 
@@ -158,10 +149,7 @@ test("Raft works in a page, and in the simulator", async (t) => {
 });
 
 test("an error of a program shows a short line of the package", async () => {
-  installed.write(
-    "lonely.mjs",
-    `await (await import("quorate")).connect("a:1", { timeoutMs: 1 }).get("a");`,
-  );
+  installed.write("lonely.mjs", `await (await import("quorate")).connect("a:1", { timeoutMs: 1 }).get("a");`);
   const { status, stderr } = await installed.shell("node lonely.mjs");
   assert.equal(status, 1);
   assert.match(stderr, /QuorateError: no node answers at a:1/);

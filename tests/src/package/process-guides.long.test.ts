@@ -58,9 +58,7 @@ describe("the guide's example works", { concurrency: 2 }, () => {
 
   test("a transport and a storage of one's own pass the suites", async (t) => {
     const headings = ["Write your own transport", "Write your own storage", "Test your own"];
-    const code = headings.map((heading) =>
-      exampleOf(heading, "docs/guides/transports-and-storage.md"),
-    );
+    const code = headings.map((heading) => exampleOf(heading, "docs/guides/transports-and-storage.md"));
     const { status, stdout, stderr } = await save(t, code.join("\n"))("").complete("", COMMAND_MS);
     assert.equal(status, 0, stdout + stderr);
     assert.match(stdout, /pass \d\d/);

@@ -48,9 +48,7 @@ class Instances {
       LIMIT: `${LIMIT}`,
       WINDOW_MS: `${this.windowMs}`,
     };
-    const program = new Program(process.execPath, ["server.mjs"], variables, {
-      cwd: installed.directory,
-    });
+    const program = new Program(process.execPath, ["server.mjs"], variables, { cwd: installed.directory });
     this.running.set(number, program);
     await program.prints(/listening/);
   }
@@ -62,9 +60,7 @@ class Instances {
 
   /** Waits until all instances have exactly these counters. */
   async agreeOn(hits: Record<string, number>): Promise<void> {
-    const expected = Object.fromEntries(
-      Object.entries(hits).map(([user, count]) => [`rate-limit/${user}`, count]),
-    );
+    const expected = Object.fromEntries(Object.entries(hits).map(([user, count]) => [`rate-limit/${user}`, count]));
     for (const number of this.running.keys()) {
       await until(`instance ${number} has ${JSON.stringify(hits)}`, async () =>
         isDeepStrictEqual(await (await fetch(urlOf(number, "usage"))).json(), expected),
@@ -88,9 +84,7 @@ test("one limit holds while every instance is killed and replaced", async (t) =>
   const instances = new Instances(t, 3_600_000);
   for (const number of [0, 1, 2]) await instances.start(number);
   for (const oldest of [0, 1, 2]) {
-    const answers = await Promise.all(
-      [...instances.running.keys()].map((number) => hello(number, "ada")),
-    );
+    const answers = await Promise.all([...instances.running.keys()].map((number) => hello(number, "ada")));
     assert.deepEqual(
       answers.map(([status]) => status),
       [200, 200, 200],
@@ -109,8 +103,7 @@ test("one limit holds while every instance is killed and replaced", async (t) =>
   assert.equal(await instances.running.get(5)!.terminate(), 0);
   instances.running.delete(5);
   await instances.agreeOn({ ada: 1, bob: 1 });
-  for (const { stderr } of instances.running.values())
-    assert.doesNotMatch(stderr, /ValidationError/);
+  for (const { stderr } of instances.running.values()) assert.doesNotMatch(stderr, /ValidationError/);
 });
 
 test("a client's counter disappears from all instances when its window ends", async (t) => {

@@ -6,7 +6,5 @@ test("the modules of the setup load in any directory, as for the scripts of a wo
   const imports = ["bundle", "site"].map(
     (name) => `import "${new URL(`../../../tools/${name}.mjs`, import.meta.url).href}";`,
   );
-  execFileSync(process.execPath, ["--input-type=module", "-e", imports.join("")], {
-    cwd: os.tmpdir(),
-  });
+  execFileSync(process.execPath, ["--input-type=module", "-e", imports.join("")], { cwd: os.tmpdir() });
 });

@@ -30,14 +30,11 @@ test("each test in the guide passes, or fails with the text that the guide shows
     const file = /^\/\/ (\S+\.mjs)\n/.exec(code)?.[1] ?? assert.fail(`no file name in:\n${code}`);
     installed.write(file, code);
     if (!file.endsWith(".test.mjs")) continue;
-    const { status, stdout } = await installed.shell(
-      `${ENV} node --test --test-reporter=spec ${file}`,
-    );
+    const { status, stdout } = await installed.shell(`${ENV} node --test --test-reporter=spec ${file}`);
     const [, nextLanguage, shown = ""] = blocks[i + 1] ?? [];
     assert.equal(status, nextLanguage === "text" ? 1 : 0, stdout);
     if (nextLanguage !== "text") continue;
-    const comparable = (text: string) =>
-      text.replaceAll(/\S+\.trace\.json/g, "").replaceAll(/\s+/g, " ");
+    const comparable = (text: string) => text.replaceAll(/\S+\.trace\.json/g, "").replaceAll(/\s+/g, " ");
     assert.ok(comparable(stdout).includes(comparable(shown).trim()), stdout);
     const traceFile = /quorate lab (\S+)/.exec(stdout)![1]!;
     const replayed = await installed.shell(`npx quorate replay ${traceFile}`);

@@ -19,8 +19,7 @@ const GUIDE = "docs/guides/state-machine.md";
 const NAMES = ["a", "b", "c"];
 const KEYS = ["k", "l", "m"];
 /** Appending is not idempotent, so a command that was applied twice shows in every later read. */
-const APPEND =
-  "INSERT INTO lists VALUES (?, ?) ON CONFLICT DO UPDATE SET items = items || excluded.items";
+const APPEND = "INSERT INTO lists VALUES (?, ?) ON CONFLICT DO UPDATE SET items = items || excluded.items";
 const HOST = ownAddress();
 
 const installed = new InstalledPackage();
@@ -60,9 +59,7 @@ class Clients {
 
   async progressOn(names: readonly string[]): Promise<void> {
     const earlier = new Map(this.done);
-    await until(`${names.join()} serve`, () =>
-      names.every((name) => this.done.get(name)! >= earlier.get(name)! + 20),
-    );
+    await until(`${names.join()} serve`, () => names.every((name) => this.done.get(name)! >= earlier.get(name)! + 20));
   }
 
   async stop(): Promise<void> {
@@ -75,11 +72,7 @@ class Clients {
     for (let i = 0; ; i++) {
       await new Promise((resolve) => setTimeout(resolve, 15));
       if (this.isStopped) return;
-      const [key, value, isRead] = [
-        KEYS[i % KEYS.length]!,
-        `${name}${number}.${i} `,
-        (i + number) % 2 === 0,
-      ];
+      const [key, value, isRead] = [KEYS[i % KEYS.length]!, `${name}${number}.${i} `, (i + number) % 2 === 0];
       const token = recorder.invoke(
         name + number,
         isRead ? { type: "get", key } : { type: "append", key, value },
@@ -89,10 +82,7 @@ class Clients {
         ? send(name, "query", "SELECT items FROM lists WHERE key = ?", [key])
         : send(name, "execute", APPEND, [key, value]);
       const { status, body } = await sent.catch((error) => {
-        return {
-          status: 503,
-          body: { outcome: error.cause?.code === "ECONNREFUSED" ? "never" : "unknown" },
-        };
+        return { status: 503, body: { outcome: error.cause?.code === "ECONNREFUSED" ? "never" : "unknown" } };
       });
       assert.notEqual(status, 400, body.error);
       if (status === 200) {
@@ -117,24 +107,18 @@ test("the guide's database is linearizable while members are killed and lose the
   const wrong = await send("b", "execute", "INSERT INTO nowhere VALUES (1)");
   assert.deepEqual(wrong, { status: 400, body: { error: "no such table: nowhere" } });
   // Grow the log until a checkpoint is taken, so that the member that loses its disk will need a snapshot.
-  for (let i = 0; i < 18; i++)
-    await send("a", "execute", "SELECT length(?)", ["x".repeat(4 << 20)]);
-  const filesOf = (name: string) =>
-    fs.readdirSync(path.join(installed.directory, name), { recursive: true });
-  await until(() =>
-    NAMES.every((name) => filesOf(name).some((file) => String(file).endsWith(".ckpt"))),
-  );
+  for (let i = 0; i < 18; i++) await send("a", "execute", "SELECT length(?)", ["x".repeat(4 << 20)]);
+  const filesOf = (name: string) => fs.readdirSync(path.join(installed.directory, name), { recursive: true });
+  await until(() => NAMES.every((name) => filesOf(name).some((file) => String(file).endsWith(".ckpt"))));
 
   const clients = new Clients();
   atEnd(t, () => clients.stop());
   await clients.progressOn(NAMES);
-  const leader = () =>
-    Array.from(programs.get("a")!.stdout.matchAll(/the leader is ([abc])\n/g)).at(-1)?.[1] ?? "a";
+  const leader = () => Array.from(programs.get("a")!.stdout.matchAll(/the leader is ([abc])\n/g)).at(-1)?.[1] ?? "a";
   for (const fault of ["leader", "all", "disk"]) {
     const victims = fault === "all" ? NAMES : [leader()];
     await Promise.all(victims.map((name) => programs.get(name)!.killed()));
-    if (fault === "disk")
-      fs.rmSync(path.join(installed.directory, victims[0]!), { recursive: true });
+    if (fault === "disk") fs.rmSync(path.join(installed.directory, victims[0]!), { recursive: true });
     await clients.progressOn(NAMES.filter((name) => !victims.includes(name)));
     await Promise.all(victims.map(start));
     await clients.progressOn(NAMES);

@@ -33,20 +33,11 @@ before(async () => {
     ["page.mjs", "The member"],
   ] as const) {
     const code = exampleOf(heading, GUIDE);
-    assert.equal(
-      code,
-      fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"),
-      `the guide shows ${file}`,
-    );
+    assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"), `the guide shows ${file}`);
     installed.write(file, code);
   }
   const [, , ...flags] = exampleOf("Run it", GUIDE).trim().replace("127.0.0.1", host).split(" ");
-  server = new Program(
-    path.join(ROOT, "node_modules/.bin/esbuild"),
-    flags,
-    {},
-    { cwd: installed.directory },
-  );
+  server = new Program(path.join(ROOT, "node_modules/.bin/esbuild"), flags, {}, { cwd: installed.directory });
   await server.until("esbuild serves", async () => (await fetch(`http://${host}:8000/page.js`)).ok);
   browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
 });
@@ -98,19 +89,11 @@ test("lines typed into any tab appear in all, a second tab of one name is refuse
     await showsAll(pages, lines);
   }
   const pictures = process.env["QUORATE_SCREENSHOTS"];
-  if (pictures)
-    for (const [i, page] of pages.entries())
-      await page.screenshot({ path: `${pictures}/tab-${i}.png` });
+  if (pictures) for (const [i, page] of pages.entries()) await page.screenshot({ path: `${pictures}/tab-${i}.png` });
 
-  await (
-    await visit(profile, "a")
-  )
-    .getByText("another tab or worker is using the database tabs-a")
-    .waitFor();
+  await (await visit(profile, "a")).getByText("another tab or worker is using the database tabs-a").waitFor();
   await pages[2]!.close();
-  await pages[0]!.evaluate(
-    `new Promise((done) => (indexedDB.deleteDatabase("tabs-c").onsuccess = () => done()))`,
-  );
+  await pages[0]!.evaluate(`new Promise((done) => (indexedDB.deleteDatabase("tabs-c").onsuccess = () => done()))`);
   const emptied = await openTab(profile, "c");
   assert.equal(await emptied.evaluate("replica.execute('more', { timeoutMs: 30000 })"), 4);
   await showsAll([pages[0]!, emptied], [...lines, "more"]);
@@ -147,15 +130,8 @@ test("the history is linearizable while tabs are closed and reopened", async (t)
     try {
       // The appended lines are long, which forces checkpoints and makes tabs that were closed catch up from a snapshot.
       const op = isRead
-        ? {
-            read: await page.evaluate<string>(
-              "replica.read((log) => log.lines.map((line) => line.trim()).join())",
-            ),
-          }
-        : {
-            append: id,
-            length: await page.evaluate<number>(`replica.execute("${id}".padEnd(2000))`),
-          };
+        ? { read: await page.evaluate<string>("replica.read((log) => log.lines.map((line) => line.trim()).join())") }
+        : { append: id, length: await page.evaluate<number>(`replica.execute("${id}".padEnd(2000))`) };
       history.push({ op, call: begun, ret: clock++ });
       if (!isRead) appended++;
     } catch {
@@ -197,27 +173,18 @@ test("the history is linearizable while tabs are closed and reopened", async (t)
 
   assert.equal(judgeCalls(LOG, history).verdict, "linearizable");
   const stale = { op: { read: "" }, call: clock++, ret: clock++ };
-  assert.equal(
-    judgeCalls(LOG, [...history, stale]).verdict,
-    "illegal",
-    "the checker would notice lost lines",
-  );
+  assert.equal(judgeCalls(LOG, [...history, stale]).verdict, "illegal", "the checker would notice lost lines");
   const lines = await tabs.get("a")!.evaluate<string[]>("replica.read((log) => log.lines)");
   await showsAll([...tabs.values()], lines);
 });
 
 test("IndexedDB and the transports pass the conformance suites in a browser, which has no defaults", async (t) => {
-  const { webSocketRelay } = createRequire(path.join(installed.directory, "package.json"))(
-    "quorate/process",
-  );
+  const { webSocketRelay } = createRequire(path.join(installed.directory, "package.json"))("quorate/process");
   const relays = new Map<string, (socket: unknown) => void>();
-  const sockets = new WebSocketServer({ host, port: 0 }).on(
-    "connection",
-    (socket, { url = "" }) => {
-      if (!relays.has(url)) relays.set(url, webSocketRelay());
-      relays.get(url)!(socket);
-    },
-  );
+  const sockets = new WebSocketServer({ host, port: 0 }).on("connection", (socket, { url = "" }) => {
+    if (!relays.has(url)) relays.set(url, webSocketRelay());
+    relays.get(url)!(socket);
+  });
   t.after(() => sockets.close());
   await once(sockets, "listening");
   const contents = `
@@ -246,10 +213,6 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   await page.addScriptTag({ content: outputFiles[0]!.text });
   const titles = await page.evaluate<string[]>("cases.map(({ title }) => title)");
   assert.ok(titles.length > 40);
-  for (const [i, title] of titles.entries())
-    await t.test(title, () => page.evaluate(`cases[${i}].run()`));
-  await assert.rejects(
-    page.evaluate("runOnTcp()"),
-    /a browser has neither TCP nor files: pass both/,
-  );
+  for (const [i, title] of titles.entries()) await t.test(title, () => page.evaluate(`cases[${i}].run()`));
+  await assert.rejects(page.evaluate("runOnTcp()"), /a browser has neither TCP nor files: pass both/);
 });

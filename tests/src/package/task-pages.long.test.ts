@@ -17,11 +17,7 @@ import { Cluster } from "quorate/testing";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
-const MESH_PAGES = [
-  "docs/guides/presence.md",
-  "docs/guides/publish-subscribe.md",
-  "docs/guides/rate-limiting.md",
-];
+const MESH_PAGES = ["docs/guides/presence.md", "docs/guides/publish-subscribe.md", "docs/guides/rate-limiting.md"];
 const CLIENT_PAGES = [
   "client/README.md",
   "docs/guides/cron-job.md",
@@ -41,10 +37,7 @@ before(() => installed.install());
 after(() => installed.remove());
 
 /** How a page's examples get the object that they use, and how a program lets go of it. */
-const CLIENT = {
-  open: 'import { connect } from "quorate"; const q = connect();',
-  close: "await q.close();",
-};
+const CLIENT = { open: 'import { connect } from "quorate"; const q = connect();', close: "await q.close();" };
 const MESH = {
   open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", port: 0 });',
   close: "await mesh.leave();",
@@ -52,8 +45,7 @@ const MESH = {
 
 function programOf(page: string, code: string, hasOutput: boolean): string {
   // Without its seeds, an example cannot join a mesh that happens to run on this machine.
-  if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code))
-    return code.replace(/\["127\.0\.0\.1[^\]]*\]/, "[]");
+  if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code)) return code.replace(/\["127\.0\.0\.1[^\]]*\]/, "[]");
   const { open, close } = MESH_PAGES.includes(page) ? MESH : CLIENT;
   // An example with output may print it in the background, so it keeps running until it is killed.
   return `${open}\n${code}${hasOutput ? "setInterval(() => {}, 1000);" : close}`;

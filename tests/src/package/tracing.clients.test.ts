@@ -29,9 +29,7 @@ interface Api {
   readonly SpanKind: { readonly CLIENT: number };
   readonly SpanStatusCode: { readonly ERROR: number };
   readonly trace: {
-    getTracer(name: string): {
-      startActiveSpan<T>(name: string, work: (span: { end(): void }) => T): T;
-    };
+    getTracer(name: string): { startActiveSpan<T>(name: string, work: (span: { end(): void }) => T): T };
   };
 }
 
@@ -63,9 +61,7 @@ after(async () => {
 
 /** Runs `work` in a span of the application. */
 function inSpan<T>(name: string, work: () => Promise<T>): Promise<T> {
-  return api.trace
-    .getTracer("test")
-    .startActiveSpan(name, (span) => work().finally(() => span.end()));
+  return api.trace.getTracer("test").startActiveSpan(name, (span) => work().finally(() => span.end()));
 }
 
 const own = (): Promise<void> => inSpan("own", async () => {});
@@ -171,16 +167,12 @@ test("a transaction is a span with its phases and its outcome", async (t) => {
   const result = await transactions.run(
     async (tx) => {
       await own();
-      for (const name of ["left", "right"])
-        await tx.keyspace(name).put("secret-key", "secret-value");
+      for (const name of ["left", "right"]) await tx.keyspace(name).put("secret-key", "secret-value");
     },
     { key: "secret" },
   );
   const inner = ["own", "quorate.transaction.prepare", "quorate.transaction.commit"];
-  assert.deepEqual(paths(), [
-    ...inner.map((name) => `quorate.transaction > ${name}`),
-    "quorate.transaction",
-  ]);
+  assert.deepEqual(paths(), [...inner.map((name) => `quorate.transaction > ${name}`), "quorate.transaction"]);
   assert.deepEqual(spanNamed("quorate.transaction").attributes, {
     "quorate.transaction.id": result.tx,
     "quorate.transaction.outcome": "committed",
@@ -191,8 +183,5 @@ test("a transaction is a span with its phases and its outcome", async (t) => {
   exporter.reset();
   await assert.rejects(transactions.run(() => Promise.reject(new Error("sold out"))));
   const { status, attributes } = spanNamed("quorate.transaction");
-  assert.deepEqual(
-    [status.code, attributes["quorate.transaction.outcome"]],
-    [api.SpanStatusCode.ERROR, "aborted"],
-  );
+  assert.deepEqual([status.code, attributes["quorate.transaction.outcome"]], [api.SpanStatusCode.ERROR, "aborted"]);
 });

@@ -10,9 +10,7 @@ import { Program, type Ran } from "@quorate/testkit/programs";
 
 import { ROOT } from "./installed-package.ts";
 
-const FILES = fs
-  .readdirSync(path.join(ROOT, ".github/workflows"))
-  .map((name) => `.github/workflows/${name}`);
+const FILES = fs.readdirSync(path.join(ROOT, ".github/workflows")).map((name) => `.github/workflows/${name}`);
 
 function read(file: string): string {
   return fs.readFileSync(path.join(ROOT, file), "utf8");

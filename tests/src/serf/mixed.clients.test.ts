@@ -126,10 +126,7 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
         await cluster.allAlive();
         const bounds = detectionBounds(lan({ name: "q1", wire: plainWire }), names.length);
         const detectionMs = bounds.maxMs * BUSY;
-        assert.ok(
-          detectionMs < bounds.unconfirmedMs,
-          "a suspicion without confirmations takes longer",
-        );
+        assert.ok(detectionMs < bounds.unconfirmedMs, "a suspicion without confirmations takes longer");
         // Check that the agent we are about to kill still answers. That proves that the others cannot have detected its
         // failure before this moment.
         const askedAt = performance.now();

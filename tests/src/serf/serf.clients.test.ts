@@ -15,9 +15,7 @@ import { until } from "@quorate/testkit/wait";
 describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
   test("an agent rejoins through its snapshot, even if the other implementation has written it", () =>
     SerfCluster.with(async (cluster) => {
-      const snapshot = (name: string): string[] => [
-        `-snapshot=${path.join(cluster.directory, `${name}.snapshot`)}`,
-      ];
+      const snapshot = (name: string): string[] => [`-snapshot=${path.join(cluster.directory, `${name}.snapshot`)}`];
       await cluster.start("r", "a", { flags: snapshot("a") });
       await cluster.start("q", "b", { join: ["a"], flags: snapshot("b") });
       await cluster.start("r", "c", { join: ["a"], flags: snapshot("c") });
@@ -31,14 +29,8 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
         await cluster.serf("a", "event", "-coalesce=false", "before", "");
         return clock("b") > 0 && clock("c") > 0;
       });
-      await until(
-        "all received the event",
-        () => cluster.received("b").length === cluster.received("a").length,
-      );
-      await until(
-        "all received the event",
-        () => cluster.received("c").length === cluster.received("a").length,
-      );
+      await until("all received the event", () => cluster.received("b").length === cluster.received("a").length);
+      await until("all received the event", () => cluster.received("c").length === cluster.received("a").length);
       await Promise.all([cluster.kill("b"), cluster.kill("c")]);
       // Swap the implementations, so that each restarts from a snapshot file that the other one wrote.
       const received = cluster.received("c").length;
@@ -50,10 +42,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       await cluster.allAlive();
       await cluster.serf("a", "event", "-coalesce=false", "after", "");
       for (const name of ["b", "c"]) {
-        await until(
-          `${name} receives the new event`,
-          () => cluster.received(name).at(-1) === "user after ",
-        );
+        await until(`${name} receives the new event`, () => cluster.received(name).at(-1) === "user after ");
       }
       const repeated = cluster.received("c").length - received - 1;
       assert.ok(repeated >= 0 && repeated <= lost, `${repeated} delivered again, ${lost} lost`);
@@ -61,10 +50,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
 
   test("keys can be changed in a cluster of both, and an agent without a key cannot join", () =>
     SerfCluster.with(async (cluster) => {
-      const [first, second] = [
-        "cg8StVXbQJ0gPvMd9o7yrg==",
-        "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=",
-      ];
+      const [first, second] = ["cg8StVXbQJ0gPvMd9o7yrg==", "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="];
       const keyring = (name: string): string => {
         const file = path.join(cluster.directory, `${name}.keys`);
         if (!fs.existsSync(file)) fs.writeFileSync(file, JSON.stringify([first]));
@@ -83,10 +69,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
 
       // The query may time out before all members have responded, so it is repeated.
       const change = (name: string, flag: string): Promise<boolean> =>
-        until(
-          `all answer ${name}`,
-          async () => (await cluster.try(name, "keys", flag)).status === 0,
-        );
+        until(`all answer ${name}`, async () => (await cluster.try(name, "keys", flag)).status === 0);
       await change("q2", `-install=${second}`);
       await change("r1", `-use=${second}`);
       await change("q3", `-remove=${first}`);
@@ -144,9 +127,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       });
       // Retry, because this command's timeout is fixed and may be too short on a busy machine.
       await until("all can be reached", async () =>
-        /Successfully contacted all live nodes/.test(
-          (await cluster.try("q1", "reachability", auth)).stdout,
-        ),
+        /Successfully contacted all live nodes/.test((await cluster.try("q1", "reachability", auth)).stdout),
       );
       await cluster.serf("q1", "tags", auth, "-set", "a=b", "-delete", "role");
       assert.match(await cluster.serf("q1", "members", auth, "-name=q1"), /alive  a=b\n/);

@@ -94,15 +94,10 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
 async function startsAnew({ cluster, victim }: Stage): Promise<boolean> {
   const first = cluster.launch(victim);
   await patiently(`${victim} serves or ends`, async () => {
-    if (!first.isEnded && !(await cluster.status(victim)).healthy)
-      throw new Error("it does neither");
+    if (!first.isEnded && !(await cluster.status(victim)).healthy) throw new Error("it does neither");
   });
   if (!first.isEnded) return false;
-  assert.equal(
-    await first.exited,
-    TRY_AGAIN,
-    `${victim} asks for a restart:\n${first.stderr.slice(-2000)}`,
-  );
+  assert.equal(await first.exited, TRY_AGAIN, `${victim} asks for a restart:\n${first.stderr.slice(-2000)}`);
   cluster.launch(victim);
   return true;
 }

@@ -21,9 +21,7 @@ const PORTS = { etcd: 2, zookeeper: 3, chubby: 0 } as const;
 
 /** The URL with which our client reaches a service on all nodes. */
 export function addressOf(cluster: Cluster, service: keyof typeof PORTS): string {
-  const nodes = cluster.names.map(
-    (name) => `${cluster.hostOf(name)}:${cluster.base(name) + PORTS[service]}`,
-  );
+  const nodes = cluster.names.map((name) => `${cluster.hostOf(name)}:${cluster.base(name) + PORTS[service]}`);
   return `${service === "etcd" ? "" : `${service}://`}${nodes.join(",")}`;
 }
 
@@ -51,11 +49,7 @@ export function revisions({ cluster }: Round): Workload {
     const url = `http://${cluster.etcd(node)}/v3/kv/range`;
     const body = JSON.stringify({ key: btoa("any"), serializable: true });
     return async (): Promise<void> => {
-      const response = await fetch(url, {
-        method: "POST",
-        body,
-        signal: AbortSignal.timeout(3000),
-      });
+      const response = await fetch(url, { method: "POST", body, signal: AbortSignal.timeout(3000) });
       const { header } = (await response.json()) as { header?: { revision: string } };
       if (header === undefined) throw new Error(`${node} does not answer`);
       const revision = Number(header.revision);
@@ -160,10 +154,7 @@ export function leases({ cluster, name, after }: Round): Workload {
       if (left === 2) return;
       assert.equal(left, 0, `the keys ${lease.prefix} end together`);
       const livedMs = performance.now() - lease.sinceMs;
-      assert.ok(
-        livedMs >= LEASE_S * 1000,
-        `the lease of ${lease.prefix} ended after ${livedMs} ms`,
-      );
+      assert.ok(livedMs >= LEASE_S * 1000, `the lease of ${lease.prefix} ended after ${livedMs} ms`);
       lease = undefined;
     };
   });

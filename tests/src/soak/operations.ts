@@ -72,13 +72,7 @@ export const OPERATIONS: Readonly<Record<string, Fault>> = {
 /** Repeats a `quorate` command until it succeeds, as an operator would while a leader changes. */
 function command(...words: readonly string[]): Promise<void> {
   return patiently(`quorate ${words.slice(0, 2).join(" ")} succeeds`, async () => {
-    const { status, stderr } = await run(
-      process.execPath,
-      [COMMAND, ...words],
-      "",
-      PATIENCE_MS,
-      operatorVariables(),
-    );
+    const { status, stderr } = await run(process.execPath, [COMMAND, ...words], "", PATIENCE_MS, operatorVariables());
     if (status !== 0) throw new Error(stderr);
   });
 }

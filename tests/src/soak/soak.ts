@@ -83,13 +83,7 @@ const DISK_BYTES = 4 * 2 ** 30;
  */
 export function soak(options: SoakOptions): Promise<string> {
   const { hosts } = options;
-  const cluster = new Cluster({
-    services: "all",
-    flags: FOUNDER_FLAGS,
-    flagsOf,
-    hosts,
-    proxied: !hosts,
-  });
+  const cluster = new Cluster({ services: "all", flags: FOUNDER_FLAGS, flagsOf, hosts, proxied: !hosts });
   return withServers(cluster, async () => {
     const { host, directory } = cluster;
     if (hosts === undefined) {
@@ -216,11 +210,7 @@ class Soak {
     });
   }
 
-  private async inflict(
-    fault: string,
-    round: Round,
-    workloads: ReadonlyMap<string, Workload>,
-  ): Promise<void> {
+  private async inflict(fault: string, round: Round, workloads: ReadonlyMap<string, Workload>): Promise<void> {
     const { chain, disk, options } = this;
     const victim = NAMES[randomInt(NAMES.length)]!;
     const stage: Stage = { ...round, chain, disk, victim, scale: options.scale };
@@ -244,18 +234,13 @@ class Soak {
     const before = new Map(Array.from(workloads, ([name, { progress }]) => [name, progress()]));
     await patiently("all clients go on", async () => {
       for (const name of NAMES) this.runs(name);
-      const stuck = [...workloads].filter(
-        ([name, { progress }]) => progress() === before.get(name),
-      );
+      const stuck = [...workloads].filter(([name, { progress }]) => progress() === before.get(name));
       if (stuck.length > 0) throw new Error(`stuck: ${stuck.map(([name]) => name).join(", ")}`);
     });
     const terms = new Map(reports[0]!.groups.map(({ name, term }) => [name, term]));
     const elected = [...terms].filter(([name, term]) => term !== this.terms.get(name));
     this.terms = terms;
-    const bytes = [
-      ...reports.map(({ counters }) => counters.residentBytes),
-      process.memoryUsage.rss(),
-    ];
+    const bytes = [...reports.map(({ counters }) => counters.residentBytes), process.memoryUsage.rss()];
     const megabytes = bytes.map((each) => Math.round(each / 1e6)).join("/");
     return `new terms: ${elected.map(([name]) => name).join(" ") || "none"}; MB of nodes and clients: ${megabytes}`;
   }
@@ -263,11 +248,7 @@ class Soak {
   private async healthyReport(name: NodeName): Promise<Report> {
     this.runs(name);
     const report = (await this.cluster.ask(this.cluster.http(name))) as Report;
-    assert.deepEqual(
-      [report.differences, report.failures],
-      [[], {}],
-      `the services of ${name} run`,
-    );
+    assert.deepEqual([report.differences, report.failures], [[], {}], `the services of ${name} run`);
     if (!report.healthy) throw new Error(`${name}: ${report.reason}`);
     const missed = NAMES.find((member) => report.gossip[member] !== "alive");
     if (missed !== undefined) throw new Error(`${name}: ${missed} is not alive by gossip`);

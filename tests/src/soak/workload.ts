@@ -82,9 +82,7 @@ export async function patiently<T>(what: string, attempt: () => Promise<T>): Pro
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       if (performance.now() > deadline) {
-        throw new Error(`not within ${PATIENCE_MS} ms: ${what}: ${String(error)}`, {
-          cause: error,
-        });
+        throw new Error(`not within ${PATIENCE_MS} ms: ${what}: ${String(error)}`, { cause: error });
       }
     }
     await pause(RETRY_MS);

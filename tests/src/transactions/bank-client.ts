@@ -53,9 +53,7 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
         decidedBy === undefined ? {} : { decidedBy },
       );
       if (outcome === "joined") throw new Error("a transfer is never nested");
-      process.stdout.write(
-        `${JSON.stringify({ tx, outcome, places } satisfies ReportedTransfer)}\n`,
-      );
+      process.stdout.write(`${JSON.stringify({ tx, outcome, places } satisfies ReportedTransfer)}\n`);
     } catch (error) {
       // If `run` rejects, the transaction has committed nothing.
       process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

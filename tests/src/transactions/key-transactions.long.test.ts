@@ -12,9 +12,7 @@ const KILLS = 3;
 test("transactions across three key spaces are strictly serializable while nodes are killed", async () => {
   const flags = ["--services", "etcd,transactions", "--keyspaces", "left,right"];
   await withCluster({ flags }, async (cluster) => {
-    await appendDuringKills(cluster, SPACES, KILLS, (kill) =>
-      Promise.resolve([cluster, NAMES[kill % NAMES.length]!]),
-    );
+    await appendDuringKills(cluster, SPACES, KILLS, (kill) => Promise.resolve([cluster, NAMES[kill % NAMES.length]!]));
   });
 });
 
@@ -31,9 +29,7 @@ test("a transaction that has listed keys runs again if one is added, and is refu
       await tx.keyspace("etcd").put("taken", [...seats.keys()].join());
     });
     assert.deepEqual([outcome, runs], ["committed", 2]);
-    const read = await transactions.run(async (tx) =>
-      String(await tx.keyspace("etcd").get("taken")),
-    );
+    const read = await transactions.run(async (tx) => String(await tx.keyspace("etcd").get("taken")));
     assert.equal("value" in read && read.value, "seat/ann");
     const unleased = transactions.run((tx) => tx.keyspace("etcd").put("a", "1", { lease: "7" }));
     await assert.rejects(unleased, /a given lease does not exist in etcd/);

@@ -8,13 +8,7 @@ import { randomInt } from "node:crypto";
 
 import { type Transaction, Transactions } from "@quorate/transactions/client";
 
-import {
-  type Cluster,
-  NAMES,
-  type NodeName,
-  testOnEngines,
-  withCluster,
-} from "@quorate/testkit/cluster";
+import { type Cluster, NAMES, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
@@ -62,8 +56,7 @@ async function transferWithKills(cluster: Cluster, transactions: Transactions): 
     while (!state.isStopping) {
       // If `run` rejects, the transaction has committed nothing. The audit of the receipts verifies that.
       const result = await transactions.run(transfer).catch(() => undefined);
-      if (result !== undefined && result.outcome !== "joined")
-        reported[result.outcome].push(result.tx);
+      if (result !== undefined && result.outcome !== "joined") reported[result.outcome].push(result.tx);
     }
   });
   const progress = (): Promise<unknown> => {
@@ -103,26 +96,23 @@ async function audit(transactions: Transactions, committed: readonly string[]): 
   assert.equal(outcome, "committed");
 }
 
-testOnEngines(
-  "transfers are atomic while the leader of the ledger is killed",
-  async (engine, t) => {
-    const flags = ["--keyspaces", SPACES.join(), "--consensus", `transactions=${engine}`];
-    await withCluster({ services: "transactions", flags }, async (cluster) => {
-      const engines = (await groupsOf(cluster)).map((group) => group.engine);
-      assert.deepEqual(engines, [engine, engine, engine]);
-      const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)) });
-      try {
-        const committed = await transferWithKills(cluster, transactions);
-        await until("nothing is in doubt", async () => {
-          const { status, stdout } = await quorate("tx", "list", ...cluster.endpointsFor("tx"));
-          if (status !== 0) throw new Error(stdout);
-          return true;
-        });
-        await audit(transactions, committed);
-        t.diagnostic(`${committed.length} transfers committed`);
-      } finally {
-        await transactions.close();
-      }
-    });
-  },
-);
+testOnEngines("transfers are atomic while the leader of the ledger is killed", async (engine, t) => {
+  const flags = ["--keyspaces", SPACES.join(), "--consensus", `transactions=${engine}`];
+  await withCluster({ services: "transactions", flags }, async (cluster) => {
+    const engines = (await groupsOf(cluster)).map((group) => group.engine);
+    assert.deepEqual(engines, [engine, engine, engine]);
+    const transactions = new Transactions({ endpoints: NAMES.map((name) => cluster.http(name)) });
+    try {
+      const committed = await transferWithKills(cluster, transactions);
+      await until("nothing is in doubt", async () => {
+        const { status, stdout } = await quorate("tx", "list", ...cluster.endpointsFor("tx"));
+        if (status !== 0) throw new Error(stdout);
+        return true;
+      });
+      await audit(transactions, committed);
+      t.diagnostic(`${committed.length} transfers committed`);
+    } finally {
+      await transactions.close();
+    }
+  });
+});

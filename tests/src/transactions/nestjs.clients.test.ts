@@ -17,11 +17,7 @@ import pg from "pg";
 import { COMMAND_MS, InstalledPackage, ROOT } from "../package/installed-package.ts";
 import { addressOf } from "./sql.ts";
 
-const [postgres, mariadb, installed] = [
-  new PostgresServer(),
-  new MariaDbServer(),
-  new InstalledPackage(),
-];
+const [postgres, mariadb, installed] = [new PostgresServer(), new MariaDbServer(), new InstalledPackage()];
 const host = ownAddress();
 const ORDERS_ADMIN_URL = addressOf(postgres);
 const STOCK_ADMIN_URL = mariadb.adminUrl.replace("@", `:${mariadb.password}@`);
@@ -31,9 +27,7 @@ const programs: Program[] = [];
 const instances: Program[] = [];
 
 function node(file: string, variables: Variables = {}): Program {
-  const program = new Program(peerFile("node-24", "env/bin/node"), [file], variables, {
-    cwd: installed.directory,
-  });
+  const program = new Program(peerFile("node-24", "env/bin/node"), [file], variables, { cwd: installed.directory });
   programs.push(program);
   return program;
 }
@@ -46,15 +40,11 @@ async function succeeds(program: Program): Promise<void> {
 async function place(instance: number, id: string, item = "lamp"): Promise<number> {
   const headers = { "content-type": "application/json", connection: "close" };
   const body = JSON.stringify({ item });
-  return (
-    await fetch(`http://${host}:${3000 + instance}/orders/${id}`, { method: "PUT", headers, body })
-  ).status;
+  return (await fetch(`http://${host}:${3000 + instance}/orders/${id}`, { method: "PUT", headers, body })).status;
 }
 
 async function get(instance: number, route: string): Promise<string> {
-  return (
-    await fetch(`http://${host}:${3000 + instance}/${route}`, { headers: { connection: "close" } })
-  ).text();
+  return (await fetch(`http://${host}:${3000 + instance}/${route}`, { headers: { connection: "close" } })).text();
 }
 
 /** The number of orders, and the number of lamps that have left the stock. */
@@ -68,11 +58,7 @@ async function isWaitingForLock(): Promise<boolean> {
 }
 
 before(async () => {
-  await Promise.all([
-    postgres.start(["max_prepared_transactions=0"]),
-    mariadb.start(),
-    installed.install(),
-  ]);
+  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start(), installed.install()]);
   const filter = (file: string): boolean => !/nestjs\/(node_modules|dist)$/.test(file);
   fs.cpSync(path.join(ROOT, "examples/nestjs"), installed.directory, { recursive: true, filter });
   const modules = peerFile("nestjs", "node_modules");
@@ -88,18 +74,14 @@ before(async () => {
   // Another database stands in for the read replica. It has a row of its own, which shows where a query went.
   await orders.query("CREATE DATABASE replica");
   const replica = new pg.Pool({ connectionString: ORDERS_ADMIN_URL.replace(/bank$/, "replica") });
-  await replica.query(
-    "CREATE TABLE orders AS SELECT 'old' AS id, 'vase' AS item; GRANT SELECT ON orders TO app",
-  );
+  await replica.query("CREATE TABLE orders AS SELECT 'old' AS id, 'vase' AS item; GRANT SELECT ON orders TO app");
   await replica.end();
 
   const ORDERS_URL = ORDERS_ADMIN_URL.replace("//bank", "//app");
   const STOCK_URL = STOCK_ADMIN_URL.replace("//admin", "//app");
   const ORDERS_REPLICA_URL = ORDERS_URL.replace(/bank$/, "replica");
   for (const PORT of ["3000", "3001"]) {
-    instances.push(
-      node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }),
-    );
+    instances.push(node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }));
   }
   for (const instance of instances) await instance.prints(/listening at/, COMMAND_MS);
 });
@@ -112,10 +94,7 @@ after(async () => {
 });
 
 test("an order changes both databases once, or neither, and the list comes from the replica", async () => {
-  assert.deepEqual(
-    [await place(0, "1"), await place(1, "1"), await place(1, "2", "sofa")],
-    [200, 200, 409],
-  );
+  assert.deepEqual([await place(0, "1"), await place(1, "1"), await place(1, "2", "sofa")], [200, 200, 409]);
   assert.deepEqual(await sold(), [1, 1]);
   assert.equal(await get(0, "orders"), '[{"id":"old","item":"vase"}]');
   await instances[0]!.prints(/order 1 is placed/, COMMAND_MS);

@@ -46,9 +46,7 @@ export class OrmBank {
   private readonly copies: Program[] = [];
 
   async open(): Promise<void> {
-    await Promise.all(
-      (["checking", "savings", "loans"] as const).map((place) => this.startServer(place)),
-    );
+    await Promise.all((["checking", "savings", "loans"] as const).map((place) => this.startServer(place)));
     await this.everywhere(...TABLES);
   }
 
@@ -59,10 +57,7 @@ export class OrmBank {
 
   async startCopy(): Promise<Program> {
     const { participants } = this;
-    const copy = this.project.start([
-      "bank.js",
-      JSON.stringify({ participants, accountCount: ACCOUNTS }),
-    ]);
+    const copy = this.project.start(["bank.js", JSON.stringify({ participants, accountCount: ACCOUNTS })]);
     this.copies.push(copy);
     await copy.prints(/isReady/, 120_000);
     return copy;
@@ -80,9 +75,7 @@ export class OrmBank {
 
   /** Runs `quorate tx` on the databases. @throws its output unless it succeeds */
   async administer(...args: readonly string[]): Promise<string> {
-    const flags = Object.entries(this.participants).map(
-      ([name, url]) => `--participant=${name}=${url}`,
-    );
+    const flags = Object.entries(this.participants).map(([name, url]) => `--participant=${name}=${url}`);
     const { status, stdout, stderr } = await quorate("tx", ...args, ...flags);
     assert.equal(status, 0, stdout + stderr);
     return stdout;
@@ -94,17 +87,13 @@ export class OrmBank {
    */
   async audit(): Promise<void> {
     await until("nothing is in doubt", () => this.administer("list"), 90_000);
-    const balances = (await this.everywhere("SELECT balance FROM accounts")).map((row) =>
-      Number(row["balance"]),
-    );
+    const balances = (await this.everywhere("SELECT balance FROM accounts")).map((row) => Number(row["balance"]));
     assert.equal(balances.length, 3 * ACCOUNTS);
     const sum = balances.reduce((total, balance) => total + balance, 0);
     assert.equal(sum, 3 * ACCOUNTS * BALANCE, "the sum of all balances has changed");
 
     const booked = new Map<unknown, readonly number[]>();
-    for (const { transfer, amount } of await this.everywhere(
-      "SELECT transfer, amount FROM entries",
-    )) {
+    for (const { transfer, amount } of await this.everywhere("SELECT transfer, amount FROM entries")) {
       booked.set(transfer, [...(booked.get(transfer) ?? []), Number(amount)]);
     }
     for (const [transfer, [one = 0, ...others]] of booked) {
@@ -134,8 +123,6 @@ export class OrmBank {
   }
 
   private async everywhere(...texts: readonly string[]): ReturnType<typeof rowsAt> {
-    return (
-      await Promise.all(Object.values(this.servers).map((server) => rowsAt(server, ...texts)))
-    ).flat();
+    return (await Promise.all(Object.values(this.servers).map((server) => rowsAt(server, ...texts)))).flat();
   }
 }

@@ -82,9 +82,7 @@ test("only the cluster of a transaction ends its branches in another cluster", a
     const stranger = `${await prepare("0ther", "stranger", Date.now() - 60_000)}.far`;
     await prepare(ledger, "expired", Date.now() - 60_000);
     const tx = await prepare(ledger, "decided", Date.now() + 60_000);
-    assert.deepEqual(await post(home, "commit", { tx, participants: ["far"] }), {
-      outcome: "committed",
-    });
+    assert.deepEqual(await post(home, "commit", { tx, participants: ["far"] }), { outcome: "committed" });
 
     // Recovery first gives a client some time to finish its own transactions. It runs in both clusters while we wait
     // here.
@@ -98,9 +96,7 @@ test("only the cluster of a transaction ends its branches in another cluster", a
     await post(far, "branch/settle", { keyspace: "etcd", tx: stranger, outcome: "aborted" });
     assert.deepEqual(await inDoubt(), { txs: [] });
     const transactions = new Transactions({ endpoints: endpointsOf(far) });
-    const keys = await transactions.run(async (each) => [
-      ...(await each.keyspace("etcd").list("")).keys(),
-    ]);
+    const keys = await transactions.run(async (each) => [...(await each.keyspace("etcd").list("")).keys()]);
     await transactions.close();
     assert.deepEqual("value" in keys && keys.value, ["decided"]);
   });
@@ -115,9 +111,7 @@ test("a key space that is registered twice receives the writes of both names", a
       await tx.keyspace("far").put("a", "1");
       await tx.keyspace("again").put("b", "1");
     });
-    const keys = await transactions.run(async (tx) => [
-      ...(await tx.keyspace("far").list("")).keys(),
-    ]);
+    const keys = await transactions.run(async (tx) => [...(await tx.keyspace("far").list("")).keys()]);
     await transactions.close();
     assert.deepEqual("value" in keys && keys.value, ["a", "b"]);
   });
@@ -138,8 +132,7 @@ test("an address with nodes of two clusters is refused", async () => {
 test("a key space of another cluster takes part over TLS, and wrong addresses are refused", async () => {
   await withClusters({ home: SINGLE, far: { ...SINGLE, tls: true } }, async (home, far) => {
     const [, ca, , cert, , key] = far.security!.flags;
-    const secure = (name: string) =>
-      `quorates://${far.http("n1")}/${name}?ca=${ca}&cert=${cert}&key=${key}`;
+    const secure = (name: string) => `quorates://${far.http("n1")}/${name}?ca=${ca}&cert=${cert}&key=${key}`;
     for (const [name, address, refusal] of [
       ["far", addressOf(home), /this is the same cluster/],
       ["far", secure("missing"), /there is no key space of this name/],

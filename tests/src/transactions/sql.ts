@@ -13,22 +13,14 @@ export function addressOf({ url, password }: Server): string {
 }
 
 /** Runs statements in one session, and resolves to the rows of the last one. */
-export async function rowsAt(
-  server: Server,
-  ...texts: readonly string[]
-): Promise<readonly Record<string, unknown>[]> {
+export async function rowsAt(server: Server, ...texts: readonly string[]): Promise<readonly Record<string, unknown>[]> {
   const url = addressOf(server);
   const session =
-    server instanceof PostgresServer
-      ? await new pg.Client(url).connect()
-      : await mysql.createConnection(url);
+    server instanceof PostgresServer ? await new pg.Client(url).connect() : await mysql.createConnection(url);
   try {
     let rows: unknown;
     for (const text of texts) {
-      rows =
-        session instanceof pg.Client
-          ? (await session.query(text)).rows
-          : (await session.query(text))[0];
+      rows = session instanceof pg.Client ? (await session.query(text)).rows : (await session.query(text))[0];
     }
     return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
   } finally {

@@ -41,11 +41,7 @@ type Answer = { readonly text: string } | { readonly error: string };
  * @returns what `answer` returned.
  * @throws Error if the script throws, or times out.
  */
-export async function evaluate(
-  browser: string,
-  script: string,
-  packages: readonly string[],
-): Promise<string> {
+export async function evaluate(browser: string, script: string, packages: readonly string[]): Promise<string> {
   const served = new ServedPackages(packages);
   let answer: Answer | undefined;
   const server = http.createServer((request, response) => {
@@ -63,14 +59,10 @@ export async function evaluate(
   const profile = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-browser-"));
   // Start the browser in its own process group, so that we can kill all of it: the command may be a script, and the
   // browser starts more processes.
-  const page = spawn(
-    browser,
-    [...FLAGS, `--user-data-dir=${profile}`, `http://127.0.0.1:${port}/`],
-    {
-      detached: true,
-      stdio: "ignore",
-    },
-  );
+  const page = spawn(browser, [...FLAGS, `--user-data-dir=${profile}`, `http://127.0.0.1:${port}/`], {
+    detached: true,
+    stdio: "ignore",
+  });
   try {
     const result = await until("the page answers", () => answer, DEADLINE_MS);
     if ("error" in result) throw new Error(result.error);
@@ -144,9 +136,7 @@ class ServedPackages {
     if (this.roots.has(name)) return;
     const manifest = fileURLToPath(import.meta.resolve(`${name}/package.json`));
     this.roots.set(name, path.dirname(manifest));
-    const { exports, dependencies = {} } = JSON.parse(
-      fs.readFileSync(manifest, "utf8"),
-    ) as Manifest;
+    const { exports, dependencies = {} } = JSON.parse(fs.readFileSync(manifest, "utf8")) as Manifest;
     for (const [subpath, target] of Object.entries(exports)) {
       if (typeof target !== "string") {
         this.imports[path.posix.join(name, subpath)] = `/${path.posix.join(name, target.default)}`;

@@ -19,13 +19,7 @@ export async function servePage(
   html: string,
   options: BuildOptions = {},
 ): Promise<string> {
-  const bundle = await build({
-    ...options,
-    entryPoints: [entry],
-    bundle: true,
-    write: false,
-    minify: true,
-  });
+  const bundle = await build({ ...options, entryPoints: [entry], bundle: true, write: false, minify: true });
   const [script] = bundle.outputFiles;
   const server = http.createServer((request, response) => {
     const isScript = request.url === "/page.js";

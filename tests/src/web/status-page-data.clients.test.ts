@@ -61,12 +61,8 @@ async function checkLooks(name: string): Promise<void> {
   ] as const) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height });
-    const { violations } = await page.evaluate<axe.AxeResults>(
-      "axe.run({ resultTypes: ['violations'] })",
-    );
-    const serious = violations.filter(
-      ({ impact }) => impact === "serious" || impact === "critical",
-    );
+    const { violations } = await page.evaluate<axe.AxeResults>("axe.run({ resultTypes: ['violations'] })");
+    const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
     assert.deepEqual(
       serious.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
       [],
@@ -75,10 +71,7 @@ async function checkLooks(name: string): Promise<void> {
     if (directory === undefined) continue;
     for (const scheme of ["light", "dark"] as const) {
       await page.emulateMedia({ colorScheme: scheme });
-      await page.screenshot({
-        path: `${directory}/${name}-${scheme}-${width}.png`,
-        fullPage: name === "overview",
-      });
+      await page.screenshot({ path: `${directory}/${name}-${scheme}-${width}.png`, fullPage: name === "overview" });
     }
   }
 }
@@ -122,28 +115,11 @@ test("keys are listed by prefix and in pages, with text, binary and large values
 });
 
 test("znodes are listed by their ACLs, and a login shows more", async () => {
-  const acl = [
-    {
-      permissions: 31,
-      scheme: "digest",
-      id: `ann:${createHash("sha1").update("ann:ä").digest("base64")}`,
-    },
-  ];
-  const options = {
-    sessionMs: 40_000,
-    timeoutMs: 40_000,
-    lastZxid: 0,
-    onEvent: () => {},
-    onClose: () => {},
-  };
+  const acl = [{ permissions: 31, scheme: "digest", id: `ann:${createHash("sha1").update("ann:ä").digest("base64")}` }];
+  const options = { sessionMs: 40_000, timeoutMs: 40_000, lastZxid: 0, onEvent: () => {}, onClose: () => {} };
   await clients.zookeeper.put("app/config", "open");
-  const { connection } = await ClientConnection.open(
-    `${cluster.host}:${cluster.base("n2") + 3}`,
-    options,
-  );
-  await connection
-    .request(create("/app/secret", { data: "of ann", acl }))
-    .finally(() => connection.close());
+  const { connection } = await ClientConnection.open(`${cluster.host}:${cluster.base("n2") + 3}`, options);
+  await connection.request(create("/app/secret", { data: "of ann", acl })).finally(() => connection.close());
   await link("Znodes").click();
   await link("app").click();
   await rows.getByText("no permission").waitFor();
@@ -169,9 +145,7 @@ test("locks have their holders and waiters by name, and the charts have axes", a
   t.after(() => candidate.interrupt());
   for (const [group, client] of Object.entries(clients)) {
     const row = page.locator(`#locks-${group} tr`, { hasText: "invoices" });
-    held.push(
-      client.lock("invoices", () => new Promise<void>((end) => ends.push(end)), { value: "web-1" }),
-    );
+    held.push(client.lock("invoices", () => new Promise<void>((end) => ends.push(end)), { value: "web-1" }));
     await row.locator("[data-label='Held by']").getByText("web-1").waitFor();
     held.push(client.lock("invoices", () => {}, { value: "web-2" }));
     // In Chubby only the holder can write its name into the lock file, so a waiter is shown by its session.
@@ -184,10 +158,7 @@ test("locks have their holders and waiters by name, and the charts have axes", a
   await checkLooks("locks");
 
   await link("Overview").click();
-  await page
-    .locator(".locks li", { hasText: "invoices held by web-1; 1 waiting" })
-    .nth(2)
-    .waitFor();
+  await page.locator(".locks li", { hasText: "invoices held by web-1; 1 waiting" }).nth(2).waitFor();
   await page.locator(".service", { hasText: /ethereum.*height\s*[1-9]/ }).waitFor();
   await page
     .getByText(/ of 2,147 MB/)
@@ -195,25 +166,18 @@ test("locks have their holders and waiters by name, and the charts have axes", a
     .waitFor();
   const memory = page.locator("figure", { hasText: "Memory" });
   await memory.locator(".value-axis", { hasText: /\d MB/ }).first().waitFor({ state: "attached" });
-  assert.match(
-    (await memory.locator(".time-axis").allTextContents()).join(" "),
-    /^\d\d:\d\d \d\d:\d\d/,
-  );
+  assert.match((await memory.locator(".time-axis").allTextContents()).join(" "), /^\d\d:\d\d \d\d:\d\d/);
   await checkLooks("overview");
   for (const end of ends) end();
   await Promise.all(held);
   await page.getByText("invoices").first().waitFor({ state: "detached" });
   // The lock file still contains the previous holder's name, which the page must not show for the new holder.
-  await clients.chubby.lock("invoices", () =>
-    page.getByText(/invoices held by session \d+$/).waitFor(),
-  );
+  await clients.chubby.lock("invoices", () => page.getByText(/invoices held by session \d+$/).waitFor());
 });
 
 test("an operator sees the transactions in doubt", async (t) => {
   const { ledger } = await until(async () => {
-    const view = (await (await fetch(`http://${cluster.http("n1")}/transactions`)).json()) as {
-      ledger: string;
-    };
+    const view = (await (await fetch(`http://${cluster.http("n1")}/transactions`)).json()) as { ledger: string };
     return view.ledger !== "" && view;
   });
   const txOf = (name: string): string => `q.${name}.${(Date.now() + 240_000).toString(36)}.1`;
@@ -287,9 +251,5 @@ test("with authentication, a reader signs in and sees only the keys of that user
   assert.equal(await rows.count(), 0);
   await signIn("ann", "secret");
   await page.locator("#total").getByText("3 keys").waitFor();
-  assert.deepEqual(await rows.locator("a").allTextContents(), [
-    "config/app",
-    "config/icon",
-    "config/large",
-  ]);
+  assert.deepEqual(await rows.locator("a").allTextContents(), ["config/app", "config/icon", "config/large"]);
 });

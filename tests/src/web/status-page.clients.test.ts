@@ -26,9 +26,7 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
       });
       await page.goto(`http://${cluster.http(other!)}/`);
       await page
-        .getByRole("heading", {
-          name: "Healthy: 3 of 3 members are up. The cluster can tolerate 1 failure.",
-        })
+        .getByRole("heading", { name: "Healthy: 3 of 3 members are up. The cluster can tolerate 1 failure." })
         .waitFor();
       await page
         .getByText(new RegExp(`${leader} elected leader in term`))

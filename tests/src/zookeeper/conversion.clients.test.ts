@@ -10,13 +10,7 @@ import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
-import {
-  create,
-  EPHEMERAL,
-  type Operation,
-  read,
-  sync,
-} from "../../../services/zookeeper/dist/client/requests.js";
+import { create, EPHEMERAL, type Operation, read, sync } from "../../../services/zookeeper/dist/client/requests.js";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 
 const ELECTION = fileURLToPath(new URL("../../java/CuratorElection.java", import.meta.url));
@@ -48,18 +42,10 @@ test("a Curator client keeps its leadership through a conversion from Apache Zoo
   t.after(() => ensemble.stop());
   const { host, ids } = ensemble;
   const connect = (id: number, timeoutMs = 120_000): Promise<RawClient> =>
-    until(`server ${id} accepts a client`, () =>
-      RawClient.connect(t, ensemble.port(id), { host, timeoutMs }),
-    );
+    until(`server ${id} accepts a client`, () => RawClient.connect(t, ensemble.port(id), { host, timeoutMs }));
   for (const id of ids) ensemble.configure(id, ids, SETTINGS);
   await ensemble.launchAll([...QUICK_START, "-Dzookeeper.admin.enableServer=false"]);
-  const curator = new Program("java", [
-    ...QUICK_START,
-    "-cp",
-    "/usr/share/java/*",
-    ELECTION,
-    ensemble.servers,
-  ]);
+  const curator = new Program("java", [...QUICK_START, "-cp", "/usr/share/java/*", ELECTION, ensemble.servers]);
   t.after(() => curator.kill());
   const prints = (line: RegExp) =>
     until(
@@ -84,9 +70,7 @@ test("a Curator client keeps its leadership through a conversion from Apache Zoo
   ensemble.apache = undefined;
   await ensemble.launchAll();
   for (const name of ["first", "second"]) {
-    await until(`${name} reconnects`, () =>
-      curator.stdout.includes(`${name} RECONNECTED`, printedBefore),
-    );
+    await until(`${name} reconnects`, () => curator.stdout.includes(`${name} RECONNECTED`, printedBefore));
   }
   curator.write("owner\n");
   await prints(new RegExp(`^owner ${session} true$`, "m"));
@@ -97,9 +81,7 @@ test("a Curator client keeps its leadership through a conversion from Apache Zoo
     assert.equal(await ask(reader, read("exists", "/registered")), 0);
     assert.equal(await ask(reader, read("exists", "/uncommitted")), NO_NODE);
   }
-  const dump = await fetch(
-    `http://${host}:${ensemble.adminPort(await ensemble.leader())}/commands/dump`,
-  );
+  const dump = await fetch(`http://${host}:${ensemble.adminPort(await ensemble.leader())}/commands/dump`);
   assert.match(await dump.text(), new RegExp(`[[,]${session}[\\],].*"${session}":\\["/election/`));
 
   // The second candidate still watches the first one's node, which goes with the imported session.

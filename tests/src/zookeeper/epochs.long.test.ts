@@ -11,10 +11,7 @@ function epochAt(ensemble: Ensemble, id: number): Promise<number> {
   return until(`server ${id} accepts a write`, async () => {
     const times = { sessionMs: 10_000, timeoutMs: 10_000, lastZxid: 0 };
     const options = { ...times, onEvent: () => {}, onClose: () => {} };
-    const { connection } = await zk.ClientConnection.open(
-      `${ensemble.host}:${ensemble.port(id)}`,
-      options,
-    );
+    const { connection } = await zk.ClientConnection.open(`${ensemble.host}:${ensemble.port(id)}`, options);
     const { body } = await connection.request(zk.setData("/", "x"));
     connection.close();
     return Math.floor(zk.readStat(body).mzxid / 2 ** 32);

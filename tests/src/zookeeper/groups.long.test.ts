@@ -19,12 +19,7 @@ function prepare(t: TestContext): Ensemble {
 }
 
 /** Tries to create a znode through a server, and resolves to the reply's error code. */
-async function write(
-  t: TestContext,
-  ensemble: Ensemble,
-  id: number,
-  name: string,
-): Promise<number> {
+async function write(t: TestContext, ensemble: Ensemble, id: number, name: string): Promise<number> {
   const client = await RawClient.connect(t, ensemble.port(id), { host: ensemble.host });
   const { op, record } = create(name);
   return (await client.request(op, record)).code;
@@ -59,8 +54,7 @@ test("a minority with most of the weight serves, and a majority without it does 
   await ensemble.serves();
 
   await ensemble.kill(1);
-  const serves = async (id: number) =>
-    /Mode: (leader|follower)/.test(await ensemble.word(id, "srvr"));
+  const serves = async (id: number) => /Mode: (leader|follower)/.test(await ensemble.word(id, "srvr"));
   await until("2 and 3 have no leader", async () => !(await serves(2)) && !(await serves(3)));
   // Keep checking for as long as several elections would take.
   for (const end = Date.now() + 4000; Date.now() < end;) {

@@ -56,11 +56,7 @@ export class ZooKeeperHistory {
   /** Number of acknowledged writes. */
   acknowledged = 0;
 
-  constructor(
-    t: Scope,
-    ensemble: Servers,
-    { suffix = "", thinkMs = THINK_MS }: HistoryOptions = {},
-  ) {
+  constructor(t: Scope, ensemble: Servers, { suffix = "", thinkMs = THINK_MS }: HistoryOptions = {}) {
     this.nodes = NODES.map((node) => node + suffix);
     this.thinkMs = thinkMs;
     this.t = t;
@@ -77,8 +73,7 @@ export class ZooKeeperHistory {
         return {};
       });
     }
-    for (const id of [1, 2, 3])
-      for (const name of [`${id}/a`, `${id}/b`]) this.loops.push(this.run(id, name));
+    for (const id of [1, 2, 3]) for (const name of [`${id}/a`, `${id}/b`]) this.loops.push(this.run(id, name));
     // Avoid unhandled rejections. `check` reports the loops' errors.
     for (const loop of this.loops) loop.catch(() => {});
   }
@@ -174,11 +169,7 @@ export class ZooKeeperHistory {
 }
 
 /** Sends a request and resolves to its reply. */
-async function send(
-  client: RawClient,
-  type: number,
-  record: Parameters<RawClient["begin"]>[1],
-): Promise<Reply> {
+async function send(client: RawClient, type: number, record: Parameters<RawClient["begin"]>[1]): Promise<Reply> {
   const reply = await client.request(type, record);
   if (EXPIRED.has(reply.code)) throw new Expired();
   return reply;

@@ -32,13 +32,11 @@ test("kazoo's lock works with sslQuorum and weights while the leader is killed",
   t.after(() => ensemble.stop());
   const authority = new Authority("authority");
   const { key, cert } = authority.issue({ names: [ensemble.host] });
-  const stores = Object.entries({ keyStore: key + cert, trustStore: authority.pem }).map(
-    ([name, pem]) => {
-      const file = path.join(ensemble.directory, name);
-      writeFileSync(file, pem);
-      return `ssl.quorum.${name}.location=${file}`;
-    },
-  );
+  const stores = Object.entries({ keyStore: key + cert, trustStore: authority.pem }).map(([name, pem]) => {
+    const file = path.join(ensemble.directory, name);
+    writeFileSync(file, pem);
+    return `ssl.quorum.${name}.location=${file}`;
+  });
   // With these weights, any two servers form a quorum.
   const groups = ["quorate.engine=zab", "group.1=1:2:3", "weight.1=2", "weight.2=2"];
   await ensemble.start("sslQuorum=true", ...stores, ...groups);

@@ -24,10 +24,7 @@ const PLUGINS = fileURLToPath(new URL("../../python", import.meta.url));
 const DEADLINE_MS = 290_000;
 
 /** @param selection - Arguments of pytest that name the tests. */
-export async function runKazooTests(
-  t: TestContext,
-  ...selection: readonly string[]
-): Promise<void> {
+export async function runKazooTests(t: TestContext, ...selection: readonly string[]): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-kazoo-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   // The suite starts servers with `java -cp PATH -Dkey=value ... CLASS zoo.cfg`.
@@ -52,12 +49,7 @@ exec "${process.execPath}" "${COMMAND}" zookeeper "\${args[@]}"
   const settings = Object.entries(environment).map((pair) => pair.join("="));
   const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates", "-p", "kazoo_login"];
   const pytest = [PYTHON, "-m", "pytest", "-q", ...plugins, ...selection];
-  const { status, stdout } = await run(
-    "env",
-    ["-C", directory, ...settings, ...pytest],
-    "",
-    DEADLINE_MS,
-  );
+  const { status, stdout } = await run("env", ["-C", directory, ...settings, ...pytest], "", DEADLINE_MS);
   t.diagnostic(stdout.trimEnd().split("\n").at(-1)!);
   assert.equal(status, 0, stdout.slice(-4000));
 }

@@ -14,10 +14,7 @@ import { run } from "@quorate/testkit/programs";
 
 import { mutualTls } from "../../../runtime/host/dist/index.js";
 import { Port } from "../../../runtime/net/dist/index.js";
-import {
-  readZooConfig,
-  type ZooConfig,
-} from "../../../services/zookeeper/dist/compat/zoo-config.js";
+import { readZooConfig, type ZooConfig } from "../../../services/zookeeper/dist/compat/zoo-config.js";
 
 const HOST = "127.0.0.1";
 /** Two certificate authorities. `own` goes into the server's key store, and `trusted` into its trust store. */
@@ -30,25 +27,14 @@ const member = { ...trusted.issue({ names: [HOST] }), ca: own.pem };
  *
  * @param flags - Extra flags for `openssl pkcs12 -export`.
  */
-async function configure(
-  t: TestContext,
-  flags: readonly string[] = [],
-  password = "sécret",
-): Promise<ZooConfig> {
+async function configure(t: TestContext, flags: readonly string[] = [], password = "sécret"): Promise<ZooConfig> {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-key-stores-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const { key, cert } = own.issue({ names: [HOST] });
   writeFileSync(path.join(directory, "keys.pem"), key + cert + own.pem);
   writeFileSync(path.join(directory, "trust.pem"), trusted.pem);
   writeFileSync(path.join(directory, "password"), password);
-  const files = [
-    "-in",
-    `${directory}/keys.pem`,
-    "-out",
-    `${directory}/keys.p12`,
-    "-passout",
-    "pass:sécret",
-  ];
+  const files = ["-in", `${directory}/keys.pem`, "-out", `${directory}/keys.p12`, "-passout", "pass:sécret"];
   const { status, stderr } = await run("openssl", ["pkcs12", "-export", ...files, ...flags]);
   assert.equal(status, 0, stderr);
   const stores = ["ssl", "ssl.quorum"].flatMap((prefix) => [
@@ -56,12 +42,7 @@ async function configure(
     `${prefix}.keyStore.passwordPath=${inProperties(directory)}/password`,
     `${prefix}.trustStore.location=${inProperties(directory)}/trust.pem`,
   ]);
-  const lines = [
-    `dataDir=${inProperties(directory)}`,
-    "secureClientPort=2281",
-    "sslQuorum=true",
-    ...stores,
-  ];
+  const lines = [`dataDir=${inProperties(directory)}`, "secureClientPort=2281", "sslQuorum=true", ...stores];
   writeFileSync(path.join(directory, "zoo.cfg"), lines.join("\n"));
   return readZooConfig(path.join(directory, "zoo.cfg"));
 }

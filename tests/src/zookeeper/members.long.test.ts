@@ -41,11 +41,7 @@ function connect(t: TestContext, ensemble: Ensemble, id: number, lastZxid = 0): 
   });
 }
 
-async function connectAdministrator(
-  t: TestContext,
-  ensemble: Ensemble,
-  id = 1,
-): Promise<RawClient> {
+async function connectAdministrator(t: TestContext, ensemble: Ensemble, id = 1): Promise<RawClient> {
   const client = await connect(t, ensemble, id);
   await client.request(Op.auth, (out) => {
     out.int(0);
@@ -88,10 +84,7 @@ async function waitsToJoin(ensemble: Ensemble, id: number): Promise<void> {
 
 async function statusAt(ensemble: Ensemble, id: number) {
   const response = await fetch(`http://${ensemble.host}:${3880 + id}/status`);
-  return (await response.json()) as {
-    members: { name: string; peer: string }[];
-    groups: { voters: string[] }[];
-  };
+  return (await response.json()) as { members: { name: string; peer: string }[]; groups: { voters: string[] }[] };
 }
 
 /**
@@ -263,9 +256,7 @@ test("a server that waits to be added finds the members that replace those of it
   }
   const first = await connectAdministrator(t, ensemble);
   // Ignore errors, because the server may stop before it replies.
-  await reconfigure(first, { joining: `server.4=${ensemble.member(4)}`, leaving: "1,2,3" }).catch(
-    () => {},
-  );
+  await reconfigure(first, { joining: `server.4=${ensemble.member(4)}`, leaving: "1,2,3" }).catch(() => {});
   await until("server 5 has the new members", async () => {
     return Object.keys(await membersAt(ensemble, 5)).join() === "4,5";
   });
@@ -304,8 +295,7 @@ test("a server moves to the port for clients that a reconfig gives it, and keeps
     assert.equal((await reconfigure(client, { joining }))[0], 0);
     await holds(t, ensemble, number, "/");
   }
-  for (const former of [2, 7])
-    await assert.rejects(ensemble.word(former, "ruok"), { code: "ECONNREFUSED" });
+  for (const former of [2, 7]) await assert.rejects(ensemble.word(former, "ruok"), { code: "ECONNREFUSED" });
 });
 
 test("of concurrent reconfigs with the same version, one succeeds", async (t) => {

@@ -51,11 +51,7 @@ function describe(t: TestContext, port: number, host: string): Promise<readonly 
   return until("the server returns all nodes", () => describeOnce(t, port, host));
 }
 
-async function describeOnce(
-  t: TestContext,
-  port: number,
-  host: string,
-): Promise<readonly unknown[]> {
+async function describeOnce(t: TestContext, port: number, host: string): Promise<readonly unknown[]> {
   const client = await connect(t, port, host);
   await client.request(Op.auth, (out) => {
     out.int(0);

@@ -13,13 +13,7 @@ import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
-import {
-  create,
-  operation,
-  type Operation,
-  read,
-  remove,
-} from "../../../services/zookeeper/dist/client/requests.js";
+import { create, operation, type Operation, read, remove } from "../../../services/zookeeper/dist/client/requests.js";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 
 const SERVERS = [1, 2, 3];
@@ -40,12 +34,7 @@ function prepare(t: TestContext): Ensemble {
 }
 
 /** Sends one request to a server, and resolves to the reply's error code. */
-async function ask(
-  t: TestContext,
-  host: string,
-  port: number,
-  { op, record }: Operation,
-): Promise<number> {
+async function ask(t: TestContext, host: string, port: number, { op, record }: Operation): Promise<number> {
   const client = await until("a session", () => RawClient.connect(t, port, { host }));
   return (await client.request(op, record)).code;
 }
@@ -58,11 +47,7 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
   assert.equal(await ask(t, host, ensemble.port(1), create("/kept")), 0);
   assert.match(await until("a healthy status", () => quorate("status", endpoints)), /zookeeper/);
   assert.match(await (await fetch(`http://${host}:3882/metrics`)).text(), /^znode_count /m);
-  assert.equal(
-    (await fetch(`http://${host}:3882/commands`)).status,
-    404,
-    "the AdminServer is disabled",
-  );
+  assert.equal((await fetch(`http://${host}:3882/commands`)).status, 404, "the AdminServer is disabled");
   await assert.rejects(quorate("members", "remove", "3", endpoints), /edit its server\.N lines/);
   const backup = path.join(directory, "backup");
   await quorate("backup", backup, endpoints);
@@ -72,13 +57,7 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
   for (const id of SERVERS) {
     const dataDir = path.join(directory, `${id}`, "quorate");
     rmSync(dataDir, { recursive: true });
-    await quorate(
-      "restore",
-      backup,
-      `--name=${id}`,
-      `--cluster=${cluster}`,
-      `--data-dir=${dataDir}`,
-    );
+    await quorate("restore", backup, `--name=${id}`, `--cluster=${cluster}`, `--data-dir=${dataDir}`);
     ensemble.launch(id);
   }
   await ensemble.serves();
@@ -90,8 +69,7 @@ test("a server without a terminal continues after SIGHUP, and SIGUSR1 opens no d
   t.after(() => ensemble.stop());
   await ensemble.start();
   for (const signal of ["SIGUSR1", "SIGHUP"] as const) ensemble.signal(1, signal);
-  for (const node of ["/a", "/b"])
-    assert.equal(await ask(t, ensemble.host, ensemble.port(1), create(node)), 0);
+  for (const node of ["/a", "/b"]) assert.equal(await ask(t, ensemble.host, ensemble.port(1), create(node)), 0);
   assert.doesNotMatch(ensemble.log(1), /debugger|inspector/i);
 });
 
@@ -99,10 +77,7 @@ test("quorate members changes an ensemble with reconfigEnabled and a login betwe
   const ensemble = prepare(t);
   const { host, directory } = ensemble;
   const jaas = path.join(directory, "jaas");
-  writeFileSync(
-    jaas,
-    'QuorumServer { user_zk="p"; }; QuorumLearner { username="zk" password="p"; };',
-  );
+  writeFileSync(jaas, 'QuorumServer { user_zk="p"; }; QuorumLearner { username="zk" password="p"; };');
   await ensemble.start(
     "quorum.auth.enableSasl=true",
     `java.security.auth.login.config=${jaas}`,
@@ -114,32 +89,18 @@ test("quorate members changes an ensemble with reconfigEnabled and a login betwe
   rmSync(path.join(directory, "3", "quorate"), { recursive: true });
   await until("the removal", () => quorate("members", "remove", "3", endpoints));
   assert.doesNotMatch(await ensemble.word(1, "conf"), /server\.3/);
-  await assert.rejects(
-    quorate("members", "add", "n3", `--address=${host}:2883`, endpoints),
-    /use a name like 1/,
-  );
+  await assert.rejects(quorate("members", "add", "n3", `--address=${host}:2883`, endpoints), /use a name like 1/);
 
   await quorate("members", "add", "3", `--address=${host}:2883`, endpoints);
-  assert.ok(
-    (await ensemble.word(1, "conf")).includes(`server.3=${ensemble.member(3)}:participant`),
-  );
+  assert.ok((await ensemble.word(1, "conf")).includes(`server.3=${ensemble.member(3)}:participant`));
   ensemble.launch(3);
   await ensemble.serves();
   assert.equal(await ask(t, host, ensemble.port(3), read("exists", "/kept")), 0);
 });
 
 test("quorate serve has ZooKeeper's settings, and reconfig", async (t) => {
-  const settings = [
-    "words=conf,cons",
-    "max-session-ms=7000",
-    "container-ms=0",
-    "reconfig",
-    "skip-acl",
-  ];
-  const cluster = new Cluster({
-    services: "zookeeper",
-    flags: settings.map((each) => `--zookeeper-${each}`),
-  });
+  const settings = ["words=conf,cons", "max-session-ms=7000", "container-ms=0", "reconfig", "skip-acl"];
+  const cluster = new Cluster({ services: "zookeeper", flags: settings.map((each) => `--zookeeper-${each}`) });
   t.after(() => cluster.stop());
   for (const name of cluster.names) cluster.launch(name);
   const [host, port] = [cluster.host, cluster.base("n1") + 3];
@@ -153,10 +114,7 @@ test("quorate serve has ZooKeeper's settings, and reconfig", async (t) => {
   }
   assert.match(await word("cons"), /to=7000/);
   assert.match(await word("conf"), /^serverId=1$/m);
-  await until(
-    "the container is deleted",
-    async () => (await ask(t, host, port, read("exists", "/c"))) === NO_NODE,
-  );
+  await until("the container is deleted", async () => (await ask(t, host, port, read("exists", "/c"))) === NO_NODE);
 
   const leaving = operation(RECONFIG, (out) => {
     for (const list of ["", "3", ""]) out.text(list);

@@ -11,12 +11,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
-import {
-  create,
-  read,
-  SEQUENTIAL,
-  sync,
-} from "../../../services/zookeeper/dist/client/requests.js";
+import { create, read, SEQUENTIAL, sync } from "../../../services/zookeeper/dist/client/requests.js";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 
 export const THREE: readonly number[] = [1, 2, 3];
@@ -52,11 +47,7 @@ export class Operated extends Ensemble {
    * Does a rolling restart: gives each of these servers a `zoo.cfg` with `members` and starts it. The next server
    * follows once the previous one serves.
    */
-  async roll(
-    ids: readonly number[],
-    members: readonly number[],
-    addressOf?: (id: number) => string,
-  ): Promise<void> {
+  async roll(ids: readonly number[], members: readonly number[], addressOf?: (id: number) => string): Promise<void> {
     for (const id of ids) {
       if (existsSync(this.logFile(id))) await this.kill(id);
       this.configure(id, members, this.settings, addressOf);
@@ -76,9 +67,7 @@ export class Operated extends Ensemble {
   }
 
   async hasMode(id: number, mode: RegExp): Promise<void> {
-    await until(`server ${id} has ${mode.source}`, async () =>
-      mode.test(await this.word(id, "srvr")),
-    );
+    await until(`server ${id} has ${mode.source}`, async () => mode.test(await this.word(id, "srvr")));
   }
 
   /** Waits until a server reports exactly these members as the voters. */

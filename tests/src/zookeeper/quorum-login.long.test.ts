@@ -25,23 +25,14 @@ function prepare(t: TestContext): Ensemble {
   return ensemble;
 }
 
-function launch(
-  ensemble: Ensemble,
-  id: number,
-  password: string = "secret",
-  more: readonly string[] = [],
-): void {
+function launch(ensemble: Ensemble, id: number, password: string = "secret", more: readonly string[] = []): void {
   const jaas = path.join(ensemble.directory, `${id}.jaas`);
   writeFileSync(
     jaas,
     `QuorumServer { ${MODULE} user_zk="${password}"; };
     QuorumLearner { ${MODULE} username="zk" password="${password}"; };`,
   );
-  ensemble.configure(id, SERVERS, [
-    "quorum.auth.enableSasl=true",
-    `java.security.auth.login.config=${jaas}`,
-    ...more,
-  ]);
+  ensemble.configure(id, SERVERS, ["quorum.auth.enableSasl=true", `java.security.auth.login.config=${jaas}`, ...more]);
   ensemble.launch(id);
 }
 
@@ -136,19 +127,14 @@ test("with sslQuorum as well, a server needs both a trusted certificate and the 
       `ssl.quorum.trustStore.location=${directory}/ca.pem`,
     ];
   };
-  const [trusted, untrusted] = [
-    certified("own", authority),
-    certified("other", new Authority("other")),
-  ];
+  const [trusted, untrusted] = [certified("own", authority), certified("other", new Authority("other"))];
   for (const id of SERVERS) launch(ensemble, id, id === 3 ? "wrong" : "secret", trusted);
   await writes(t, ensemble, 1);
   for (const id of [1, 3]) await logs(ensemble, id, /it has no valid login/);
   assert.match(await ensemble.word(3, "srvr"), /not currently serving/);
   const socket = tls.connect({ ...readZooConfig(ensemble.file(3)).quorumTls, host, port: 3881 });
   const query = "name=4&line=server.4%3Dhost:1:2";
-  socket.write(
-    `POST /zookeeper/announce?${query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`,
-  );
+  socket.write(`POST /zookeeper/announce?${query} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
   assert.match(await text(socket), /403.*must be signed/s);
 
   await ensemble.kill(3);

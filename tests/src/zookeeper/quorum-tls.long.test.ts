@@ -122,11 +122,7 @@ test("changed key stores take effect without a restart, at all ports", async (t)
   const { ensemble, valid } = prepare(t);
   const { host, directory } = ensemble;
   const store = path.join(directory, "1.pem");
-  const forClients = [
-    "client.portUnification=true",
-    "ssl.clientAuth=none",
-    `ssl.keyStore.location=${store}`,
-  ];
+  const forClients = ["client.portUnification=true", "ssl.clientAuth=none", `ssl.keyStore.location=${store}`];
   const reloading = ["sslQuorumReloadCertFiles=true", "client.certReload=true"];
   for (const id of [1, 2]) launch(ensemble, id, valid, ...forClients, ...reloading);
   await writes(t, ensemble, 1);
@@ -146,18 +142,11 @@ test("changed key stores take effect without a restart, at all ports", async (t)
 
 test("the AdminServer has the certificates of the quorum, and can have commands disabled", async (t) => {
   const { ensemble, valid } = prepare(t);
-  const admin = [
-    "enableServer=true",
-    "forceHttps=true",
-    "needClientAuth=true",
-    "snapshot.enabled=false",
-  ];
+  const admin = ["enableServer=true", "forceHttps=true", "needClientAuth=true", "snapshot.enabled=false"];
   launch(ensemble, 1, valid, ...admin.map((line) => `admin.${line}`));
   const ask = (command: string, identity?: Identity): Promise<string> => {
     const socket = tls.connect({ host: ensemble.host, port: 8080, ca: authority.pem, ...identity });
-    socket.write(
-      `GET /commands/${command} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`,
-    );
+    socket.write(`GET /commands/${command} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
     return text(socket).catch(() => "");
   };
   await until("the AdminServer answers", async () => (await ask("ruok", valid)).includes(" 200 "));

@@ -76,8 +76,7 @@ test("a survivor without the other servers' lines names the command that recover
   ensemble.configure(1, [], []);
   ensemble.launch(1);
   assert.equal(await ensemble.process(1).ended(), 1);
-  const [, command = ""] =
-    /standalone server.*run "quorate (recover [^"]+)"/.exec(ensemble.log(1)) ?? [];
+  const [, command = ""] = /standalone server.*run "quorate (recover [^"]+)"/.exec(ensemble.log(1)) ?? [];
   const { status, stderr } = await quorate(...command.split(" "));
   assert.equal(status, 0, stderr);
   ensemble.launch(1);

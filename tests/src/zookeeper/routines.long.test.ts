@@ -14,10 +14,7 @@ import { FIVE, Operated, THREE } from "./operated-ensemble.ts";
 test("three servers become five, and five become three with further four-letter words", async (t) => {
   const ensemble = await Operated.start(t, 3);
   await ensemble.roll([4, 5, 1], FIVE);
-  await ensemble.logs(
-    1,
-    /lists the servers 1, 2, 3, 4, 5, but the members are 1, 2, 3, 4 \(observer\)/,
-  );
+  await ensemble.logs(1, /lists the servers 1, 2, 3, 4, 5, but the members are 1, 2, 3, 4 \(observer\)/);
   await ensemble.hasVoters(1, "1 2 3");
   await ensemble.roll([2, 3], FIVE);
   await ensemble.hasVoters(3, "1 2 3 4 5");
@@ -32,10 +29,7 @@ test("three servers become five, and five become three with further four-letter 
   await Promise.all([3, 4, 5].map((id) => ensemble.kill(id)));
   await ensemble.keepsAll([1, 2]);
   await until("the stopped servers are removed", async () => {
-    return (
-      (await ensemble.word(1, "conf")).match(/^server\.\d/gm)?.join() ===
-      "server.1,server.2,server.3"
-    );
+    return (await ensemble.word(1, "conf")).match(/^server\.\d/gm)?.join() === "server.1,server.2,server.3";
   });
 });
 

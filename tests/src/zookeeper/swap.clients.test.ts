@@ -41,20 +41,12 @@ const QUICK_START = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 async function createStores({ directory, host }: Ensemble): Promise<void> {
   const keytool = async (store: string, ...flags: string[]): Promise<void> => {
     const file = ["-keystore", path.join(directory, store), "-storepass", "password"];
-    const { status, stdout } = await run("keytool", [
-      ...QUICK_START.map((flag) => `-J${flag}`),
-      ...flags,
-      ...file,
-    ]);
+    const { status, stdout } = await run("keytool", [...QUICK_START.map((flag) => `-J${flag}`), ...flags, ...file]);
     assert.equal(status, 0, stdout);
   };
   for (const [store, type, subject] of [
     ["server.jks", "JKS", "CN=zookeeper"],
-    [
-      "client.p12",
-      "PKCS12",
-      String.raw`EMAILADDRESS=ann@example.org,CN=Ann,OU=a,OU=b,O=Example\, Inc.`,
-    ],
+    ["client.p12", "PKCS12", String.raw`EMAILADDRESS=ann@example.org,CN=Ann,OU=a,OU=b,O=Example\, Inc.`],
   ] as const) {
     const certificate = ["-alias", store, "-file", path.join(directory, "certificate")];
     await keytool(
@@ -74,13 +66,7 @@ async function createStores({ directory, host }: Ensemble): Promise<void> {
     );
     await keytool(store, "-exportcert", ...certificate);
     // Write this trust store in the legacy format with RC2, as Java 8 does.
-    await keytool(
-      "trust.p12",
-      "-J-Dkeystore.pkcs12.legacy",
-      "-importcert",
-      "-noprompt",
-      ...certificate,
-    );
+    await keytool("trust.p12", "-J-Dkeystore.pkcs12.legacy", "-importcert", "-noprompt", ...certificate);
     await keytool("trust.jks", "-importcert", "-noprompt", "-storetype", "JKS", ...certificate);
   }
 }
@@ -129,11 +115,7 @@ async function startAll(ensemble: Ensemble): Promise<void> {
 }
 
 /** Runs commands of `zkCli.sh` over TLS. Resolves to its output. */
-async function shell(
-  { directory, host }: Ensemble,
-  usesSasl: boolean,
-  ...commands: string[]
-): Promise<string> {
+async function shell({ directory, host }: Ensemble, usesSasl: boolean, ...commands: string[]): Promise<string> {
   const properties = [
     "clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
     "client.secure=true",
@@ -154,9 +136,7 @@ async function shell(
 }
 
 function connect(t: TestContext, ensemble: Ensemble, id: number): Promise<RawClient> {
-  return until(`server ${id} accepts a client`, () =>
-    RawClient.connect(t, ensemble.port(id), { host: ensemble.host }),
-  );
+  return until(`server ${id} accepts a client`, () => RawClient.connect(t, ensemble.port(id), { host: ensemble.host }));
 }
 
 function ask(client: RawClient, { op, record }: Operation): Promise<Reply> {
@@ -175,19 +155,13 @@ async function queueAt(client: RawClient): Promise<unknown> {
 
 /** Checks that only their owners read the protected nodes. Resolves to the queue at each server. */
 async function inspect(t: TestContext, ensemble: Ensemble): Promise<readonly unknown[]> {
-  const output = await shell(
-    ensemble,
-    true,
-    "addauth digest carol:secret",
-    ...PROTECTED.map((node) => `get ${node}`),
-  );
+  const output = await shell(ensemble, true, "addauth digest carol:secret", ...PROTECTED.map((node) => `get ${node}`));
   assert.deepEqual(output.match(/^for-\w+/gm), ["for-ann", "for-bob", "for-carol"], output);
   const found: unknown[] = [];
   for (const id of SERVERS) {
     const client = await connect(t, ensemble, id);
     await ask(client, sync("/"));
-    for (const node of PROTECTED)
-      assert.equal((await ask(client, read("getData", node))).code, NO_AUTH);
+    for (const node of PROTECTED) assert.equal((await ask(client, read("getData", node))).code, NO_AUTH);
     found.push(await queueAt(client));
   }
   return found;
@@ -225,10 +199,7 @@ test("an ensemble with TLS and users moves from ZooKeeper 3.9 to Quorate and bac
       for (const part of ["digest", "carol:secret"]) out.text(part);
     }),
   );
-  await ask(
-    carol,
-    create("/digest", { data: "for-carol", acl: [{ permissions: 31, scheme: "auth", id: "" }] }),
-  );
+  await ask(carol, create("/digest", { data: "for-carol", acl: [{ permissions: 31, scheme: "auth", id: "" }] }));
   await append(t, ensemble, 2);
   // The server that stops first lacks the last writes.
   await ensemble.process(3).terminate();
@@ -245,12 +216,7 @@ test("an ensemble with TLS and users moves from ZooKeeper 3.9 to Quorate and bac
   await Promise.all(SERVERS.map((id) => ensemble.process(id).terminate()));
 
   for (const id of SERVERS) {
-    const { status, stderr } = await run(process.execPath, [
-      COMMAND,
-      "zookeeper",
-      "convert-back",
-      ensemble.file(id),
-    ]);
+    const { status, stderr } = await run(process.execPath, [COMMAND, "zookeeper", "convert-back", ensemble.file(id)]);
     assert.equal(status, 0, stderr);
   }
   ensemble.apache = "3.9";

@@ -23,11 +23,7 @@ test("a client with the certificate that a list names may write, another one may
     const socket = tls.connect({ host: HOST, port, ...certificate, ...trust });
     return RawClient.connect(context, port, { socket });
   };
-  const [ann, bob, admin] = [
-    await connect(t, "ann"),
-    await connect(t, "bob"),
-    await connect(t, "admin"),
-  ];
+  const [ann, bob, admin] = [await connect(t, "ann"), await connect(t, "bob"), await connect(t, "admin")];
   const acl = [{ permissions: 31, scheme: "x509", id: "CN=ann" }];
   const { op, record } = create("/a", { acl });
   assert.equal((await ann.request(op, record)).code, 0);

@@ -32,9 +32,7 @@ test("Curator's recipes work while servers are killed, paused and cut off", asyn
   const compiled = await run("javac", ["-nowarn", "-cp", JARS, "-d", classes, RECIPES], "", 60_000);
   assert.equal(compiled.status, 0, compiled.stderr);
   const recipes = ["-cp", `${JARS}:${classes}`, "CuratorRecipes", ensemble.servers, "15"];
-  const { status, stdout, stderr } = await ensemble.disturbDuring(
-    run("java", recipes, "", DEADLINE_MS),
-  );
+  const { status, stdout, stderr } = await ensemble.disturbDuring(run("java", recipes, "", DEADLINE_MS));
   assert.equal(status, 0, `${stdout}\n${stderr.slice(-2000)}`);
   assert.equal(stdout.match(/^ok /gm)?.length, 10);
 });
@@ -47,10 +45,7 @@ test("writes and synced reads are linearizable while servers are killed, paused 
   await history.start();
   await ensemble.disturbDuring(pause(HISTORY_MS));
   const operations = await history.check();
-  assert.ok(
-    history.acknowledged > 50,
-    `${history.acknowledged} writes of ${operations} operations`,
-  );
+  assert.ok(history.acknowledged > 50, `${history.acknowledged} writes of ${operations} operations`);
   t.diagnostic(`${operations} operations, ${history.acknowledged} acknowledged writes`);
 });
 
@@ -58,14 +53,7 @@ test("a session of zkCli.sh prints the lines that scripts parse", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
   await ensemble.start();
-  const script = [
-    "create /t hello",
-    "get /t",
-    "create -s /t/s- 1",
-    "ls /t",
-    "getAllChildrenNumber /",
-    "quit",
-  ];
+  const script = ["create /t hello", "get /t", "create -s /t/s- 1", "ls /t", "getAllChildrenNumber /", "quit"];
   const cli = ["-cp", JARS, "org.apache.zookeeper.ZooKeeperMain", "-server", ensemble.servers];
   const { stdout, stderr } = await run("java", cli, `${script.join("\n")}\n`, 60_000);
   assert.match(stderr, /^Created \/t$/m);

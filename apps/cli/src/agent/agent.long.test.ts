@@ -76,21 +76,12 @@ test("the error for a port in use names the port", async (t) => {
   ] as const) {
     const second = start(t, "-node=n2", `-${flag}=${at}`);
     assert.equal(await second.ended, 1);
-    assert.match(
-      second.output(),
-      new RegExp(`^quorate: cannot listen on ${at}: the port is in use$`, "m"),
-    );
+    assert.match(second.output(), new RegExp(`^quorate: cannot listen on ${at}: the port is in use$`, "m"));
   }
 });
 
 test("-retry-join fails after the maximum number of attempts", async (t) => {
-  const agent = start(
-    t,
-    "-node=n1",
-    "-retry-join=127.0.0.1:1",
-    "-retry-max=1",
-    "-retry-interval=1s",
-  );
+  const agent = start(t, "-node=n1", "-retry-join=127.0.0.1:1", "-retry-max=1", "-retry-interval=1s");
   assert.equal(await agent.ended, 1);
   assert.match(agent.output(), /maximum retry join attempts made/);
 });
@@ -105,10 +96,7 @@ test("SIGHUP reloads handlers, tags and log level; an invalid file changes nothi
   // Wait for the join event before changing the tags. An agent coalesces events that are close in time, so it would
   // otherwise report the new tags as part of the join (gossip-G47).
   await agent.prints(/"msg":"member-join"/);
-  write({
-    tags: { version: "2" },
-    event_handlers: [`member-update=echo $SERF_TAG_VERSION >> ${heard}`],
-  });
+  write({ tags: { version: "2" }, event_handlers: [`member-update=echo $SERF_TAG_VERSION >> ${heard}`] });
   agent.child.kill("SIGHUP");
   const isWritten = (): boolean => fs.existsSync(heard) && fs.statSync(heard).size > 0;
   for (const deadline = performance.now() + DEADLINE_MS; !isWritten();) {

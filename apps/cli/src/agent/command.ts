@@ -18,18 +18,12 @@ export function addAgentFlags(command: Command): Command {
   for (const flag of CONFIG_FLAGS) {
     const what = flag === "config-file" ? "<file>" : "<dir>";
     const whatFor =
-      flag === "config-file"
-        ? "JSON file of settings"
-        : "directory of JSON settings files, read in alphabetical order";
-    command.option(
-      `--${flag} ${what}`,
-      `${whatFor}, in Serf's format; may be repeated`,
-      (value: string) => {
-        both.push(value);
-        command.setOptionValue("configFile", both);
-        return both;
-      },
-    );
+      flag === "config-file" ? "JSON file of settings" : "directory of JSON settings files, read in alphabetical order";
+    command.option(`--${flag} ${what}`, `${whatFor}, in Serf's format; may be repeated`, (value: string) => {
+      both.push(value);
+      command.setOptionValue("configFile", both);
+      return both;
+    });
   }
   return command.option(`--${DISABLE_COMPRESSION}`, "disable compression of sent messages");
 }

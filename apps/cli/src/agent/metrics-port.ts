@@ -9,11 +9,7 @@ export function metricsPort(service: SerfService): HttpPort {
   const registry = new Registry();
   addProcessMetrics(registry);
   service.registerMetrics(registry);
-  const answer = async () => ({
-    status: 200,
-    type: registry.contentType,
-    body: await registry.metrics(),
-  });
+  const answer = async () => ({ status: 200, type: registry.contentType, body: await registry.metrics() });
   const routes = new Map([["/metrics", { method: "GET", answer } as const]]);
   return new HttpPort({ handler: router({ routes: () => routes }) });
 }

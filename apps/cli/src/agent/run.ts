@@ -3,14 +3,7 @@
 import process from "node:process";
 
 import { formatAddress } from "@quorate/net";
-import {
-  AgentError,
-  type AgentFlags,
-  type AgentPlan,
-  agentPlan,
-  agentSettings,
-  SerfService,
-} from "@quorate/serf";
+import { AgentError, type AgentFlags, type AgentPlan, agentPlan, agentSettings, SerfService } from "@quorate/serf";
 import type { AgentSettings } from "@quorate/serf/flags";
 import { reasonOf, ServerError, version } from "@quorate/server/settings";
 
@@ -88,20 +81,14 @@ async function start(
   for (const [name, value] of table) terminal.write(`    ${name.padStart(10)}: ${value}\n`);
   if (settings.start_join.length === 0) return;
   say(terminal, `Joining cluster...(replay: ${settings.replay_on_join})`);
-  const contacted = await service.agent
-    .join(settings.start_join, settings.replay_on_join)
-    .catch((error: unknown) => {
-      throw new ServerError({ code: "settings", reason: reasonOf(error) });
-    });
+  const contacted = await service.agent.join(settings.start_join, settings.replay_on_join).catch((error: unknown) => {
+    throw new ServerError({ code: "settings", reason: reasonOf(error) });
+  });
   terminal.write(`    Join completed. Synced with ${contacted} initial agents\n`);
 }
 
 /** Tries to join the `retry_join` addresses until it succeeds or runs out of attempts. */
-async function retryJoin(
-  service: SerfService,
-  settings: AgentSettings,
-  end: (end: End) => void,
-): Promise<void> {
+async function retryJoin(service: SerfService, settings: AgentSettings, end: (end: End) => void): Promise<void> {
   const { retry_join: places, retry_max_attempts: most, replay_on_join: replay } = settings;
   if (places.length === 0) return;
   const waitMs = Math.max(LEAST_RETRY_MS, settings.retry_interval);
@@ -111,8 +98,7 @@ async function retryJoin(
       return;
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
-      if (most > 0 && attempt > most)
-        return end({ isExpected: false, reason: "maximum retry join attempts made" });
+      if (most > 0 && attempt > most) return end({ isExpected: false, reason: "maximum retry join attempts made" });
     }
     await new Promise((resolve) => setTimeout(resolve, waitMs).unref());
   }
@@ -126,20 +112,14 @@ interface SignalOptions {
 }
 
 /** Handles signals as Serf does. Returns a function that removes the handlers. */
-function handleSignals(
-  service: SerfService,
-  { flags, settings, terminal, end }: SignalOptions,
-): () => void {
+function handleSignals(service: SerfService, { flags, settings, terminal, end }: SignalOptions): () => void {
   let leaving = false;
   const stop = (gracefully: boolean): void => {
     // A second signal stops the agent at once, without a graceful leave.
     if (!gracefully || leaving) return end({ isExpected: false, reason: "" });
     leaving = true;
     say(terminal, "Gracefully shutting down agent...");
-    setTimeout(
-      () => end({ isExpected: false, reason: "" }),
-      settings.broadcast_timeout + LEAVE_MS,
-    ).unref();
+    setTimeout(() => end({ isExpected: false, reason: "" }), settings.broadcast_timeout + LEAVE_MS).unref();
     service.leave().then(
       () => end({ isExpected: true, reason: "" }),
       (error: unknown) => end({ isExpected: false, reason: reasonOf(error) }),

@@ -151,11 +151,7 @@ test("a damaged or incomplete backup is rejected before anything is written", as
   const good = fs.readFileSync(file);
   const changed = Buffer.from(good);
   changed[good.length >> 1]! ^= 1;
-  const bad = {
-    damaged: changed,
-    incomplete: good.subarray(0, -30),
-    "not a backup": good.subarray(1),
-  };
+  const bad = { damaged: changed, incomplete: good.subarray(0, -30), "not a backup": good.subarray(1) };
   for (const [reason, content] of Object.entries(bad)) {
     fs.writeFileSync(file, content);
     const dataDir = path.join(directory, "fresh");
@@ -244,14 +240,7 @@ test("the last member of a cluster founds a new one, and others join it", async 
   // A member with a lost disk comes back under its old name.
   const http = addressIn(line, "http");
   const place = ["--name", "n1", "--data-dir", path.join(directory, "n1"), "--port-base", "0"];
-  const joining = new Running(t, [
-    "serve",
-    ...place,
-    "--join",
-    `http://${http}`,
-    "--peer-port",
-    "0",
-  ]);
+  const joining = new Running(t, ["serve", ...place, "--join", `http://${http}`, "--peer-port", "0"]);
   const waiting = await joining.line((each) => each.startsWith("n1 is waiting for being added"));
   assert.match(waiting, /quorate members add n1/);
 });

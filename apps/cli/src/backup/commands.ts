@@ -44,11 +44,7 @@ export interface BackupFlags extends ClusterFlags {
  * Saves a backup to `file`, or to standard output if `file` is "-".
  * @throws CliError, ServerError
  */
-export async function backup(
-  file: string,
-  flags: BackupFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function backup(file: string, flags: BackupFlags, terminal: Terminal): Promise<ExitStatus> {
   const { serializable = false, omitDamaged = false, json = false } = flags;
   const isPiped = file === "-";
   if (isPiped && terminal.interactive) {
@@ -59,15 +55,10 @@ export async function backup(
   const progress = progressOn(terminal);
   let checked: Checked | undefined;
   const save = async (response: AsyncIterable<Buffer>): Promise<void> => {
-    checked = await (isPiped
-      ? toStandardOutput(response, progress)
-      : toFile(response, file, progress));
+    checked = await (isPiped ? toStandardOutput(response, progress) : toFile(response, file, progress));
   };
-  await operate(
-    endpointsOf(flags, HTTP),
-    "/backup",
-    { serializable, omitDamaged },
-    (endpoint, path, body, options) => download(endpoint, path, body, options, save),
+  await operate(endpointsOf(flags, HTTP), "/backup", { serializable, omitDamaged }, (endpoint, path, body, options) =>
+    download(endpoint, path, body, options, save),
   );
   // `operate` returns only after `save` has succeeded.
   const { cluster, groups } = checked!;
@@ -106,18 +97,9 @@ export interface RestoreFlags extends NewClusterFlags {
  * "-".
  * @throws ServerError, StorageError
  */
-export async function restore(
-  file: string,
-  flags: RestoreFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function restore(file: string, flags: RestoreFlags, terminal: Terminal): Promise<ExitStatus> {
   const { name: nameSetting, cluster, clusterToken } = nodeTable;
-  const table = {
-    name: { ...nameSetting, fallback: "n1" },
-    cluster,
-    clusterToken,
-    bumpRevision: bumpSetting,
-  };
+  const table = { name: { ...nameSetting, fallback: "n1" }, cluster, clusterToken, bumpRevision: bumpSetting };
   const { values, given } = resolveSettings(table, { flags });
   const { name, cluster: listed, bumpRevision } = values;
   // A single member needs no address here, because it takes its address from its settings when it starts.
@@ -142,11 +124,7 @@ export async function restore(
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
-    ...aboutRevisions(
-      restored.keySpaces,
-      bumpRevision,
-      "restore every member again, into an empty directory,",
-    ),
+    ...aboutRevisions(restored.keySpaces, bumpRevision, "restore every member again, into an empty directory,"),
     `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
     ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
@@ -183,9 +161,7 @@ function howToStart(
   const ports = isOfEtcd ? `--peer-port ${port}` : `--port-base ${port - PEER.offset}`;
   const place = port === 0 ? "" : ` --host ${host} ${ports}`;
   const serve = `with the settings of its services, and with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`;
-  return isOfEtcd
-    ? [asEtcd, `Or ${serve} --etcd-port PORT_OF_ITS_CLIENTS`]
-    : [`Start it, ${serve}`];
+  return isOfEtcd ? [asEtcd, `Or ${serve} --etcd-port PORT_OF_ITS_CLIENTS`] : [`Start it, ${serve}`];
 }
 
 export interface RecoverFlags extends NewClusterFlags {
@@ -213,15 +189,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
   const kept = await recoverMember(
-    {
-      dataDir,
-      name,
-      address: place,
-      bumpRevision,
-      valuesFrom,
-      omitDamaged,
-      progress: progressOn(terminal),
-    },
+    { dataDir, name, address: place, bumpRevision, valuesFrom, omitDamaged, progress: progressOn(terminal) },
     async (remains) => {
       const remedy = "run recover, before the node starts,";
       const lines =
@@ -293,18 +261,10 @@ async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<voi
  * Aborts the command if there is a `cause` to refuse it.
  * @throws CliError if `cause` is defined.
  */
-function refuse(
-  command: string,
-  cause: string | undefined,
-  lost: string | undefined,
-  remedy: string,
-): void {
+function refuse(command: string, cause: string | undefined, lost: string | undefined, remedy: string): void {
   if (cause === undefined) return;
   const loss = lost === undefined ? "" : ` The new cluster would lack ${lost}.`;
-  throw new CliError({
-    code: "passing",
-    reason: `${command} is refused, since ${cause}.${loss} ${remedy}`,
-  });
+  throw new CliError({ code: "passing", reason: `${command} is refused, since ${cause}.${loss} ${remedy}` });
 }
 
 /**
@@ -332,8 +292,7 @@ function aboutOwner(dataDir: string): readonly string[] {
 }
 
 function aboutInterruption(bumpRevision: number): readonly string[] {
-  const repeated =
-    "An earlier recovery of this directory was interrupted. Its last steps will be repeated.";
+  const repeated = "An earlier recovery of this directory was interrupted. Its last steps will be repeated.";
   const ignored =
     "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.";
   return bumpRevision === 0 ? [repeated] : [repeated, ignored];
@@ -343,11 +302,7 @@ function aboutInterruption(bumpRevision: number): readonly string[] {
  * Returns a message about `--bump-revision`. If the flag was given, the message describes its effect on the key spaces.
  * Otherwise it explains when the flag is needed.
  */
-function aboutRevisions(
-  keySpaces: readonly string[],
-  amount: number,
-  remedy: string,
-): readonly string[] {
+function aboutRevisions(keySpaces: readonly string[], amount: number, remedy: string): readonly string[] {
   if (keySpaces.length === 0) return [];
   const names = keySpaces.join(", ");
   return [
@@ -358,10 +313,7 @@ function aboutRevisions(
 }
 
 function described(group: SavedGroup): string {
-  return [
-    `  ${positionOf(group)}, ${(group.bytes / 1e6).toFixed(1)} MB`,
-    ...omissionsOf(group),
-  ].join("\n");
+  return [`  ${positionOf(group)}, ${(group.bytes / 1e6).toFixed(1)} MB`, ...omissionsOf(group)].join("\n");
 }
 
 function omissionsOf({ name, omitted }: Pick<SavedGroup, "name" | "omitted">): readonly string[] {

@@ -22,11 +22,7 @@ const RETRY = "try again, or name another member with --endpoints";
  * Writes the backup to `<file>.part`, and renames it to `file` only once it is verified and on disk.
  * @throws CliError, ServerError
  */
-export async function toFile(
-  response: AsyncIterable<Buffer>,
-  file: string,
-  progress: Progress,
-): Promise<Checked> {
+export async function toFile(response: AsyncIterable<Buffer>, file: string, progress: Progress): Promise<Checked> {
   const aside = `${file}.part`;
   // A backup contains all data, so only its owner may read it.
   const out = fs.createWriteStream(aside, { mode: 0o600, flush: true });
@@ -65,10 +61,7 @@ function syncName(file: string): void {
  * download down, so the backup never piles up in memory.
  * @throws CliError, ServerError
  */
-export async function toStandardOutput(
-  response: AsyncIterable<Buffer>,
-  progress: Progress,
-): Promise<Checked> {
+export async function toStandardOutput(response: AsyncIterable<Buffer>, progress: Progress): Promise<Checked> {
   // Other commands treat a closed pipe as success (see `onOutputError`), but half a backup is a failure. `write` reports
   // the error instead.
   process.stdout.removeAllListeners("error").on("error", () => {});
@@ -94,10 +87,7 @@ async function write(bytes: Buffer, isFile: boolean): Promise<void> {
 }
 
 /** Passes the node's response through, and explains the error if the connection breaks. */
-async function* received(
-  response: AsyncIterable<Buffer>,
-  consequence: string,
-): AsyncGenerator<Buffer, void> {
+async function* received(response: AsyncIterable<Buffer>, consequence: string): AsyncGenerator<Buffer, void> {
   try {
     yield* response;
   } catch (error) {

@@ -24,10 +24,7 @@ export interface Running {
   readonly silent: readonly KnownMember[];
 }
 
-export async function askMembers(
-  members: readonly KnownMember[],
-  tls: RequestOptions["tls"],
-): Promise<Running> {
+export async function askMembers(members: readonly KnownMember[], tls: RequestOptions["tls"]): Promise<Running> {
   const asked = members.map(({ http }) => fetchStatus(http, { timeoutMs: STATUS_MS, tls }));
   const results = await Promise.all(asked);
   return {

@@ -11,24 +11,14 @@ greater than the number of lost writes. Without it, revisions are reused, and wa
 
 const load = () => import("./commands.ts");
 
-export function addBackup(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addBackup(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   overHttp(
     root
       .command("backup <file>")
       .description("save a backup of all services from any member, without interrupting clients"),
   )
-    .option(
-      "--serializable",
-      "save all that one member knows to be committed, even without a quorum; it may be stale",
-    )
-    .option(
-      "--omit-damaged",
-      "go on without values of which no member has a good copy, and name them",
-    )
+    .option("--serializable", "save all that one member knows to be committed, even without a quorum; it may be stale")
+    .option("--omit-damaged", "go on without values of which no member has a good copy, and name them")
     .addHelpText(
       "after",
       `
@@ -41,9 +31,7 @@ Examples:
   quorate backup /backup/monday --endpoints 10.0.0.1:7500,10.0.0.2:7500`,
     )
     .action(async (file, flags) => onEnd(await (await load()).backup(file, flags, terminal)));
-  newCluster(
-    root.command("restore <file>").description("prepare one member of a new cluster from a backup"),
-  )
+  newCluster(root.command("restore <file>").description("prepare one member of a new cluster from a backup"))
     .option("--name <name>", "name of the member (default: n1)")
     .option("--cluster <members>", "all members of the new cluster: n1=HOST:PEERPORT,n2=…")
     .option(
@@ -77,10 +65,7 @@ function addRecover(root: Command, terminal: Terminal, onEnd: (status: ExitStatu
   )
     .requiredOption("--as <name>", "name of the member in the new cluster")
     .option("--address <address>", "its peer address (default: unchanged)")
-    .option(
-      "--values-from <dirs...>",
-      "take damaged values from the directories of other stopped members",
-    )
+    .option("--values-from <dirs...>", "take damaged values from the directories of other stopped members")
     .option("--omit-damaged", "go on without the values that are still damaged, and name them")
     .option("--dry-run", "only show what the node has, and what may be missing")
     .addHelpText(
@@ -102,8 +87,5 @@ function newCluster(command: Command): Command {
   return withTls(command)
     .option("--force", "continue even if members of the old cluster are running")
     .requiredOption("--data-dir <dir>", "data directory of the member")
-    .option(
-      "--bump-revision <n>",
-      "increase etcd's revision by n, and compact its history up to that revision",
-    );
+    .option("--bump-revision <n>", "increase etcd's revision by n, and compact its history up to that revision");
 }

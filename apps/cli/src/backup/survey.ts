@@ -15,8 +15,7 @@ export function lacksChain({ cluster, groups }: Pick<Restored, "cluster" | "grou
 /** Returns lines that tell the operator which data the recovered cluster starts with, and what may be missing. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
   const entries = services.map(({ lost, discarded, ...group }) => {
-    const damaged =
-      lost === 0 ? "" : `; ${counted(lost, "later entry", "later entries")} cannot be read`;
+    const damaged = lost === 0 ? "" : `; ${counted(lost, "later entry", "later entries")} cannot be read`;
     const wrong = discarded && `; it may be wrong, so prefer another member: ${discarded}`;
     return `  ${positionOf(group)}${damaged}${wrong}`;
   });
@@ -29,24 +28,16 @@ export function survey({ formerName, others, services, left }: Remains): readonl
         ? "Missing: the entries that cannot be read, although their writes were acknowledged."
         : "It had no other members, so no later write was acknowledged."
       : `May be missing: every later write, also acknowledged ones, that only ${others.join(" and ")} stored.`,
-    ...(isAlone
-      ? []
-      : ["May be added: the last writes whose clients never learned whether they succeeded."]),
+    ...(isAlone ? [] : ["May be added: the last writes whose clients never learned whether they succeeded."]),
     ...(services.some(({ name }) => name === "transactions")
-      ? [
-          "Transactions that were in progress may be committed in one service and aborted in another.",
-        ]
+      ? ["Transactions that were in progress may be committed in one service and aborted in another."]
       : []),
     ...(left.includes("ethereum") ? [NEW_CHAIN] : []),
   ];
 }
 
 /** Formats the index and time of a group's last log entry. */
-export function positionOf({
-  name,
-  index,
-  timeMs,
-}: Pick<SavedGroup, "name" | "index" | "timeMs">): string {
+export function positionOf({ name, index, timeMs }: Pick<SavedGroup, "name" | "index" | "timeMs">): string {
   const time = timeMs === 0 ? "" : ` of ${new Date(timeMs).toISOString()}`;
   return `${name} up to ${name === "ethereum" ? "block" : "entry"} ${index}${time}`;
 }

@@ -52,8 +52,7 @@ test("only their owner can read keys", { skip: process.platform === "win32" }, a
   const secrets = files().filter((file) => file.includes("key"));
   assert.equal(secrets.length, 5);
   for (const each of [...secrets, ".", "authority", "n1"]) {
-    if (process.platform !== "win32")
-      assert.equal(fs.statSync(path.join(dir, each)).mode & 0o077, 0, each);
+    if (process.platform !== "win32") assert.equal(fs.statSync(path.join(dir, each)).mode & 0o077, 0, each);
   }
 });
 
@@ -66,10 +65,7 @@ test("later nodes and clients get certificates from the same authority, and a cl
   const { publicKey } = new X509Certificate(read("n1/ca.pem"));
   for (const name of ["n2", "n3", "ann"]) assert.ok(certificate(name).verify(publicKey), name);
   assert.deepEqual(read("n2/gossip.key"), read("n1/gossip.key"));
-  assert.deepEqual(
-    [certificate("n3").subject, certificate("n3").subjectAltName],
-    ["CN=n3", undefined],
-  );
+  assert.deepEqual([certificate("n3").subject, certificate("n3").subjectAltName], ["CN=n3", undefined]);
   assert.equal(certificate("ann").subjectAltName, "DNS:operator");
 });
 

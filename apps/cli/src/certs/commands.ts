@@ -111,9 +111,7 @@ function nodesOf(args: readonly string[], existing: readonly string[]): readonly
 function nodeOf(argument: string): Holder {
   const [name = "", list, ...rest] = argument.split("=");
   if (list === undefined || rest.length > 0) {
-    throw usage(
-      `"${argument}" must be a node's name and its addresses, as in n1=10.0.0.1,n1.example.com`,
-    );
+    throw usage(`"${argument}" must be a node's name and its addresses, as in n1=10.0.0.1,n1.example.com`);
   }
   const addresses = list.split(",");
   const wrong = addresses.find((address) => !isAddress(address));
@@ -148,11 +146,7 @@ function isSame(a: string, b: string): boolean {
 }
 
 function daysOf({ days }: CertsFlags): number {
-  const setting = {
-    description: "validity",
-    ...wholeNumber("a number of days", 1, 3650),
-    fallback: 365,
-  };
+  const setting = { description: "validity", ...wholeNumber("a number of days", 1, 3650), fallback: 365 };
   return resolveSettings({ days: setting }, { flags: { days } }).values.days;
 }
 

@@ -10,11 +10,7 @@ at which clients or other nodes connect to it.`;
 
 const load = () => import("./commands.ts");
 
-export function addCerts(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addCerts(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const certs = root
     .command("certs")
     .description("create and renew the TLS certificates of a cluster")

@@ -80,10 +80,7 @@ export function issue(
     critical(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: false })),
     critical(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature)),
     extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(purposes)),
-    extension(
-      x509.id_ce_authorityKeyIdentifier,
-      new x509.AuthorityKeyIdentifier({ keyIdentifier }),
-    ),
+    extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
   ]);
   if (names.length > 0) {
     extensions.push(extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)));
@@ -93,19 +90,11 @@ export function issue(
 }
 
 /** Issues a certificate with the same names, rights and public key as `former`, valid for `days` from now. */
-export function reissue(
-  authority: Authority,
-  former: X509Certificate,
-  days: number,
-): X509Certificate {
+export function reissue(authority: Authority, former: X509Certificate, days: number): X509Certificate {
   return signedBy(authority, fieldsOf(former), days);
 }
 
-function signedBy(
-  { certificate, key }: Authority,
-  contents: Contents,
-  days: number,
-): X509Certificate {
+function signedBy({ certificate, key }: Authority, contents: Contents, days: number): X509Certificate {
   const untilMs = Math.min(Date.now() + days * DAY_MS, Date.parse(certificate.validTo));
   return signed(contents, fieldsOf(certificate).subject, key, untilMs);
 }

@@ -21,12 +21,7 @@ const blockSchema = v.object({
   isFinal: v.boolean(),
 });
 type Block = v.InferOutput<typeof blockSchema>;
-const accountSchema = v.object({
-  address: v.string(),
-  balance: v.string(),
-  nonce: v.string(),
-  codeBytes: v.number(),
-});
+const accountSchema = v.object({ address: v.string(), balance: v.string(), nonce: v.string(), codeBytes: v.number() });
 const validatorsSchema = v.object({
   validators: v.array(
     v.object({
@@ -55,11 +50,7 @@ export async function blocks(
 }
 
 /** @throws CliError as {@link blocks}, or for an unknown block. */
-export async function block(
-  id: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function block(id: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await ask(flags, "/ethereum/block", { block: id }, blockSchema);
   return print(flags, terminal, found, () => {
     return `${blockTable([found], terminal)}${found.transactions.map((tx) => `${tx}\n`).join("")}`;
@@ -67,11 +58,7 @@ export async function block(
 }
 
 /** @throws CliError as {@link blocks}. */
-export async function account(
-  address: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function account(address: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await ask(flags, "/ethereum/account", { address }, accountSchema);
   return print(flags, terminal, found, () => {
     const { balance, nonce, codeBytes } = found;
@@ -81,11 +68,7 @@ export async function account(
 }
 
 /** @throws CliError as {@link blocks}, or if the node has not proved the account. */
-export async function proof(
-  address: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function proof(address: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const schema = v.object({ header: v.string(), address: v.string(), nodes: v.array(v.string()) });
   const given = await ask(flags, "/ethereum/proof", { address }, schema);
   const { verifyAccount } = await import("@quorate/ethereum");
@@ -140,10 +123,7 @@ export async function stake(
     throw new CliError({ code: "usage", reason: `${change} must be deposit, exit or withdraw` });
   }
   if ((change === "deposit") !== (amount !== undefined)) {
-    throw new CliError({
-      code: "usage",
-      reason: "only deposit takes an amount of ether, and it requires one",
-    });
+    throw new CliError({ code: "usage", reason: "only deposit takes an amount of ether, and it requires one" });
   }
   const body = { change, wei: wei(amount ?? "0") };
   const answer = await ask(flags, "/ethereum/stake", body, v.object({ transaction: v.string() }));
@@ -164,8 +144,7 @@ export async function vote(
   const schema = v.object({ votesNeeded: v.number() });
   const { votesNeeded } = await ask(flags, "/ethereum/vote", body, schema);
   return print(flags, terminal, { ...body, votesNeeded }, () => {
-    const others =
-      votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
+    const others = votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
     return `the node votes to ${change} ${address}; votes needed: ${votesNeeded}${others}\n`;
   });
 }
@@ -197,12 +176,7 @@ export async function key(
   return EXIT.fine;
 }
 
-function print(
-  flags: ClusterFlags,
-  terminal: Terminal,
-  value: unknown,
-  text: () => string,
-): ExitStatus {
+function print(flags: ClusterFlags, terminal: Terminal, value: unknown, text: () => string): ExitStatus {
   terminal.write(flags.json === true ? `${JSON.stringify(value)}\n` : text());
   return EXIT.fine;
 }
@@ -238,8 +212,5 @@ function ether(wei: string): string {
 function wei(amount: string): string {
   const [, whole, fraction = ""] = /^(\d{1,20})(?:\.(\d{1,18}))?$/.exec(amount) ?? [];
   if (whole !== undefined) return BigInt(whole + fraction.padEnd(WEI_DIGITS, "0")).toString();
-  throw new CliError({
-    code: "usage",
-    reason: `${amount} must be an amount of ether, such as 1000`,
-  });
+  throw new CliError({ code: "usage", reason: `${amount} must be an amount of ether, such as 1000` });
 }

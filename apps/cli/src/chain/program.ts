@@ -9,11 +9,7 @@ import type { Terminal } from "../terminal/terminal.ts";
 
 const load = () => import("./commands.ts");
 
-export function addChain(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addChain(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const chain = root
     .command("chain")
     .description("show an Ethereum chain, and change its validators")
@@ -31,22 +27,18 @@ Examples:
   overHttp(addDefault(chain, "blocks").description("list the last blocks"))
     .option("--count <number>", "number of blocks", "10")
     .action(async (flags) => onEnd(await (await load()).blocks(flags, terminal)));
-  overHttp(
-    chain.command("block <block>").description("show a block, by its height or hash"),
-  ).action(async (id, flags) => onEnd(await (await load()).block(id, flags, terminal)));
-  overHttp(
-    chain
-      .command("account <address>")
-      .description("show the balance, nonce and code of an account"),
-  ).action(async (address, flags) => {
-    onEnd(await (await load()).account(address, flags, terminal));
-  });
+  overHttp(chain.command("block <block>").description("show a block, by its height or hash")).action(
+    async (id, flags) => onEnd(await (await load()).block(id, flags, terminal)),
+  );
+  overHttp(chain.command("account <address>").description("show the balance, nonce and code of an account")).action(
+    async (address, flags) => {
+      onEnd(await (await load()).account(address, flags, terminal));
+    },
+  );
   overHttp(
     chain
       .command("proof <address>")
-      .description(
-        "verify that an account is in the state of the last block; --json prints the proof",
-      ),
+      .description("verify that an account is in the state of the last block; --json prints the proof"),
   ).action(async (address, flags) => onEnd(await (await load()).proof(address, flags, terminal)));
   overHttp(chain.command("validators").description("list the validators")).action(async (flags) =>
     onEnd(await (await load()).validators(flags, terminal)),
@@ -54,11 +46,7 @@ Examples:
   addValidatorCommands(chain, terminal, onEnd);
 }
 
-function addValidatorCommands(
-  chain: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+function addValidatorCommands(chain: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   chain
     .command("key <file>")
     .description("create the key of a validator, in an encrypted keystore, and print its address")
@@ -67,9 +55,7 @@ function addValidatorCommands(
   overHttp(
     chain
       .command("stake <deposit|exit|withdraw> [ether]")
-      .description(
-        "proof of stake: make one node's validator deposit a stake, exit, or withdraw its stake",
-      ),
+      .description("proof of stake: make one node's validator deposit a stake, exit, or withdraw its stake"),
   ).action(async (change, amount, flags) => {
     onEnd(await (await load()).stake(change, amount, flags, terminal));
   });
@@ -83,8 +69,6 @@ function addValidatorCommands(
   overHttp(
     chain
       .command("resume")
-      .description(
-        "let a validator with a new disk sign at once, because the chain has stopped without it",
-      ),
+      .description("let a validator with a new disk sign at once, because the chain has stopped without it"),
   ).action(async (flags) => onEnd(await (await load()).resume(flags, terminal)));
 }

@@ -31,10 +31,7 @@ test("commands run under locks, and files are read, written and watched", async 
   });
   await ask("lock", "break", "/script", ...at);
 
-  assert.equal(
-    (await ask("lock", "ls", ...at)).stdout,
-    "LOCK  STATE  GENERATION  HOLDERS  WAITING\n",
-  );
+  assert.equal((await ask("lock", "ls", ...at)).stdout, "LOCK  STATE  GENERATION  HOLDERS  WAITING\n");
   assert.match((await ask("file", "set", "/config/jobs", "4", ...at)).stdout, /^OK, generation \d/);
   // The file was written only once, at creation, so its content generation equals its instance number.
   const { stdout } = await ask("file", "get", "/config/jobs", "--json", ...at);
@@ -82,10 +79,7 @@ test("commands run under locks, and files are read, written and watched", async 
   assert.equal(await holder.exited, 76);
   assert.match(holder.stderr, /the lock exclusive@\d+\/locks\/backup is lost/);
   assert.equal((await ask("lock", "check", sequencer, ...at)).status, 1);
-  assert.equal(
-    (await run(["lock", "run", "backup", ...at, ...script("process.exit(7)")])).status,
-    7,
-  );
+  assert.equal((await run(["lock", "run", "backup", ...at, ...script("process.exit(7)")])).status, 7);
 
   const orphan = `process.on("SIGTERM", () => process.exit(console.log("ended"))); ${wait}`;
   const killed = new Running(t, ["lock", "run", "orphan", ...at, ...script(orphan)]);

@@ -35,11 +35,7 @@ export async function proxy(flags: ProxyFlags, terminal: Terminal): Promise<Exit
 }
 
 /** Copies a directory to another cell, and keeps the copy current. */
-export async function mirror(
-  from: string,
-  flags: MirrorFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function mirror(from: string, flags: MirrorFlags, terminal: Terminal): Promise<ExitStatus> {
   const token = process.env["QUORATE_TOKEN"];
   const optionsOf = ({ endpoints, tls }: ReturnType<typeof endpointsOf>) => {
     return { endpoints, ...(tls && { tls }), ...(token && { token }) };

@@ -29,8 +29,7 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
 
   const losses = {
     broken: (_cell: Chubby, _body: object, name: string) => ask("lock", "break", name, ...at),
-    expired: (cell: Chubby, body: object) =>
-      cell.call("end", { session: Reflect.get(body, "session") }),
+    expired: (cell: Chubby, body: object) => cell.call("end", { session: Reflect.get(body, "session") }),
   };
   for (const [loss, lose] of Object.entries(losses)) {
     for (const step of ["setSequencer", "set"]) {

@@ -16,23 +16,14 @@ export interface SetFlags extends ClusterFlags {
   readonly generation?: number;
 }
 
-export async function get(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function get(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const file = await withFile(name, flags, (cell, path) => cell.read(path));
   if (file === undefined) throw new CliError({ code: "usage", reason: `${name} does not exist` });
   print(file, flags, terminal);
   return EXIT.fine;
 }
 
-export async function set(
-  name: string,
-  contents: string,
-  flags: SetFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function set(name: string, contents: string, flags: SetFlags, terminal: Terminal): Promise<ExitStatus> {
   const bytes = contents === "-" ? await buffer(process.stdin) : Buffer.from(contents);
   const generation = await withFile(name, flags, async (cell, path) => {
     // Without --generation, a missing file is created together with its contents. With --generation, the file must
@@ -41,8 +32,7 @@ export async function set(
     const file = await cell.open(path, isNew ? { create: "may", contents: bytes } : {});
     return file.isCreated ? file.instance : file.write(bytes, flags.generation);
   });
-  const text =
-    flags.json === true ? JSON.stringify({ generation }) : `OK, generation ${generation}`;
+  const text = flags.json === true ? JSON.stringify({ generation }) : `OK, generation ${generation}`;
   terminal.write(`${text}\n`);
   return EXIT.fine;
 }
@@ -51,11 +41,7 @@ export async function set(
  * Prints a file whenever it changes, until the process receives a signal. A value that is overwritten quickly may be
  * skipped.
  */
-export async function watch(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function watch(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   let wake = (): void => {};
   const onEvent = (): void => wake();
   const interest = { rights: ["read"], interests: ["contents"], onEvent } as const;
@@ -89,11 +75,7 @@ export async function watch(
   return EXIT.fine;
 }
 
-export async function list(
-  directory: string = "/",
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function list(directory: string = "/", flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const files = await withFile(directory, flags, (cell, path) => cell.list(path));
   if (flags.json === true) {
     terminal.write(`${JSON.stringify(files)}\n`);

@@ -12,9 +12,7 @@ import { type ClusterFlags, tlsOf } from "./endpoints.ts";
 
 /** The ports that users see printed, and so may pass by mistake. */
 const PRINTED = new Set([HTTP.name, PEER.name, "etcd", "zookeeper", "ethereum"]);
-const PORTS = [HTTP, PEER, ...catalogue.flatMap(({ ports }) => ports)].filter(({ name }) =>
-  PRINTED.has(name),
-);
+const PORTS = [HTTP, PEER, ...catalogue.flatMap(({ ports }) => ports)].filter(({ name }) => PRINTED.has(name));
 /**
  * A port with this number or a higher one was probably chosen by the operating system. Its last digit then says nothing
  * about which of a node's ports it is.
@@ -30,11 +28,7 @@ const TIMEOUT_MS = 1500;
  * given. We ask the node for its addresses only if that is not the wanted port, so a correct address costs no request.
  * @throws ServerError for unusable certificate files.
  */
-export async function withPort(
-  wanted: "http" | "etcd",
-  list: string,
-  flags: ClusterFlags,
-): Promise<string> {
+export async function withPort(wanted: "http" | "etcd", list: string, flags: ClusterFlags): Promise<string> {
   // The commands that use the client library can speak ZooKeeper's protocol themselves.
   if (wanted === "etcd" && list.includes("zookeeper://")) return list;
   const name = list.includes("chubby://") ? HTTP.name : wanted;
@@ -77,9 +71,7 @@ async function portsOfNode(
     return new Map();
   }
   const addresses = { ...own.services, http: own.http, peer: own.peer };
-  return new Map(
-    Object.entries<string>(addresses).map(([name, text]) => [name, parseAddress(text)?.port]),
-  );
+  return new Map(Object.entries<string>(addresses).map(([name, text]) => [name, parseAddress(text)?.port]));
 }
 
 /** Whether the host that the user gave is the one that a node reports as its own. */

@@ -55,9 +55,7 @@ export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   const given = flags.endpoints !== undefined;
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
-  const endpoints = raw.map((endpoint) =>
-    endpoint.replace(/^(https?|etcd|chubby):\/\//, "").replace(/\/$/, ""),
-  );
+  const endpoints = raw.map((endpoint) => endpoint.replace(/^(https?|etcd|chubby):\/\//, "").replace(/\/$/, ""));
   for (const endpoint of endpoints) {
     if (parseAddress(endpoint) !== undefined) continue;
     const allowed = "a comma-separated list of HOST:PORT";
@@ -113,8 +111,7 @@ export function tlsOf(flags: ClusterFlags, isSecure: boolean): ClientTls | undef
     throw new ServerError({ code: "settings", reason: "--cert and --key must be given together" });
   }
   const trusted = cacert && { ca: readAuthorities({ path: cacert, source: "--cacert" }) };
-  const identity =
-    cert && key && readIdentity({ path: cert, source: "--cert" }, { path: key, source: "--key" });
+  const identity = cert && key && readIdentity({ path: cert, source: "--cert" }, { path: key, source: "--key" });
   return { ...trusted, ...identity };
 }
 

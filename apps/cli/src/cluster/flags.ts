@@ -26,19 +26,13 @@ export function overHttp(command: Command): Command {
 /** Adds the flags of clients that can use TLS. */
 export function withTls(command: Command): Command {
   return command
-    .option(
-      "--cacert <file>",
-      "CA certificates that sign the nodes' certificates (PEM); enables TLS",
-    )
+    .option("--cacert <file>", "CA certificates that sign the nodes' certificates (PEM); enables TLS")
     .option("--cert <file>", "client certificate (PEM)")
     .option("--key <file>", "private key of --cert (PEM)");
 }
 
 /** Adds the flags of commands that connect through the client library. */
-export function overClient(
-  command: Command,
-  endpoints: string = "addresses of nodes: host:port,…",
-): Command {
+export function overClient(command: Command, endpoints: string = "addresses of nodes: host:port,…"): Command {
   return withTls(
     takingEitherPort(command, "etcd")
       .option("--endpoints <list>", `${endpoints} (default: QUORATE_ENDPOINTS)`)

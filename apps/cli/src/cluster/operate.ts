@@ -23,8 +23,7 @@ export async function ask<T>(
   const target = endpointsOf(flags, HTTP);
   const answer = v.safeParse(schema, await operate(target, path, body));
   if (answer.success) return answer.output;
-  const reason =
-    "the operation succeeded, but its response comes from a different release and cannot be displayed";
+  const reason = "the operation succeeded, but its response comes from a different release and cannot be displayed";
   throw new CliError({ code: "refused", endpoint: target.endpoints.join(","), reason });
 }
 
@@ -50,14 +49,9 @@ export async function operate(
       throw new NodeFailure("absent", reason, { isFinal: true, cause });
     }
     const cause = refusalOf(endpoint, path, result);
-    throw isUnable(result)
-      ? new NodeFailure("rejected", cause.message, { isFinal: true, cause })
-      : cause;
+    throw isUnable(result) ? new NodeFailure("rejected", cause.message, { isFinal: true, cause }) : cause;
   };
-  return new Failover(endpoints).run(attempt, {
-    effect: "once",
-    unavailable: ({ cause }) => cause,
-  });
+  return new Failover(endpoints).run(attempt, { effect: "once", unavailable: ({ cause }) => cause });
 }
 
 /**
@@ -75,11 +69,7 @@ function isUnknownPath(result: OperationResult): boolean {
   return result.type === "refused" && result.status === 404 && result.code === "";
 }
 
-function refusalOf(
-  endpoint: string,
-  path: string,
-  result: Exclude<OperationResult, { type: "done" }>,
-): CliError {
+function refusalOf(endpoint: string, path: string, result: Exclude<OperationResult, { type: "done" }>): CliError {
   const reason = isUnknownPath(result)
     ? `it does not serve ${path}: is the service in --services, and has the node started?`
     : result.reason;

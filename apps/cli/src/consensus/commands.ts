@@ -36,12 +36,7 @@ const POLL_MS = 200;
 /** Timeout for defragmenting one member. It is long because the member copies all of the group's values. */
 const DEFRAG_MS = 3_600_000;
 
-const movedSchema = v.object({
-  group: v.string(),
-  engine: v.string(),
-  generation: v.number(),
-  moved: v.boolean(),
-});
+const movedSchema = v.object({ group: v.string(), engine: v.string(), generation: v.number(), moved: v.boolean() });
 
 /** @throws CliError if no node answers. */
 export async function status(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
@@ -55,11 +50,7 @@ export async function status(flags: ClusterFlags, terminal: Terminal): Promise<E
  * Switches a group to another protocol and waits until all its members have switched.
  * @throws CliError if the cluster rejects the switch or does not answer.
  */
-export async function move(
-  group: string,
-  flags: MoveFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function move(group: string, flags: MoveFlags, terminal: Terminal): Promise<ExitStatus> {
   const { to, wait, json = false } = flags;
   const target = endpointsOf(flags, HTTP);
   const startedMs = performance.now();
@@ -136,11 +127,7 @@ function endpointOf(member: string, { nodes }: Survey): string {
   throw new CliError({ code: "usage", reason });
 }
 
-async function membersBehind(
-  target: Endpoints,
-  group: string,
-  generation: number,
-): Promise<readonly string[]> {
+async function membersBehind(target: Endpoints, group: string, generation: number): Promise<readonly string[]> {
   const state = groupStates(await survey(target)).find((each) => each.group === group);
   // Each switch of protocol increments the generation. A higher one than we are waiting for means that the group has
   // since been switched again.

@@ -42,9 +42,7 @@ function findingsWith(changes: Changes | undefined): readonly string[] {
   const nodes = NAMES.map((name) => {
     const own = name === "n3" ? changes : {};
     const endpoint = "h:1";
-    return own
-      ? { name, endpoint, report: reportOf(name, own) }
-      : { name, endpoint, reason: "refused" };
+    return own ? { name, endpoint, report: reportOf(name, own) } : { name, endpoint, reason: "refused" };
   });
   return diagnose({ nodes, groups: groupsOf(nodes) }).flatMap(({ name, findings }) => {
     return findings.map(({ problem, remedy }) => `${name}: ${problem} => ${remedy}`);
@@ -67,45 +65,23 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
   [undefined, /^members: n3 at h:1 does not answer.* => start it/],
   [{ failures: { ethereum: "no space" } }, /^members: ethereum has failed on n3: no space/],
   [{ version: "0.2.0" }, /^versions: .*0.1.0 on n2, 0.2.0 on n3 => finish the upgrade/],
-  [
-    { group: { supportedVersion: 2 } },
-    /^versions: etcd has cluster version 1; .* upgrade of n1, n2/,
-  ],
+  [{ group: { supportedVersion: 2 } }, /^versions: etcd has cluster version 1; .* upgrade of n1, n2/],
   [{ stats: { ethereum: { blocksRejected: 2 } } }, /^versions: n3 has rejected 2 blocks/],
   [{ differences: ["--max-txn-ops is 1 on n1, but 2 on n3"] }, /^settings: --max-txn-ops is 1/],
   [{ electionMs: 900 }, /^settings: --election-ms is 500 on n1, 500 on n2, 900 on n3/],
   [{ wrongClocksMs: { n2: -599_990 } }, /^clocks: the clock of n2 is 10 min 0 s behind/],
   [{ syncs: { medianMs: 5, p99Ms: 400 } }, /^disks: a sync on n3 .* --election-ms 2000 /],
   [{ syncs: { medianMs: 120, p99Ms: 130 } }, /^disks: a sync on n3 takes 120 ms/],
-  [
-    { roundTripsMs: { n1: 2, n2: 300 } },
-    /^round trips: .*n3 to n2 takes 300 ms.* --election-ms 3000 /,
-  ],
-  [
-    { linkErrors: { n1: "no answer" } },
-    /^links: n3 cannot connect to n1: no answer => .* firewall/,
-  ],
+  [{ roundTripsMs: { n1: 2, n2: 300 } }, /^round trips: .*n3 to n2 takes 300 ms.* --election-ms 3000 /],
+  [{ linkErrors: { n1: "no answer" } }, /^links: n3 cannot connect to n1: no answer => .* firewall/],
   [{ linkErrors: { n1: "another node answers at ::1" } }, /^links: .* => correct n1's address/],
   [{ resources: { diskFreeBytes: GIB, shortages: {} } }, /^resources: .* give it 7680 MiB more/],
-  [
-    { resources: { shortages: { memory: "only 1 MiB" } } },
-    /^resources: n3 has only 1 MiB => raise/,
-  ],
-  [
-    { certificates: [certificate] },
-    /^certificates: .*CN=n3.* expires in 2 h.* replace the files on n3/,
-  ],
-  [
-    { counters: { memoryBytes: GIB } },
-    /^quotas: n3 has 1024 MiB .*etcd 2048 MiB => give it 6656 MiB/,
-  ],
+  [{ resources: { shortages: { memory: "only 1 MiB" } } }, /^resources: n3 has only 1 MiB => raise/],
+  [{ certificates: [certificate] }, /^certificates: .*CN=n3.* expires in 2 h.* replace the files on n3/],
+  [{ counters: { memoryBytes: GIB } }, /^quotas: n3 has 1024 MiB .*etcd 2048 MiB => give it 6656 MiB/],
   [{ group: { size: { bytes: GIB, maxBytes: GIB } } }, /^quotas: etcd uses 1024 MiB of 1024 MiB/],
   [
-    {
-      group: {
-        size: { bytes: 2 * GIB, maxBytes: 999 * GIB, memoryBytes: GIB, maxMemoryBytes: GIB },
-      },
-    },
+    { group: { size: { bytes: 2 * GIB, maxBytes: 999 * GIB, memoryBytes: GIB, maxMemoryBytes: GIB } } },
     /^quotas: etcd uses 1024 MiB of 1024 MiB in memory/,
   ],
 ];

@@ -46,11 +46,7 @@ export function diagnose(seen: Survey): readonly Diagnosis[] {
     certificates: certificates(reports),
     quotas: quotas(reports),
   };
-  return Object.entries(results).map(([name, { summary, findings }]) => ({
-    name,
-    summary,
-    findings,
-  }));
+  return Object.entries(results).map(([name, { summary, findings }]) => ({ name, summary, findings }));
 }
 
 function members({ nodes, groups }: Survey, reports: Reports): Result {
@@ -65,10 +61,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
     if (!report.healthy) {
       const isCutOff = Object.keys(report.linkErrors ?? {}).length > 0;
       const problem = `${name} does not serve: ${report.reason}`;
-      findings.push({
-        problem,
-        remedy: isCutOff ? "fix its connections first: see below" : remedy,
-      });
+      findings.push({ problem, remedy: isCutOff ? "fix its connections first: see below" : remedy });
     }
     for (const [service, cause] of Object.entries(report.failures)) {
       findings.push({ problem: `${service} has failed on ${name}: ${cause}`, remedy });
@@ -76,8 +69,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   }
   const stopped = groups.filter(({ quorum }) => !quorum).map(({ name }) => name);
   if (stopped.length > 0) {
-    const remedy =
-      "start a majority of the members; if their disks are lost, see quorate recover --help";
+    const remedy = "start a majority of the members; if their disks are lost, see quorate recover --help";
     findings.push({ problem: `no quorum for ${stopped.join(", ")}`, remedy });
   }
   const even = groups.find(({ voters }) => voters.length % 2 === 0)?.voters.length;
@@ -90,18 +82,11 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
 
 function versions(seen: Survey, reports: Reports): Result {
   const mixed = differing(reports, ({ version }) => version);
-  const remedy =
-    "finish the upgrade, one member after the other: new features wait for the oldest one";
-  const problems = [
-    ...(mixed === undefined ? [] : [`the release is ${mixed}`]),
-    ...upgradesOf(seen),
-  ];
+  const remedy = "finish the upgrade, one member after the other: new features wait for the oldest one";
+  const problems = [...(mixed === undefined ? [] : [`the release is ${mixed}`]), ...upgradesOf(seen)];
   const findings = problems.map((problem) => ({ problem, remedy }));
   for (const problem of rejectedBlocks(seen)) {
-    findings.push({
-      problem,
-      remedy: "its log says why: run the same release on all nodes, or remove the proposer",
-    });
+    findings.push({ problem, remedy: "its log says why: run the same release on all nodes, or remove the proposer" });
   }
   return { summary: reports[0]?.version ?? "", findings };
 }
@@ -134,10 +119,7 @@ function disks(reports: Reports): Result {
     };
   });
   const slowest = Math.max(...reports.map(({ syncs }) => syncs?.p99Ms ?? 0));
-  return {
-    summary: `99 % of the last syncs took at most ${duration(Math.ceil(slowest))}`,
-    findings,
-  };
+  return { summary: `99 % of the last syncs took at most ${duration(Math.ceil(slowest))}`, findings };
 }
 
 function roundTrips(reports: Reports): Result {
@@ -169,10 +151,7 @@ function certificates(reports: Reports): Result {
     };
   });
   const firstMs = Math.min(...all.map(({ certificate }) => certificate.leftMs));
-  return {
-    summary: all.length === 0 ? "none in use" : `the first expires in ${duration(firstMs)}`,
-    findings,
-  };
+  return { summary: all.length === 0 ? "none in use" : `the first expires in ${duration(firstMs)}`, findings };
 }
 
 function quotas(reports: Reports): Result {
@@ -189,9 +168,7 @@ function quotas(reports: Reports): Result {
     summary = `${byteSize(total)} in all, with ${byteSize(memoryBytes)} of memory`;
     const neededBytes = PER_QUOTA * total + BASE_BYTES;
     if (neededBytes > memoryBytes) {
-      const parts = chosen.map(
-        ({ group, size }) => `${group} ${byteSize(memoryOf(size).maxBytes)}`,
-      );
+      const parts = chosen.map(({ group, size }) => `${group} ${byteSize(memoryOf(size).maxBytes)}`);
       findings.push({
         problem: `${name} has ${byteSize(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
         remedy: `give it ${byteSize(neededBytes)}, or lower --quota-memory-bytes on all members`,
@@ -199,13 +176,11 @@ function quotas(reports: Reports): Result {
     }
     for (const { group, size } of limited) {
       if (isNearlyFull(size)) nearlyFull.set(group, usedOf(size));
-      else if (isNearlyFull(memoryOf(size)))
-        nearlyFull.set(group, `${usedOf(memoryOf(size))} in memory`);
+      else if (isNearlyFull(memoryOf(size))) nearlyFull.set(group, `${usedOf(memoryOf(size))} in memory`);
     }
   }
   for (const [group, used] of nearlyFull) {
-    const remedy =
-      "delete data (in etcd, then run quorate kv compact), or raise the quota on all members";
+    const remedy = "delete data (in etcd, then run quorate kv compact), or raise the quota on all members";
     findings.push({ problem: `${group} uses ${used}, and rejects writes at that quota`, remedy });
   }
   return { summary, findings };

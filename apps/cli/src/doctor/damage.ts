@@ -14,18 +14,14 @@ export function damage(reports: readonly NodeReport[]): Result {
     ...groups.map((group) => group.damage?.repaired ?? 0),
   ]);
   const repaired = found.reduce((sum, each) => sum + each, 0);
-  const outcome =
-    repaired === 0 ? "no damage was found" : `${counted(repaired, "damaged item")} repaired`;
+  const outcome = repaired === 0 ? "no damage was found" : `${counted(repaired, "damaged item")} repaired`;
   const passes = reports.map(({ name, scrub }) => {
     if (scrub === undefined) return `is off on ${name}`;
     return scrub.ageMs === undefined
       ? `has not finished yet on ${name}`
       : `finished ${duration(scrub.ageMs)} ago on ${name}`;
   });
-  return {
-    summary: `${outcome}; the scrub ${passes.join(", ")}`,
-    findings: reports.flatMap(findingsOf),
-  };
+  return { summary: `${outcome}; the scrub ${passes.join(", ")}`, findings: reports.flatMap(findingsOf) };
 }
 
 function findingsOf({ name, scrub, groups }: NodeReport): readonly Finding[] {
@@ -33,16 +29,14 @@ function findingsOf({ name, scrub, groups }: NodeReport): readonly Finding[] {
     problem: `${path} on ${name} is damaged, and new checkpoints have not replaced it yet`,
     remedy: `check that all services of ${name} run and that its disk has space; if this stays, replace the disk and start ${name} with --rejoin`,
   }));
-  const values = groups.flatMap(
-    ({ name: group, damage: { unavailable = 0, labels = [] } = {} }) => {
-      if (unavailable === 0) return [];
-      const more = unavailable > labels.length ? ` and ${unavailable - labels.length} more` : "";
-      return {
-        problem: `no member that ${name} reaches has a good copy of ${counted(unavailable, "damaged value")} of ${group}: ${labels.join(", ")}${more}`,
-        remedy:
-          "start the other members; otherwise overwrite or delete these keys (in etcd, then run quorate kv compact), or restore a backup",
-      };
-    },
-  );
+  const values = groups.flatMap(({ name: group, damage: { unavailable = 0, labels = [] } = {} }) => {
+    if (unavailable === 0) return [];
+    const more = unavailable > labels.length ? ` and ${unavailable - labels.length} more` : "";
+    return {
+      problem: `no member that ${name} reaches has a good copy of ${counted(unavailable, "damaged value")} of ${group}: ${labels.join(", ")}${more}`,
+      remedy:
+        "start the other members; otherwise overwrite or delete these keys (in etcd, then run quorate kv compact), or restore a backup",
+    };
+  });
   return [...files, ...values];
 }

@@ -16,16 +16,11 @@ export async function doctor(flags: ClusterFlags, terminal: Terminal): Promise<E
   const checks = diagnose(await survey(endpointsOf(flags, HTTP)));
   const isWell = checks.every(({ findings }) => findings.length === 0);
   const lines = checks.flatMap((check) => linesOf(check, terminal.paint));
-  terminal.write(
-    `${flags.json === true ? JSON.stringify({ isWell, checks }) : lines.join("\n")}\n`,
-  );
+  terminal.write(`${flags.json === true ? JSON.stringify({ isWell, checks }) : lines.join("\n")}\n`);
   return isWell ? EXIT.fine : EXIT.failed;
 }
 
-function linesOf(
-  { name, summary, findings }: Diagnosis,
-  paint: Terminal["paint"],
-): readonly string[] {
+function linesOf({ name, summary, findings }: Diagnosis, paint: Terminal["paint"]): readonly string[] {
   const title = name.padEnd(12);
   if (findings.length === 0) return [`${paint("green", "ok  ")}  ${title}  ${summary}`];
   return findings.flatMap(({ problem, remedy }) => [

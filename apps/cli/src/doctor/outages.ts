@@ -45,10 +45,7 @@ export function resources(reports: readonly NodeReport[]): Result {
   const findings = reports.flatMap((report) => [diskFinding(report), memoryFinding(report)]);
   const free = reports.flatMap((report) => report.resources?.diskFreeBytes ?? []);
   return {
-    summary:
-      free.length === 0
-        ? "not measured"
-        : `at least ${byteSize(Math.min(...free))} free on each disk`,
+    summary: free.length === 0 ? "not measured" : `at least ${byteSize(Math.min(...free))} free on each disk`,
     findings: findings.filter((finding) => finding !== undefined),
   };
 }

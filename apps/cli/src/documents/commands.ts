@@ -2,15 +2,7 @@
 
 import { buffer, text as readText } from "node:stream/consumers";
 
-import {
-  contentOf,
-  type Doc,
-  DocumentError,
-  erasureOf,
-  includes,
-  SharedText,
-  textOf,
-} from "@quorate/crdt/document";
+import { contentOf, type Doc, DocumentError, erasureOf, includes, SharedText, textOf } from "@quorate/crdt/document";
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
 
@@ -27,9 +19,7 @@ export interface ImportFlags extends ClusterFlags {
 }
 
 const listSchema = v.object({
-  documents: v.array(
-    v.object({ name: v.string(), bytes: v.number(), edits: v.number(), changedMs: v.number() }),
-  ),
+  documents: v.array(v.object({ name: v.string(), bytes: v.number(), edits: v.number(), changedMs: v.number() })),
 });
 const versionsSchema = v.object({
   versions: v.array(v.object({ timeMs: v.number(), label: v.string(), bytes: v.number() })),
@@ -39,12 +29,7 @@ const usersSchema = v.object({
 });
 const undeliveredSchema = v.object({
   documents: v.array(
-    v.object({
-      document: v.string(),
-      users: v.array(v.string()),
-      failures: v.number(),
-      error: v.optional(v.string()),
-    }),
+    v.object({ document: v.string(), users: v.array(v.string()), failures: v.number(), error: v.optional(v.string()) }),
   ),
 });
 
@@ -109,11 +94,7 @@ function textIn(doc: Doc, root: string | undefined): string {
 }
 
 /** @throws CliError if the document cannot be edited, or the input is not an update. */
-export async function importOne(
-  name: string,
-  flags: ImportFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function importOne(name: string, flags: ImportFlags, terminal: Terminal): Promise<ExitStatus> {
   const { text } = flags;
   const input = text === undefined ? await buffer(process.stdin) : await readText(process.stdin);
   await withDocument(name, flags, (doc) => {
@@ -150,20 +131,12 @@ function applyTo(doc: Doc, update: Uint8Array): void {
 }
 
 /** @throws CliError if there is no such document. */
-export async function versions(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function versions(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const { versions: all } = await ask(flags, "/documents/versions", { name }, versionsSchema);
   if (flags.json === true) terminal.write(`${JSON.stringify(all)}\n`);
   else if (all.length === 0) terminal.write(`${name} has no earlier versions\n`);
   else {
-    const columns = [
-      { title: "TIME" },
-      { title: "BYTES", align: "right" },
-      { title: "LABEL" },
-    ] as const;
+    const columns = [{ title: "TIME" }, { title: "BYTES", align: "right" }, { title: "LABEL" }] as const;
     const rows = all.map(({ timeMs, label, bytes }) => [timeOf(timeMs), String(bytes), label]);
     terminal.write(table(columns, rows, terminal.paint));
   }
@@ -171,12 +144,7 @@ export async function versions(
 }
 
 /** @throws CliError if there is no such document. */
-export async function keep(
-  name: string,
-  label: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function keep(name: string, label: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   await ask(flags, "/documents/keep", { name, label }, v.unknown());
   terminal.write(`${name} has the version ${JSON.stringify(label)}\n`);
   return EXIT.fine;
@@ -200,11 +168,7 @@ export async function restore(
 }
 
 /** @throws CliError if there is no such document. */
-export async function remove(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function remove(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   await ask(flags, "/documents/delete", { name }, v.unknown());
   terminal.write(`${name} is deleted\n`);
   return EXIT.fine;
@@ -226,25 +190,13 @@ export async function revoke(
 }
 
 /** @throws CliError if no node answers. */
-export async function users(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function users(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const { users: all } = await ask(flags, "/documents/users", { name }, usersSchema);
   if (flags.json === true) terminal.write(`${JSON.stringify(all)}\n`);
   else if (all.length === 0) terminal.write(`nobody has ${name} open\n`);
   else {
-    const columns = [
-      { title: "USER" },
-      { title: "ACCESS" },
-      { title: "CONNECTIONS", align: "right" },
-    ] as const;
-    const rows = all.map(({ user, access, connections }) => [
-      user || "(anonymous)",
-      access,
-      String(connections),
-    ]);
+    const columns = [{ title: "USER" }, { title: "ACCESS" }, { title: "CONNECTIONS", align: "right" }] as const;
+    const rows = all.map(({ user, access, connections }) => [user || "(anonymous)", access, String(connections)]);
     terminal.write(table(columns, rows, terminal.paint));
   }
   return EXIT.fine;
@@ -256,11 +208,7 @@ export async function undelivered(flags: ClusterFlags, terminal: Terminal): Prom
   if (flags.json === true) terminal.write(`${JSON.stringify(all)}\n`);
   else if (all.length === 0) terminal.write("no changes are waiting\n");
   else {
-    const columns = [
-      { title: "DOCUMENT" },
-      { title: "FAILURES", align: "right" },
-      { title: "LAST ERROR" },
-    ] as const;
+    const columns = [{ title: "DOCUMENT" }, { title: "FAILURES", align: "right" }, { title: "LAST ERROR" }] as const;
     const rows = all.map(({ document, failures, error = "" }) => [
       document,
       String(failures),

@@ -10,9 +10,7 @@ import { withDocument } from "./copy.ts";
 test("an export that is longer than a message and an entry of the log is imported", async (t) => {
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
   const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
-  const at = {
-    endpoints: addressIn(await node.line((line) => line.startsWith("n1 serves")), "http"),
-  };
+  const at = { endpoints: addressIn(await node.line((line) => line.startsWith("n1 serves")), "http") };
   await withDocument("a", at, (doc) => {
     for (const letter of "abc") doc.root("text", SharedText).insert(0, letter.repeat(3 << 20));
   });

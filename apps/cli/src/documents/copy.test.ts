@@ -17,19 +17,13 @@ const UPDATE = Buffer.of(1, 97, 0, 2);
 mock.timers.enable({ apis: ["setTimeout"] });
 
 /** Edits a document through a fake node, which calls `onEdit` instead of storing the edit. */
-async function edit(
-  t: TestContext,
-  onEdit: (socket: WebSocket, node: WebSocketServer) => void,
-): Promise<void> {
+async function edit(t: TestContext, onEdit: (socket: WebSocket, node: WebSocketServer) => void): Promise<void> {
   const node = new WebSocketServer({ host: "127.0.0.1", port: 0 });
   t.after(() => node.close());
   await once(node, "listening");
   node.on("connection", (socket) => {
     socket.once("message", () => [DOCUMENT, STORED].forEach((message) => socket.send(message)));
-    socket.on(
-      "message",
-      (message: Buffer) => message.indexOf(UPDATE) === 0 && onEdit(socket, node),
-    );
+    socket.on("message", (message: Buffer) => message.indexOf(UPDATE) === 0 && onEdit(socket, node));
   });
   // The cast is safe because the server listens on a TCP port.
   const endpoints = `127.0.0.1:${(node.address() as AddressInfo).port}`;

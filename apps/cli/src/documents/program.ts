@@ -9,11 +9,7 @@ import type { Terminal } from "../terminal/terminal.ts";
 
 const load = () => import("./commands.ts");
 
-export function addDocuments(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addDocuments(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const documents = root
     .command("documents")
     .description("list, export, import and restore shared documents")
@@ -35,46 +31,27 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   overHttp(documents.command("export <name>").description("print a document as a Yjs update"))
     .option("--text [root]", "print its text instead, or only the text of one root")
     .action(async (name, flags) => onEnd(await (await load()).exportOne(name, flags, terminal)));
-  overHttp(
-    documents
-      .command("import <name>")
-      .description("merge a Yjs update from standard input into a document"),
-  )
-    .option(
-      "--text <root>",
-      "read plain text instead, and replace the document's text of this name with it",
-    )
+  overHttp(documents.command("import <name>").description("merge a Yjs update from standard input into a document"))
+    .option("--text <root>", "read plain text instead, and replace the document's text of this name with it")
     .option("--schema <number>", "the schema version of the document's editors", Number)
     .action(async (name, flags) => onEnd(await (await load()).importOne(name, flags, terminal)));
-  overHttp(
-    documents.command("versions <name>").description("list the versions of a document"),
-  ).action(async (name, flags) => onEnd(await (await load()).versions(name, flags, terminal)));
-  overHttp(
-    documents
-      .command("keep <name> <label>")
-      .description("save the current content as a version with a label"),
-  ).action(async (name, label, flags) =>
-    onEnd(await (await load()).keep(name, label, flags, terminal)),
+  overHttp(documents.command("versions <name>").description("list the versions of a document")).action(
+    async (name, flags) => onEnd(await (await load()).versions(name, flags, terminal)),
   );
   overHttp(
-    documents
-      .command("restore <name> <time>")
-      .description("restore a document to an earlier version"),
-  ).action(async (name, time, flags) =>
-    onEnd(await (await load()).restore(name, time, flags, terminal)),
+    documents.command("keep <name> <label>").description("save the current content as a version with a label"),
+  ).action(async (name, label, flags) => onEnd(await (await load()).keep(name, label, flags, terminal)));
+  overHttp(documents.command("restore <name> <time>").description("restore a document to an earlier version")).action(
+    async (name, time, flags) => onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
   addSessionCommands(documents, terminal, onEnd);
-  overHttp(documents.command("delete <name>").description("delete a document")).action(
-    async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)),
+  overHttp(documents.command("delete <name>").description("delete a document")).action(async (name, flags) =>
+    onEnd(await (await load()).remove(name, flags, terminal)),
   );
 }
 
 /** Adds the commands about connected clients and the delivery of their changes. */
-function addSessionCommands(
-  documents: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+function addSessionCommands(documents: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   overHttp(
     documents
       .command("revoke [user]")
@@ -82,8 +59,8 @@ function addSessionCommands(
   )
     .option("--document <name>", "instead, check the access of all clients of this document again")
     .action(async (user, flags) => onEnd(await (await load()).revoke(user, flags, terminal)));
-  overHttp(documents.command("users <name>").description("list who has a document open")).action(
-    async (name, flags) => onEnd(await (await load()).users(name, flags, terminal)),
+  overHttp(documents.command("users <name>").description("list who has a document open")).action(async (name, flags) =>
+    onEnd(await (await load()).users(name, flags, terminal)),
   );
   overHttp(
     documents

@@ -32,9 +32,7 @@ type Side = "client" | "peer";
 const PREFIXES = { client: "", peer: "peer-" } as const;
 const FILES = {
   client: ["cert-file", "key-file", "trusted-ca-file", "client-crl-file"],
-  peer: ["cert", "key", "trusted-ca", "crl", "client-cert", "client-key"].map(
-    (name) => `peer-${name}-file`,
-  ),
+  peer: ["cert", "key", "trusted-ca", "crl", "client-cert", "client-key"].map((name) => `peer-${name}-file`),
 } as const;
 const YEAR_MS = 365 * 86_400_000;
 
@@ -42,10 +40,7 @@ const YEAR_MS = 365 * 86_400_000;
  * Works out the member's certificates, and generates self-signed ones if the flags ask for them.
  * @throws ServerError if the flags are invalid.
  */
-export async function certificatesOf(
-  options: EtcdOptions,
-  { root, urls }: Translation,
-): Promise<MemberCertificates> {
+export async function certificatesOf(options: EtcdOptions, { root, urls }: Translation): Promise<MemberCertificates> {
   const { clients, http, metrics, peers, advertised } = urls;
   const forClients = [...clients, ...http, ...metrics];
   await choose(options, "client", forClients, root);
@@ -53,21 +48,14 @@ export async function certificatesOf(
   if (peers.some(isSecure)) needIdentity(options, "peer");
   if (forClients.some(isSecure)) needIdentity(options, "client");
   if (![...forClients, ...peers, advertised].some(isSecure)) {
-    options.drop(
-      ["cipher-suites", "tls-min-version", "tls-max-version"],
-      "no URL has https or unixs",
-    );
+    options.drop(["cipher-suites", "tls-min-version", "tls-max-version"], "no URL has https or unixs");
   }
-  const [certFile, keyFile, trustedCaFile, clientCrlFile] = FILES.client.map(
-    (flag) => options.get(flag) ?? "",
-  );
+  const [certFile, keyFile, trustedCaFile, clientCrlFile] = FILES.client.map((flag) => options.get(flag) ?? "");
   // etcd requires client certificates as soon as a trusted CA is configured, even with --client-cert-auth=false.
   const clientCertAuth = trustedCaFile !== "" || options.isOn("client-cert-auth");
   const given = Object.entries({ certFile, keyFile, trustedCaFile, clientCrlFile, clientCertAuth });
   return {
-    flags: Object.fromEntries(
-      given.filter((entry): entry is [string, string | boolean] => Boolean(entry[1])),
-    ),
+    flags: Object.fromEntries(given.filter((entry): entry is [string, string | boolean] => Boolean(entry[1]))),
     clientRules: tlsRules(options, "client").accepting,
     peerFiles: FILES.peer.flatMap((flag) => options.get(flag) ?? []),
     readPeers: () => readPeers(options, urls, isGenerated),
@@ -82,18 +70,9 @@ function isSecure(url: ServerUrl): boolean {
  * Drops the client or peer TLS flags that have no effect. With auto-TLS, it points the flags at a self-signed
  * certificate, which it generates if needed. Returns whether auto-TLS is in use.
  */
-async function choose(
-  options: EtcdOptions,
-  side: Side,
-  urls: readonly ServerUrl[],
-  root: string,
-): Promise<boolean> {
+async function choose(options: EtcdOptions, side: Side, urls: readonly ServerUrl[], root: string): Promise<boolean> {
   const prefix = PREFIXES[side];
-  const [auto, certFlag, keyFlag] = [
-    `${prefix}auto-tls`,
-    `${prefix}cert-file`,
-    `${prefix}key-file`,
-  ];
+  const [auto, certFlag, keyFlag] = [`${prefix}auto-tls`, `${prefix}cert-file`, `${prefix}key-file`];
   const allowed = [`${side}-cert-allowed-cn`, `${side}-cert-allowed-hostname`];
   const flags = [...FILES[side], `${prefix}client-cert-auth`, ...allowed];
   if (!urls.some(isSecure)) options.drop([auto, ...flags], `no ${side} URL has https or unixs`);
@@ -108,11 +87,7 @@ async function choose(
   if (years < 1 || years > 1000) throw usage("--self-signed-cert-validity must be 1 to 1000 years");
   const hosts = urls.map((url) => (socketPath(url) === undefined ? url.host : "localhost"));
   const { selfSigned } = await import("@quorate/net/self-signed");
-  const { cert, key } = selfSigned(
-    "etcd",
-    [...new Set(hosts)],
-    new Date(Date.now() + years * YEAR_MS),
-  );
+  const { cert, key } = selfSigned("etcd", [...new Set(hosts)], new Date(Date.now() + years * YEAR_MS));
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Remove the old certificate first and write the new one last, so that a crash cannot leave a certificate next to the
   // wrong key.
@@ -133,9 +108,7 @@ function isValid(certFile: string): boolean {
 function needIdentity(options: EtcdOptions, side: Side): void {
   const prefix = PREFIXES[side];
   if (options.get(`${prefix}cert-file`) !== undefined) return;
-  throw usage(
-    `a ${side} URL with TLS needs --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`,
-  );
+  throw usage(`a ${side} URL with TLS needs --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`);
 }
 
 function readPeers(
@@ -165,14 +138,7 @@ function readPeers(
       ? { ...dialling, ...trust, ...(identity("client-") ?? own), rejectUnauthorized: !isGenerated }
       : undefined,
     accepting: peers.some(isSecure)
-      ? {
-          ...accepting,
-          ...trust,
-          ...own,
-          revoked,
-          requestCert: isMutual,
-          rejectUnauthorized: isMutual,
-        }
+      ? { ...accepting, ...trust, ...own, revoked, requestCert: isMutual, rejectUnauthorized: isMutual }
       : undefined,
   };
 }

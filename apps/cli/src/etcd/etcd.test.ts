@@ -5,12 +5,7 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
-import {
-  type EtcdOptions,
-  readEtcdOptions,
-  translate,
-  type Translation,
-} from "@quorate/etcd/compat";
+import { type EtcdOptions, readEtcdOptions, translate, type Translation } from "@quorate/etcd/compat";
 import { clusterIdOf } from "@quorate/host";
 import { hasNodeData, saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
@@ -126,15 +121,8 @@ test("the retention is a duration of Go, a number of hours, or a number of revis
 });
 
 test("what would change the meaning is refused, with the alternative", async (t) => {
-  await assert.rejects(
-    translated("--nmae", "x"),
-    /^ServerError: flag provided but not defined: -nmae$/,
-  );
-  for (const setting of [
-    "--enable-v2",
-    "--proxy=on",
-    configFile(t, "discovery-config:\n  endpoints: [x]"),
-  ]) {
+  await assert.rejects(translated("--nmae", "x"), /^ServerError: flag provided but not defined: -nmae$/);
+  for (const setting of ["--enable-v2", "--proxy=on", configFile(t, "discovery-config:\n  endpoints: [x]")]) {
     await assert.rejects(translated(setting), /is not supported/);
   }
   const dataDir = temporaryDirectory(t);
@@ -149,10 +137,7 @@ test("the data is below `member`, unless --data-dir itself has some", async (t) 
   const directoryWith = async (...names: readonly string[]): Promise<string> => {
     const dataDir = temporaryDirectory(t);
     for (const name of names) fs.mkdirSync(path.join(dataDir, name), { recursive: true });
-    return path.relative(
-      dataDir,
-      translate(await read(["--data-dir", dataDir]), hasNodeData).dataDir,
-    );
+    return path.relative(dataDir, translate(await read(["--data-dir", dataDir]), hasNodeData).dataDir);
   };
   assert.equal(await directoryWith(), "member");
   assert.equal(await directoryWith("member/FORMAT", "file-of-a-script"), "member");
@@ -170,9 +155,7 @@ test("a founder remains one if its first start has failed, and the state is `exi
   const start = async (nodeId: string) => {
     const place = path.join(dataDir, nodeId);
     const clusterId = clusterIdOf(["a", "b"], "etcd-cluster");
-    await (
-      await DataDirectory.open({ path: path.join(place, "member"), clusterId, nodeId })
-    ).close();
+    await (await DataDirectory.open({ path: path.join(place, "member"), clusterId, nodeId })).close();
     return translated("--name=a", "--data-dir", place, cluster, "--initial-cluster-state=existing");
   };
   assert.equal((await start("a")).flags["cluster"], "a=h1:2380,b=h2:2380");
@@ -237,15 +220,8 @@ test("each member lists the URLs for clients that the others advertise", async (
   const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
   const cluster = `--initial-cluster=a=http://${host}:2380,b=http://${host}:2480`;
   const start = (name: string, port: number, advertised: string): Running => {
-    const urls = [
-      `--listen-client-urls=http://${host}:${port}`,
-      `--listen-peer-urls=http://${host}:${port + 1}`,
-    ];
-    const own = [
-      `--name=${name}`,
-      `--data-dir=${temporaryDirectory(t)}`,
-      `--advertise-client-urls=${advertised}`,
-    ];
+    const urls = [`--listen-client-urls=http://${host}:${port}`, `--listen-peer-urls=http://${host}:${port + 1}`];
+    const own = [`--name=${name}`, `--data-dir=${temporaryDirectory(t)}`, `--advertise-client-urls=${advertised}`];
     return new Running(t, ["etcd", cluster, ...urls, ...own]);
   };
   const members = [
@@ -253,21 +229,12 @@ test("each member lists the URLs for clients that the others advertise", async (
     start("b", 2479, "http://b.example:80,http://10.0.0.2:2379"),
   ];
   await Promise.all(members.map((member) => member.logs(" serves ")));
-  const expected = {
-    a: [`http://${host}:2379`],
-    b: ["http://b.example:80", "http://10.0.0.2:2379"],
-  };
+  const expected = { a: [`http://${host}:2379`], b: ["http://b.example:80", "http://10.0.0.2:2379"] };
   for (const port of [2379, 2479]) {
     await until(async () => {
-      const response = await fetch(`http://${host}:${port}/v3/cluster/member/list`, {
-        method: "POST",
-        body: "{}",
-      });
+      const response = await fetch(`http://${host}:${port}/v3/cluster/member/list`, { method: "POST", body: "{}" });
       const list = (await response.json()) as { members: { name: string; clientURLs: string[] }[] };
-      return isDeepStrictEqual(
-        Object.fromEntries(list.members.map((each) => [each.name, each.clientURLs])),
-        expected,
-      );
+      return isDeepStrictEqual(Object.fromEntries(list.members.map((each) => [each.name, each.clientURLs])), expected);
     });
   }
 });

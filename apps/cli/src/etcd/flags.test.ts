@@ -21,16 +21,8 @@ import { membershipOf } from "./membership.ts";
 
 type Given = Readonly<Record<string, string>>;
 
-const CLIENT_TLS = {
-  "listen-client-urls": "https://127.0.0.1:1",
-  "cert-file": "a.pem",
-  "key-file": "a.key",
-};
-const PEER_TLS = {
-  "listen-peer-urls": "https://127.0.0.1:2",
-  "peer-cert-file": "a.pem",
-  "peer-key-file": "a.key",
-};
+const CLIENT_TLS = { "listen-client-urls": "https://127.0.0.1:1", "cert-file": "a.pem", "key-file": "a.key" };
+const PEER_TLS = { "listen-peer-urls": "https://127.0.0.1:2", "peer-cert-file": "a.pem", "peer-key-file": "a.key" };
 const CLIENT_CA = { ...CLIENT_TLS, "trusted-ca-file": "ca.pem" };
 const PEER_CA = {
   ...PEER_TLS,
@@ -99,12 +91,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "watch-progress-notify-interval": ["5s"],
 };
 /** Flags that change none of a starting node's settings. They have their own tests. */
-const ELSEWHERE = new Set([
-  "client-cert-auth",
-  "config-file",
-  "force-new-cluster",
-  "self-signed-cert-validity",
-]);
+const ELSEWHERE = new Set(["client-cert-auth", "config-file", "force-new-cluster", "self-signed-cert-validity"]);
 
 /** The ways to pass settings. Each function returns the command-line arguments and the environment variables. */
 const WAYS: Readonly<Record<string, (given: Given) => readonly [readonly string[], Given]>> = {
@@ -170,20 +157,16 @@ for (const [way, give] of Object.entries(WAYS)) {
 test("a setting without an effect beside the others is named, unless it describes the member", async (t) => {
   enterDirectory(t);
   fs.writeFileSync("etcd.yml", "nmae: a");
-  const notesOf = async (text: string, variables?: Given) =>
-    (await plan(text.split(" "), variables)).notes;
+  const notesOf = async (text: string, variables?: Given) => (await plan(text.split(" "), variables)).notes;
   assert.deepEqual(await notesOf("--pre-vote --logger=zap --enable-v2=false --proxy=off"), []);
   assert.deepEqual(await notesOf("--cert-file=a.pem --client-cert-auth --tls-min-version=TLS1.3"), [
     "--cert-file, --client-cert-auth have no effect: no client URL has https or unixs",
     "--tls-min-version has no effect: no URL has https or unixs",
   ]);
-  assert.deepEqual(
-    await notesOf("--name=a", { ETCD_NAME: "b", ETCD_NMAE: "c", ETCD_SERVICE_HOST: "d" }),
-    [
-      "ETCD_NAME has no effect: a flag overrides it",
-      "ETCD_NMAE has no effect: not a setting of etcd",
-    ],
-  );
+  assert.deepEqual(await notesOf("--name=a", { ETCD_NAME: "b", ETCD_NMAE: "c", ETCD_SERVICE_HOST: "d" }), [
+    "ETCD_NAME has no effect: a flag overrides it",
+    "ETCD_NMAE has no effect: not a setting of etcd",
+  ]);
   assert.deepEqual(await notesOf("--config-file=etcd.yml --name=a"), [
     "--name has no effect: only the settings in etcd.yml are used",
     "nmae has no effect: not a setting of etcd",
@@ -193,19 +176,13 @@ test("a setting without an effect beside the others is named, unless it describe
 test("settings that cannot be followed together are refused", async (t) => {
   enterDirectory(t);
   for (const [given, reason] of [
-    [
-      { ...CLIENT_TLS, "client-cert-auth": "true" },
-      /--client-cert-auth also needs --trusted-ca-file/,
-    ],
+    [{ ...CLIENT_TLS, "client-cert-auth": "true" }, /--client-cert-auth also needs --trusted-ca-file/],
     [{ ...PEER_TLS, "peer-cert-allowed-cn": "a" }, /needs --peer-trusted-ca-file/],
     [{ ...CLIENT_TLS, "cipher-suites": "TLS_RSA_WITH_RC4_128_SHA" }, /too weak/],
     [{ "listen-metrics-urls": "https://127.0.0.1:1" }, /needs --cert-file/],
     [{ "initial-cluster": "default=http://a:1,b=https://b:1" }, /all peer URLs or none/],
     [{ "initial-cluster": "b=http://b:1" }, /has no member "default"/],
-    [
-      { "initial-cluster": "default=http://a:1", "initial-advertise-peer-urls": "http://a:2" },
-      /must be the same/,
-    ],
+    [{ "initial-cluster": "default=http://a:1", "initial-advertise-peer-urls": "http://a:2" }, /must be the same/],
     [{ "initial-cluster-state": "old" }, /new or existing/],
     [{ "initial-cluster": "default=http://a:1,default=http://b:1" }, /several URLs for default/],
     [{ "initial-advertise-peer-urls": "http://a:1,http://b:1" }, /members connect to only one/],
@@ -217,11 +194,7 @@ test("settings that cannot be followed together are refused", async (t) => {
 
 test("a generated certificate has its years, and is kept for the next start", async (t) => {
   enterDirectory(t);
-  const args = [
-    "--listen-client-urls=https://127.0.0.1:1",
-    "--auto-tls",
-    "--self-signed-cert-validity=3",
-  ];
+  const args = ["--listen-client-urls=https://127.0.0.1:1", "--auto-tls", "--self-signed-cert-validity=3"];
   const { text } = await plan(args);
   const file = path.join("default.etcd", "fixtures", "client", "cert.pem");
   const { validFrom, validTo } = new X509Certificate(fs.readFileSync(file));

@@ -62,9 +62,7 @@ test("floods of watchers, streams and connections are refused before the heap is
   await servesOther();
   first.close(http2.constants.NGHTTP2_CANCEL);
   await until("the watchers are removed", async () => {
-    return /^etcd_debugging_mvcc_watcher_total 0$/m.test(
-      await (await fetch(`${url}/metrics`)).text(),
-    );
+    return /^etcd_debugging_mvcc_watcher_total 0$/m.test(await (await fetch(`${url}/metrics`)).text());
   });
   assert.equal((await floodWatchers(watchAt(flooding)))[0], count);
 

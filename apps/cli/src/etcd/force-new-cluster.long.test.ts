@@ -27,35 +27,17 @@ async function survivor(t: TestContext, onConnection: (socket: net.Socket) => vo
   const node = new Running(t, ["serve", "--name=a", ...place]);
   const http = addressIn(await node.line((line) => line.includes(" serves ")), "http");
   await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
-  await ask(
-    "restore",
-    file,
-    "--name=a",
-    "--data-dir",
-    member,
-    `--cluster=a=127.0.0.1:0,b=${b}`,
-    "--force",
-  );
+  await ask("restore", file, "--name=a", "--data-dir", member, `--cluster=a=127.0.0.1:0,b=${b}`, "--force");
   const urls = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`];
   const cluster = `--initial-cluster=a=${ANY},b=http://${b}`;
-  const force = [
-    "etcd",
-    "--name=a",
-    "--data-dir",
-    directory,
-    ...urls,
-    cluster,
-    "--force-new-cluster",
-  ];
+  const force = ["etcd", "--name=a", "--data-dir", directory, ...urls, cluster, "--force-new-cluster"];
   return { member, force };
 }
 
 test("a member is not forced while another one runs with a closed port for status", async (t) => {
   let isStopped = false;
   // Act like a proxy, which closes connections when the member behind it is stopped.
-  const { member, force } = await survivor(t, (socket) =>
-    isStopped ? socket.destroy() : socket.resume(),
-  );
+  const { member, force } = await survivor(t, (socket) => (isStopped ? socket.destroy() : socket.resume()));
   const before = fs.readdirSync(member);
   const { status, stderr } = await run(force);
   assert.equal(status, 75);

@@ -43,13 +43,7 @@ export async function forceNewCluster(
       `has no effect, since the previous start also had this flag, so the members are unchanged. Remove the flag. If a majority is lost again, delete ${marker} and restart`,
     );
   }
-  const options = {
-    dataDir,
-    name,
-    address: undefined,
-    bumpRevision: 0,
-    progress: progressOn(terminal),
-  };
+  const options = { dataDir, name, address: undefined, bumpRevision: 0, progress: progressOn(terminal) };
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (remains) => {
     if (remains === undefined) {
@@ -95,8 +89,7 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
  */
 async function refuseSplit(peers: Remains["peers"], tls: HostTls | undefined): Promise<void> {
   const cause = stillWorks(await askMembers(peers.map(known), tls));
-  if (cause !== undefined)
-    throw refusal(cause, "start without the flag, or stop the other members first");
+  if (cause !== undefined) throw refusal(cause, "start without the flag, or stop the other members first");
 }
 
 function known(peer: Remains["peers"][number]): KnownMember {

@@ -53,28 +53,18 @@ class Site {
   }
 
   start(name: string, flags: string, data: string = name): Running {
-    return new Running(this.t, [
-      "etcd",
-      `--name=${name}`,
-      `--data-dir=${this.file(data)}`,
-      ...flags.split(/\s+/),
-    ]);
+    return new Running(this.t, ["etcd", `--name=${name}`, `--data-dir=${this.file(data)}`, ...flags.split(/\s+/)]);
   }
 }
 
 async function ready(...members: readonly Running[]): Promise<void> {
-  for (const member of members)
-    await member.until("it is ready", () => member.stderr.includes(READY));
+  for (const member of members) await member.until("it is ready", () => member.stderr.includes(READY));
 }
 
 /** Sends a GET, or a POST if there is a body. The returned status is 0 if there was no response. */
 async function request(url: string, options: https.RequestOptions = {}, body?: string) {
   const method = body === undefined ? "GET" : "POST";
-  const sent = (url.startsWith("https") ? https : http).request(url, {
-    method,
-    agent: false,
-    ...options,
-  });
+  const sent = (url.startsWith("https") ? https : http).request(url, { method, agent: false, ...options });
   try {
     const [response] = (await once(sent.end(body), "response")) as [http.IncomingMessage];
     return { status: response.statusCode, headers: response.headers, body: await text(response) };
@@ -86,9 +76,7 @@ async function request(url: string, options: https.RequestOptions = {}, body?: s
 async function membersAt(address: string): Promise<readonly string[]> {
   const { body } = await request(`http://${address}/v3/cluster/member/list`, {}, "{}");
   const { members } = JSON.parse(body) as { members: Record<string, string>[] };
-  return members
-    .map((each) => `${each["name"]} ${each["peerURLs"]} ${each["clientURLs"]}`)
-    .toSorted();
+  return members.map((each) => `${each["name"]} ${each["peerURLs"]} ${each["clientURLs"]}`).toSorted();
 }
 
 /** The TCP ports at which a process listens, on Linux. */
@@ -121,14 +109,7 @@ test("each URL is a listener of its own, and no other port is open", async (t) =
   await ready(member);
   const metrics = addressIn(await member.logs(" serves "), "etcd-metrics");
   if (process.platform === "linux") {
-    assert.deepEqual(portsOf(member.pid), [
-      2379,
-      2380,
-      2381,
-      2479,
-      2480,
-      Number(metrics.split(":").at(-1)),
-    ]);
+    assert.deepEqual(portsOf(member.pid), [2379, 2380, 2381, 2479, 2480, Number(metrics.split(":").at(-1))]);
   }
   const ann = authority.credentials("ann");
   for (const [origin, options, status] of [
@@ -149,25 +130,12 @@ test("each URL is a listener of its own, and no other port is open", async (t) =
     const answer = await request(`${origin}/v3/kv/range`, options, RANGE);
     assert.equal(answer.status, status, `${origin} with ${Object.keys(options).join()}`);
   }
-  const page = await request(
-    `http://${host}:2379/v3/kv/range`,
-    { headers: { origin: "https://a.example" } },
-    RANGE,
-  );
-  assert.deepEqual(
-    [page.status, page.headers["access-control-allow-origin"]],
-    [200, "https://a.example"],
-  );
-  assert.match(
-    fs.readFileSync(site.file("log"), "utf8"),
-    /enabled capabilities for version.*\n.*published/,
-  );
+  const page = await request(`http://${host}:2379/v3/kv/range`, { headers: { origin: "https://a.example" } }, RANGE);
+  assert.deepEqual([page.status, page.headers["access-control-allow-origin"]], [200, "https://a.example"]);
+  assert.match(fs.readFileSync(site.file("log"), "utf8"), /enabled capabilities for version.*\n.*published/);
 
   const backup = ["backup", site.file("backup")];
-  assert.match(
-    (await ask(...backup, `--endpoints=${host}:2480`)).stderr,
-    /does not serve \/backup/,
-  );
+  assert.match((await ask(...backup, `--endpoints=${host}:2480`)).stderr, /does not serve \/backup/);
   assert.equal((await ask(...backup, `--data-dir=${site.file("a")}`)).status, 0);
   assert.equal(fs.statSync(site.file("a/member/quorate.sock")).mode & 0o077, 0);
 
@@ -193,10 +161,7 @@ test("HTTP may have listeners of its own, without the JSON gateway; connections 
   const any = { rejectUnauthorized: false };
   assert.equal((await request(`https://${host}:2479/health`, any)).status, 200);
   assert.equal((await request(`https://${host}:2479/v3/kv/range`, any, RANGE)).status, 404);
-  assert.equal(
-    (await request(`https://${host}:2479/health`, { ...any, ciphers: "ECDHE+AES128" })).status,
-    0,
-  );
+  assert.equal((await request(`https://${host}:2479/health`, { ...any, ciphers: "ECDHE+AES128" })).status, 0);
   assert.equal((await request(`http://${host}:2379/health`)).status, 0);
   const session = http2.connect(`http://${host}:2379`).on("error", () => {});
   t.after(() => session.destroy());
@@ -210,9 +175,7 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
   const site = new Site(t);
   const { host } = site;
   const names = ["a", "b", "c"];
-  const proxies = await Promise.all(
-    names.map((_, at) => TcpProxy.open({ host, port: 2380 + 10 * at })),
-  );
+  const proxies = await Promise.all(names.map((_, at) => TcpProxy.open({ host, port: 2380 + 10 * at })));
   t.after(() => Promise.all(proxies.map((proxy) => proxy.close())));
   const [peerA, peerB] = proxies.map(({ address }) => `https://${address}`);
   const cluster = proxies.map(({ address }, at) => `${names[at]}=https://${address}`).join();
@@ -224,14 +187,8 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     return site.start(name, flags, names[at]);
   };
   const a = start(0);
-  const other = start(
-    2,
-    "c",
-    site.certify("peer-", { names: ["127.0.0.1"], commonName: "other" }, "other"),
-  );
-  await a.until("c is refused", () =>
-    a.stderr.includes("client certificate authentication failed"),
-  );
+  const other = start(2, "c", site.certify("peer-", { names: ["127.0.0.1"], commonName: "other" }, "other"));
+  await a.until("c is refused", () => a.stderr.includes("client certificate authentication failed"));
   assert.doesNotMatch(a.stderr + other.stderr, /ready to serve|published/);
   await other.terminate();
 
@@ -243,11 +200,7 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
   };
   // A client's certificate must match the address that the client connects from.
   assert.deepEqual([await statusFor("localhost"), await statusFor("10.0.0.1")], [200, 0]);
-  await request(
-    `http://${host}:2379/v3/kv/put`,
-    {},
-    JSON.stringify({ key: "YQ==", value: "Yg==" }),
-  );
+  await request(`http://${host}:2379/v3/kv/put`, {}, JSON.stringify({ key: "YQ==", value: "Yg==" }));
   await until("the socket has the status of b", async () => {
     return (await ask("status", `--data-dir=${site.file("a")}`)).stdout.includes("2 of 3 voters");
   });
@@ -266,14 +219,9 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
   await b.terminate();
   const renamed = start(1, "b:2");
   await ready(renamed);
-  assert.match(
-    (await request(`http://${host}:2389/v3/kv/range`, {}, RANGE)).body,
-    /"value":"Yg=="/,
-  );
+  assert.match((await request(`http://${host}:2389/v3/kv/range`, {}, RANGE)).body, /"value":"Yg=="/);
   const listed = [`a ${peerA} http://${host}:2379`, `b:2 ${peerB} http://${host}:2389`];
-  await until("the name is saved", () =>
-    fs.readFileSync(site.file("a/member/addresses.json"), "utf8").includes("b:2"),
-  );
+  await until("the name is saved", () => fs.readFileSync(site.file("a/member/addresses.json"), "utf8").includes("b:2"));
   await Promise.all([a.killed(), renamed.killed()]);
   // A restarted member answers only once it has a majority, so start `a` and `c`. Member `b` stays down, so `a` must
   // read b's name from its own disk.
@@ -290,17 +238,13 @@ test("an intermediate authority is trusted without its root; certificates name u
     ${site.certify("", { names })} ${site.certify("peer-", { names })}`;
   const urls = (port: number): string =>
     `--listen-client-urls=https://${host}:${port} --listen-peer-urls=https://${host}:${port + 1}`;
-  await ready(
-    site.start("a", `${urls(2379)} ${flags} --client-cert-auth`),
-    site.start("b", `${urls(2479)} ${flags}`),
-  );
+  await ready(site.start("a", `${urls(2379)} ${flags} --client-cert-auth`), site.start("b", `${urls(2479)} ${flags}`));
   const ca = authority.pem + root.pem;
   const call = (port: number, method: string, body: object, issuer = authority) => {
     const options = { ...issuer.credentials("root"), ca };
     return request(`https://${host}:${port}/v3/${method}`, options, JSON.stringify(body));
   };
-  const range = (port: number, issuer?: Authority) =>
-    call(port, "kv/range", { key: "YQ==" }, issuer);
+  const range = (port: number, issuer?: Authority) => call(port, "kv/range", { key: "YQ==" }, issuer);
   assert.equal((await range(2379, root)).status, 0);
   await call(2479, "auth/user/add", { name: "root", password: "pw" });
   await call(2479, "auth/user/grant", { user: "root", role: "root" });
@@ -321,16 +265,9 @@ test("a member joins over Unix sockets with generated certificates", async (t) =
     return `--listen-client-urls=http://${host}:${port} --listen-peer-urls=${peer} --peer-auto-tls`;
   };
   await ready(site.start("a", urls(2379, peerA)));
-  await request(
-    `http://${host}:2379/v3/cluster/member/add`,
-    {},
-    JSON.stringify({ peerURLs: [peerB] }),
-  );
+  await request(`http://${host}:2379/v3/cluster/member/add`, {}, JSON.stringify({ peerURLs: [peerB] }));
   await ready(
-    site.start(
-      "b",
-      `${urls(2479, peerB)} --initial-cluster=a=${peerA},b=${peerB} --initial-cluster-state=existing`,
-    ),
+    site.start("b", `${urls(2479, peerB)} --initial-cluster=a=${peerA},b=${peerB} --initial-cluster-state=existing`),
   );
   assert.deepEqual(await membersAt(`${host}:2479`), [
     `a ${peerA} http://${host}:2379`,
@@ -353,9 +290,7 @@ test("a member advertises 0.0.0.0, and follows the flags for passwords and token
   await call("auth/enable", {});
   await ask("backup", site.file("backup"), `--data-dir=${site.file("a")}`);
   assert.match(fs.readFileSync(site.file("backup"), "latin1"), /\$2b\$04\$/);
-  const { token } = JSON.parse(
-    await call("auth/authenticate", { name: "root", password: "pw" }),
-  ) as { token: string };
+  const { token } = JSON.parse(await call("auth/authenticate", { name: "root", password: "pw" })) as { token: string };
   // Wait without polling, because each use of the token would extend its life.
   await pause(2500);
   assert.match(await call("kv/range", { key: "YQ==" }, token), /invalid auth token/);

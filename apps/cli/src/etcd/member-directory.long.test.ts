@@ -12,11 +12,7 @@ import { ask, run, Running } from "../harness.fixture.ts";
 
 const isRoot = process.getuid?.() === 0;
 const ANY = "http://127.0.0.1:0";
-const URLS = [
-  `--listen-client-urls=${ANY}`,
-  `--listen-peer-urls=${ANY}`,
-  `--initial-cluster=default=${ANY}`,
-];
+const URLS = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`, `--initial-cluster=default=${ANY}`];
 
 /** The `--data-dir` of a stopped member, and a backup of it. */
 async function stoppedMember(t: TestContext): Promise<{ dataDir: string; file: string }> {

@@ -3,13 +3,7 @@
  * `--initial-cluster` flags.
  */
 
-import {
-  type EtcdOptions,
-  foundingToken,
-  listOf,
-  type Translation,
-  usage,
-} from "@quorate/etcd/compat";
+import { type EtcdOptions, foundingToken, listOf, type Translation, usage } from "@quorate/etcd/compat";
 import { clusterIdOf, givenName } from "@quorate/host";
 import { formatAddress, formatUrl } from "@quorate/net";
 import { hasNodeData, type SavedCluster } from "@quorate/server";
@@ -24,10 +18,7 @@ export interface Membership {
 }
 
 /** @throws ServerError if `--initial-cluster` does not fit a member without data. */
-export async function membershipOf(
-  translation: Translation,
-  options: EtcdOptions,
-): Promise<Membership> {
+export async function membershipOf(translation: Translation, options: EtcdOptions): Promise<Membership> {
   const { name, dataDir, urls } = translation;
   const identity = await DataDirectory.identityOf(dataDir);
   const saved = readSavedCluster(dataDir);
@@ -41,11 +32,7 @@ export async function membershipOf(
     return { flags: { name: stored, ...(own?.port === 0 && { cluster }) } };
   }
   checkInitialCluster(translation);
-  const cluster = urls.cluster.map((member) => ({
-    name: member.name,
-    host: member.host,
-    port: member.port,
-  }));
+  const cluster = urls.cluster.map((member) => ({ name: member.name, host: member.host, port: member.port }));
   const names = cluster.map((founder) => founder.name);
   const given = options.get("initial-cluster-token") ?? "etcd-cluster";
   const usual = foundingToken(given, urls.cluster);
@@ -58,9 +45,7 @@ export async function membershipOf(
   const isJoining = stateOf(options) === "existing" && former === undefined;
   const others = cluster.filter((member) => member.name !== name);
   if (isJoining && others.length > 0) {
-    return {
-      flags: { name, join: others.map((other) => `http://${formatAddress(other)}`).join(",") },
-    };
+    return { flags: { name, join: others.map((other) => `http://${formatAddress(other)}`).join(",") } };
   }
   if (isJoining && !hasNodeData(dataDir)) {
     throw usage(

@@ -69,11 +69,7 @@ async function runLogged(options: EtcdOptions): Promise<ExitStatus> {
   }
 }
 
-async function runMember(
-  options: EtcdOptions,
-  translation: Translation,
-  logger: Logger,
-): Promise<ExitStatus> {
+async function runMember(options: EtcdOptions, translation: Translation, logger: Logger): Promise<ExitStatus> {
   const terminal = logAsTerminal(logger);
   const { dataDir } = translation;
   const certificates = await certificatesOf(options, translation);

@@ -45,13 +45,7 @@ export interface WatchFlags extends ClientFlags {
 export async function get(key: string, flags: GetFlags, terminal: Terminal): Promise<ExitStatus> {
   const { limit = 0, rev = 0, serializable = false, keysOnly = false, prefix, json } = flags;
   const response = await withClient(flags, (client) =>
-    client.call(METHODS.range, {
-      ...rangeOf(keysOf(key, prefix)),
-      limit,
-      revision: rev,
-      serializable,
-      keysOnly,
-    }),
+    client.call(METHODS.range, { ...rangeOf(keysOf(key, prefix)), limit, revision: rev, serializable, keysOnly }),
   );
   if (json === true) terminal.write(rangeJson(response));
   else {
@@ -59,48 +53,33 @@ export async function get(key: string, flags: GetFlags, terminal: Terminal): Pro
     for (const kv of response.kvs) terminal.write(line(kv));
     if (response.kvs.length === 0 && prefix !== true && /[*/]$/.test(key)) {
       const start = JSON.stringify(key.replace(/\*$/, ""));
-      terminal.warn(
-        `quorate: no key is named ${key}; for several keys, run quorate kv get ${start} --prefix`,
-      );
+      terminal.warn(`quorate: no key is named ${key}; for several keys, run quorate kv get ${start} --prefix`);
     }
   }
   return EXIT.fine;
 }
 
 /** Sets a key; the value `-` is read from standard input. */
-export async function put(
-  key: string,
-  value: string,
-  flags: PutFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function put(key: string, value: string, flags: PutFlags, terminal: Terminal): Promise<ExitStatus> {
   const { lease = "", json } = flags;
   const bytes = value === "-" ? await buffer(process.stdin) : Buffer.from(value);
   const response = await withClient(flags, (client) =>
     client.call(METHODS.put, { key: rangeOf(keysOf(key)).key, value: bytes, lease }),
   );
   const revision = response.header?.revision ?? 0;
-  terminal.write(
-    json === true ? `${JSON.stringify({ revision })}\n` : `OK, revision ${revision}\n`,
-  );
+  terminal.write(json === true ? `${JSON.stringify({ revision })}\n` : `OK, revision ${revision}\n`);
   return EXIT.fine;
 }
 
 /** Deletes a key, or all keys with a prefix. */
-export async function del(
-  key: string,
-  flags: DeleteFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function del(key: string, flags: DeleteFlags, terminal: Terminal): Promise<ExitStatus> {
   const response = await withClient(flags, (client) =>
     client.call(METHODS.deleteRange, rangeOf(keysOf(key, flags.prefix))),
   );
   const { deleted } = response;
   const revision = response.header?.revision ?? 0;
   terminal.write(
-    flags.json === true
-      ? `${JSON.stringify({ deleted, revision })}\n`
-      : `${counted(deleted, "key")} deleted\n`,
+    flags.json === true ? `${JSON.stringify({ deleted, revision })}\n` : `${counted(deleted, "key")} deleted\n`,
   );
   return EXIT.fine;
 }
@@ -115,8 +94,7 @@ export async function compact(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const compacted = await withClient(flags, async (client) => {
-    const to =
-      revision ?? (await client.call(METHODS.range, { key: Buffer.from("\0") })).header!.revision;
+    const to = revision ?? (await client.call(METHODS.range, { key: Buffer.from("\0") })).header!.revision;
     await client.call(METHODS.compact, { revision: to, physical: false });
     return to;
   });
@@ -126,11 +104,7 @@ export async function compact(
 }
 
 /** Prints changes until the process receives SIGINT or SIGTERM. */
-export async function watch(
-  key: string,
-  flags: WatchFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function watch(key: string, flags: WatchFlags, terminal: Terminal): Promise<ExitStatus> {
   const stop = new AbortController();
   const onSignal = (): void => stop.abort();
   process.once("SIGINT", onSignal);
@@ -149,33 +123,18 @@ export async function watch(
   return EXIT.fine;
 }
 
-async function withClient<T>(
-  flags: ClientFlags,
-  run: (client: Endpoints) => Promise<T>,
-): Promise<T> {
+async function withClient<T>(flags: ClientFlags, run: (client: Endpoints) => Promise<T>): Promise<T> {
   const { protocol, endpoints, options } = targetOf(flags);
   if (protocol !== "etcd")
-    throw new CliError({
-      code: "usage",
-      reason: `quorate kv needs etcd addresses, not ${protocol}://`,
-    });
+    throw new CliError({ code: "usage", reason: `quorate kv needs etcd addresses, not ${protocol}://` });
   const { tls, user, password } = options;
-  const client = new Endpoints({
-    endpoints,
-    tls,
-    user,
-    password,
-    timeoutMs: TIMEOUT_MS,
-    failsFast: true,
-  });
+  const client = new Endpoints({ endpoints, tls, user, password, timeoutMs: TIMEOUT_MS, failsFast: true });
   try {
     return await run(client);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
     const [, advice] = ADVICE.find(([end]) => error.message.endsWith(end)) ?? [];
-    throw advice === undefined
-      ? error
-      : new QuorateError(error.code, `${error.message}: ${advice}`);
+    throw advice === undefined ? error : new QuorateError(error.code, `${error.message}: ${advice}`);
   } finally {
     await client.close();
   }
@@ -184,8 +143,5 @@ async function withClient<T>(
 function keysOf(key: string, isPrefix = false): Keys {
   if (isPrefix) return { prefix: key };
   if (key !== "") return key;
-  throw new CliError({
-    code: "usage",
-    reason: "a key cannot be empty; for all keys use '' --prefix",
-  });
+  throw new CliError({ code: "usage", reason: "a key cannot be empty; for all keys use '' --prefix" });
 }

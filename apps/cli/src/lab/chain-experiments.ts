@@ -21,8 +21,5 @@ export const CHAIN_EXPERIMENTS: ReadonlyMap<string, Experiments> = new Map<strin
       ["reorganisations", ({ seed = 1 }) => ({ table: reorganisationsReport(seed) })],
     ]),
   ],
-  [
-    "proof-of-stake",
-    new Map([["one-third", ({ seeds = 20 }) => ({ table: oneThirdReport(seeds) })]]),
-  ],
+  ["proof-of-stake", new Map([["one-third", ({ seeds = 20 }) => ({ table: oneThirdReport(seeds) })]])],
 ]);

@@ -42,14 +42,7 @@ test("check --published --json prints one line per model, with the published num
 
 test("check searches a model with changed settings and prints the number of states", async () => {
   const settings = ["--set", "participants=1", "crashes=0"];
-  const { status, out } = await ask(
-    "check",
-    "two-phase",
-    "--model",
-    "crash",
-    "--json",
-    ...settings,
-  );
+  const { status, out } = await ask("check", "two-phase", "--model", "crash", "--json", ...settings);
   assert.equal(status, 0);
   const [line] = lines(out);
   assert.deepEqual([line!["coverage"], line!["violation"]], ["exhaustive", null]);
@@ -65,9 +58,7 @@ test("check searches a model with changed settings and prints the number of stat
 test("check --bug plants a bug and finds it", async () => {
   const { status, out } = await ask("check", "raft", "--bug", "commits-earlier-terms", "--json");
   assert.equal(status, 0);
-  const [{ model, violation }] = lines(out) as [
-    { model: string; violation: { invariant: string } },
-  ];
+  const [{ model, violation }] = lines(out) as [{ model: string; violation: { invariant: string } }];
   assert.equal(model, "figure-8");
   assert.match(violation.invariant, /^raft-I8/);
 });
@@ -127,21 +118,10 @@ test("judge prints one verdict per file, and fails unless all histories are vali
     };
     const put = { client: "a", type: "put", key: "x", value: 1, call: 0, ret: 1 };
     const good = await file("good", put, { ...put, type: "get", call: 2, ret: 3 });
-    const stale = await file("stale", put, {
-      ...put,
-      client: "b",
-      type: "get",
-      value: null,
-      call: 2,
-      ret: 3,
-    });
+    const stale = await file("stale", put, { ...put, client: "b", type: "get", value: null, call: 2, ret: 3 });
     const txn = await file("txn", { type: "txn", value: [["r", "x", [7]]], call: 0, ret: 1 });
     const bad = await file("bad", { type: "put" });
-    assert.deepEqual(await ask("judge", good), {
-      status: 0,
-      out: `${good}: linearizable\n`,
-      err: "",
-    });
+    assert.deepEqual(await ask("judge", good), { status: 0, out: `${good}: linearizable\n`, err: "" });
     const { status, out } = await ask("judge", "--json", good, stale, txn, bad, "no such file");
     assert.equal(status, 1);
     const verdicts = lines(out);
@@ -155,18 +135,9 @@ test("judge prints one verdict per file, and fails unless all histories are vali
       /this result: client "b": get "x" returned null \(from 2 to 3\)\n.*\n +client "a": put "x" 1 \(from 0 to 1\)/,
     );
     assert.match((await ask("judge", txn)).out, /transaction 0: read x as \[7\]/);
-    const forgotten = await file("forgotten", put, {
-      ...put,
-      type: "get",
-      value: null,
-      call: 2,
-      ret: 3,
-    });
+    const forgotten = await file("forgotten", put, { ...put, type: "get", value: null, call: 2, ret: 3 });
     for (const promise of ["sequential", "sessions"]) {
-      assert.match(
-        (await ask("judge", "--promise", promise, forgotten)).out,
-        /get "x" returned null/,
-      );
+      assert.match((await ask("judge", "--promise", promise, forgotten)).out, /get "x" returned null/);
     }
     const sequential = await ask("judge", "--promise", "sequential", stale);
     assert.deepEqual([sequential.status, sequential.out], [0, `${stale}: sequential\n`]);

@@ -2,13 +2,7 @@
 
 import { plainText, type Vocabulary } from "@quorate/kernel";
 import { ownLimits, ownModel } from "@quorate/lab";
-import {
-  type Action,
-  check as search,
-  type Progress,
-  type Verdict,
-  type Violation,
-} from "@quorate/lab/checker";
+import { type Action, check as search, type Progress, type Verdict, type Violation } from "@quorate/lab/checker";
 import { type Publication, PUBLICATIONS } from "@quorate/lab/published";
 import {
   type CheckableModel,
@@ -46,11 +40,7 @@ const OWN_STATES = 2_000_000;
  * Checks the models of one protocol. The exit status is 1 if an invariant is violated, or if a state count differs from
  * the published one.
  */
-export async function check(
-  protocol: string | undefined,
-  flags: CheckFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function check(protocol: string | undefined, flags: CheckFlags, terminal: Terminal): Promise<ExitStatus> {
   if (flags.published === true) return countPublished(protocol, flags, terminal);
   const isOwn = protocol !== undefined && isModule(protocol);
   if (flags.bug !== undefined && !isOwn) return findBug(protocol, flags.bug, flags, terminal);
@@ -58,16 +48,12 @@ export async function check(
   let status: ExitStatus = EXIT.fine;
   for (const model of models) {
     const settings = withSettings(model, flags.set ?? []);
-    const { verdict, seconds } = timed(
-      terminal,
-      flags,
-      `${model.protocol} ${model.model}`,
-      (tell) =>
-        model.run(settings, {
-          onProgress: tell,
-          reduce: flags.reduce !== false,
-          ...(flags.maxStates === undefined ? {} : { maxStates: flags.maxStates }),
-        }),
+    const { verdict, seconds } = timed(terminal, flags, `${model.protocol} ${model.model}`, (tell) =>
+      model.run(settings, {
+        onProgress: tell,
+        reduce: flags.reduce !== false,
+        ...(flags.maxStates === undefined ? {} : { maxStates: flags.maxStates }),
+      }),
     );
     if (flags.json === true) {
       terminal.write(`${JSON.stringify(record(model, settings, verdict, seconds))}\n`);
@@ -78,32 +64,21 @@ export async function check(
 }
 
 /** Returns the model of a user's protocol. */
-async function modelOfModule(
-  file: string,
-  { bug, model, set = [] }: CheckFlags,
-): Promise<CheckableModel> {
+async function modelOfModule(file: string, { bug, model, set = [] }: CheckFlags): Promise<CheckableModel> {
   if (model !== undefined)
-    throw new CliError({
-      code: "usage",
-      reason: "a module has only one model, so leave out --model",
-    });
+    throw new CliError({ code: "usage", reason: "a module has only one model, so leave out --model" });
   checkBug(await protocolOf(file), bug);
   const { definition } = await loadModule(file);
   const settings = ownLimits(definition);
   // List the model's client requests in the summary, because the check proves nothing about other requests.
-  const { asks = [] } = ownModel(
-    definition,
-    withSettings({ protocol: file, model: "model", settings }, set),
-    bug,
-  );
+  const { asks = [] } = ownModel(definition, withSettings({ protocol: file, model: "model", settings }, set), bug);
   const requests = asks.map(({ node, request }) => `${node}: ${plainText(request)}`).join(", ");
   return {
     protocol: file,
     model: bug ?? "model",
     summary: requests === "" ? "without requests" : `with the requests ${requests}`,
     settings,
-    run: (limits, options) =>
-      search(ownModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
+    run: (limits, options) => search(ownModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
   };
 }
 
@@ -112,10 +87,7 @@ function isKnown({ breaks }: CheckableModel, { violation }: Verdict<Vocabulary>)
   return breaks !== undefined && violation?.invariant.startsWith(`${breaks}:`) === true;
 }
 
-function chosen(
-  protocol: string | undefined,
-  model: string | undefined,
-): readonly CheckableModel[] {
+function chosen(protocol: string | undefined, model: string | undefined): readonly CheckableModel[] {
   const protocols = [...new Set(MODELS.map((known) => known.protocol))];
   const usage = (reason: string): never => {
     throw new CliError({ code: "usage", reason });
@@ -131,9 +103,7 @@ function chosen(
   const one = all.filter((known) => known.model === model);
   const names = all.map((known) => known.model);
   if (one.length === 0) {
-    usage(
-      `${protocol} has no model "${model}", only ${names.join(", ")}${didYouMean(model, names)}`,
-    );
+    usage(`${protocol} has no model "${model}", only ${names.join(", ")}${didYouMean(model, names)}`);
   }
   return one;
 }
@@ -158,12 +128,7 @@ function withSettings(
 }
 
 /** Plants a known bug and searches for it. The exit status is 0 if the bug is found. */
-function findBug(
-  protocol: string | undefined,
-  bug: string,
-  flags: CheckFlags,
-  terminal: Terminal,
-): ExitStatus {
+function findBug(protocol: string | undefined, bug: string, flags: CheckFlags, terminal: Terminal): ExitStatus {
   if (protocol === undefined || !PLANTABLE.includes(protocol)) {
     const near = protocol === undefined ? "" : didYouMean(protocol, PLANTABLE);
     const reason = `bugs can be planted in the models of ${PLANTABLE.join(", ")}${near}`;
@@ -180,16 +145,11 @@ function findBug(
     throw new CliError({ code: "usage", reason });
   }
   const [tell, wipe] = progressOf(terminal, flags);
-  const { model, states, verdict } = findPlanted(protocol, bug, {
-    maxStates: flags.maxStates,
-    onProgress: tell,
-  });
+  const { model, states, verdict } = findPlanted(protocol, bug, { maxStates: flags.maxStates, onProgress: tell });
   wipe();
   const { violation } = verdict;
   if (flags.json === true) {
-    terminal.write(
-      `${JSON.stringify({ protocol, bug, model, states, violation: violationJson(violation) })}\n`,
-    );
+    terminal.write(`${JSON.stringify({ protocol, bug, model, states, violation: violationJson(violation) })}\n`);
   } else if (violation === undefined) {
     terminal.write(`${bug}: ${terminal.paint("red", "not found")} in ${grouped(states)} states\n`);
   } else {
@@ -200,16 +160,9 @@ function findBug(
   return violation === undefined ? EXIT.failed : EXIT.fine;
 }
 
-function countPublished(
-  protocol: string | undefined,
-  flags: CheckFlags,
-  terminal: Terminal,
-): ExitStatus {
+function countPublished(protocol: string | undefined, flags: CheckFlags, terminal: Terminal): ExitStatus {
   if (protocol !== undefined) {
-    throw new CliError({
-      code: "usage",
-      reason: "--published counts the states of all published models",
-    });
+    throw new CliError({ code: "usage", reason: "--published counts the states of all published models" });
   }
   let status: ExitStatus = EXIT.fine;
   for (const publication of PUBLICATIONS) {
@@ -227,11 +180,7 @@ function countPublished(
   return status;
 }
 
-function publicationJson(
-  { model, parameters, published }: Publication,
-  states: number,
-  seconds: number,
-): string {
+function publicationJson({ model, parameters, published }: Publication, states: number, seconds: number): string {
   return `${JSON.stringify({ model, parameters, states, published, seconds })}\n`;
 }
 
@@ -242,9 +191,7 @@ function publicationLine(
   agrees: boolean,
   { paint }: Terminal,
 ): string {
-  const sign = agrees
-    ? paint("green", "as published")
-    : paint("red", `published: ${grouped(published)}`);
+  const sign = agrees ? paint("green", "as published") : paint("red", `published: ${grouped(published)}`);
   return `${model} (${settingsText(parameters)}): ${grouped(states)} states, ${sign}, ${seconds} s\n`;
 }
 
@@ -314,11 +261,7 @@ function violationJson(violation: Violation<Vocabulary> | undefined): object | n
 
 /** An action as JSON, with bytes as lists of numbers. */
 function readable(action: Action<Vocabulary>): unknown {
-  return JSON.parse(
-    JSON.stringify(action, (_, value: unknown) =>
-      value instanceof Uint8Array ? [...value] : value,
-    ),
-  );
+  return JSON.parse(JSON.stringify(action, (_, value: unknown) => (value instanceof Uint8Array ? [...value] : value)));
 }
 
 function report(
@@ -333,16 +276,13 @@ function report(
   const { states, depth, coverage, bounds, violation, unreached, collisionProbability } = verdict;
   // An incomplete search does not prove that the invariants hold.
   const fine = coverage === "stopped" ? paint("yellow", "holds so far") : paint("green", "holds");
-  const broken = isKnown(checked, verdict)
-    ? paint("yellow", "broken, as expected")
-    : paint("red", "broken");
+  const broken = isKnown(checked, verdict) ? paint("yellow", "broken, as expected") : paint("red", "broken");
   const sign = violation === undefined ? fine : broken;
   const lines = [
     `${paint("bold", `${protocol} ${model}`)}: ${sign}; ${summary}`,
     `  ${grouped(states)} states, depth ${depth}, ${coverage}, ${seconds} s; ${settingsText(settings)}`,
   ];
-  for (const [bound, count] of bounds)
-    lines.push(`  bound: ${bound} (${grouped(count)} steps not explored)`);
+  for (const [bound, count] of bounds) lines.push(`  bound: ${bound} (${grouped(count)} steps not explored)`);
   if (collisionProbability > 0) {
     lines.push(`  probability of a missed state: ${collisionProbability.toExponential(1)}`);
   }
@@ -354,10 +294,7 @@ function report(
 }
 
 /** Formats a violated invariant and the shortest sequence of steps that leads to it. */
-function runText(
-  { invariant, lines }: Violation<Vocabulary>,
-  { paint }: Terminal,
-): readonly string[] {
+function runText({ invariant, lines }: Violation<Vocabulary>, { paint }: Terminal): readonly string[] {
   return [
     `  ${paint("red", invariant)}`,
     "  shortest run:",

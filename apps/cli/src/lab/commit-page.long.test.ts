@@ -10,10 +10,7 @@ import { type Ran } from "@quorate/testkit/programs";
 
 import { ask } from "../harness.fixture.ts";
 
-const PAGE = readFileSync(
-  new URL("../../../../docs/internals/protocols/commit.md", import.meta.url),
-  "utf8",
-);
+const PAGE = readFileSync(new URL("../../../../docs/internals/protocols/commit.md", import.meta.url), "utf8");
 const HELD = /\nEvery invariant held: /;
 
 function section(title: string): string {

@@ -23,13 +23,8 @@ const NODES_MIN = 3;
  * @param names - The sections to print. An empty list means all of them.
  * @throws CliError for an unknown section or invalid flags.
  */
-export function compare(
-  names: readonly string[],
-  { nodes, svg }: CompareFlags,
-  terminal: Terminal,
-): ExitStatus {
-  const sizes =
-    nodes === undefined ? undefined : [...new Set([nodes].flat())].toSorted((a, b) => a - b);
+export function compare(names: readonly string[], { nodes, svg }: CompareFlags, terminal: Terminal): ExitStatus {
+  const sizes = nodes === undefined ? undefined : [...new Set([nodes].flat())].toSorted((a, b) => a - b);
   if (sizes !== undefined && sizes[0]! < NODES_MIN) {
     throw usage(`a compared cluster has at least ${NODES_MIN} nodes`);
   }

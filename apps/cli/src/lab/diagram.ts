@@ -13,10 +13,6 @@ import { traceDiagram } from "@quorate/lab/diagram";
 const STEPS = 60;
 
 /** Writes a space-time diagram of the last steps that led to the end of the trace. */
-export function writeDiagram(
-  file: string,
-  events: readonly TraceEvent[],
-  nodes: readonly NodeId[],
-): void {
+export function writeDiagram(file: string, events: readonly TraceEvent[], nodes: readonly NodeId[]): void {
   writeFileSync(file, traceDiagram(causesOf(events).slice(-STEPS), nodes));
 }

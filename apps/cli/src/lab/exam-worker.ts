@@ -96,15 +96,7 @@ function foundByModel(protocol: string, bug: string, maxStates?: number): Partia
   if (violation === undefined) return { states };
   const text = violation.invariant;
   const path = violation.trace.length;
-  return {
-    found: true,
-    by: "checker",
-    model,
-    states,
-    path,
-    invariant: text.split(":", 1)[0]!,
-    text,
-  };
+  return { found: true, by: "checker", model, states, path, invariant: text.split(":", 1)[0]!, text };
 }
 
 parentPort?.on("message", (paper: Paper) => {

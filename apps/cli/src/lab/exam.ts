@@ -20,18 +20,11 @@ export interface ExamFlags {
 }
 
 /** @throws CliError for an unknown protocol or bug. */
-export async function exam(
-  protocol: string,
-  flags: ExamFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function exam(protocol: string, flags: ExamFlags, terminal: Terminal): Promise<ExitStatus> {
   const subject = await protocolOf(protocol);
   checkBug(subject, flags.bug);
   if (subject.bugs.length === 0) {
-    throw new CliError({
-      code: "usage",
-      reason: `${protocol} has no planted bugs to find; list some under "bugs"`,
-    });
+    throw new CliError({ code: "usage", reason: `${protocol} has no planted bugs to find; list some under "bugs"` });
   }
   const bugs = subject.bugs.map(({ name }) => name).filter((name) => name === (flags.bug ?? name));
   const grades = new Map<string, Grade>();
@@ -107,17 +100,11 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
     .map(({ bug, sentence, run, path }) => {
       // The model checker's counterexample is already as short as possible. To see it again, the user repeats the
       // search with `check` instead of using `replay`.
-      const again =
-        run === undefined || path !== undefined
-          ? `check ${protocol} --bug ${bug}`
-          : `replay ${run}`;
+      const again = run === undefined || path !== undefined ? `check ${protocol} --bug ${bug}` : `replay ${run}`;
       return `\n${paint("bold", bug)}: ${sentence}\n  quorate ${again}\n`;
     });
   const found = grades.filter((grade) => grade.found).length;
-  const verdict = paint(
-    found === grades.length ? "green" : "red",
-    `${found} of ${grades.length} bugs found.`,
-  );
+  const verdict = paint(found === grades.length ? "green" : "red", `${found} of ${grades.length} bugs found.`);
   const hint = runs.some((each) => each.includes("quorate replay")) ? LAB_HINT : "";
   return `${table(columns, rows, paint)}${runs.join("")}${hint}\n${verdict}\n`;
 }

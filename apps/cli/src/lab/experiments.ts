@@ -20,10 +20,7 @@ interface Report {
 }
 
 /** The experiments of a protocol, by name. The first one is the default. */
-export type Experiments = ReadonlyMap<
-  string,
-  (flags: ExperimentFlags, terminal: Terminal) => Report
->;
+export type Experiments = ReadonlyMap<string, (flags: ExperimentFlags, terminal: Terminal) => Report>;
 
 /**
  * Whether the flags ask for an experiment (a measurement) instead of a search for bugs. `--svg` alone asks for an
@@ -35,11 +32,7 @@ export function isExperiment({ experiment, svg, seed, nodes }: ExperimentFlags):
 }
 
 /** Prints the results as a table, and writes the chart. @throws CliError */
-export async function experiment(
-  protocol: string,
-  flags: ExperimentFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function experiment(protocol: string, flags: ExperimentFlags, terminal: Terminal): Promise<ExitStatus> {
   const experiments = await experimentsOf(protocol);
   const names = [...experiments.keys()];
   if (names.length === 0) {

@@ -27,17 +27,14 @@ export async function reportFleet(
   });
   const wallMs = performance.now() - started;
   if (live) terminal.write(CLEAR_LINE);
-  terminal.write(
-    json ? reportJson(subject, fleet, wallMs) : reportText(subject, fleet, wallMs, terminal),
-  );
+  terminal.write(json ? reportJson(subject, fleet, wallMs) : reportText(subject, fleet, wallMs, terminal));
   return fleet.failed === 0 ? EXIT.fine : EXIT.failed;
 }
 
 function progressLine({ tally, total, failed }: Fleet, ms: number): string {
   const done = Math.floor((BAR * tally.runs) / Math.max(1, total));
   const bar = "#".repeat(done) + ".".repeat(BAR - done);
-  const left =
-    tally.runs === 0 ? "" : `, ${duration((ms * (total - tally.runs)) / tally.runs)} left`;
+  const left = tally.runs === 0 ? "" : `, ${duration((ms * (total - tally.runs)) / tally.runs)} left`;
   return `[${bar}] ${tally.runs}/${total} runs, ${perSecond(tally.steps, ms)}, ${failed} failed${left}`;
 }
 
@@ -51,12 +48,7 @@ function thousands(value: number): string {
 
 function reportJson(subject: Subject, fleet: Fleet, wallMs: number): string {
   const { tally, failures, failed, jobs } = fleet;
-  const lines: object[] = failures.map(({ seed, run, finding }) => ({
-    event: "failure",
-    seed,
-    run,
-    finding,
-  }));
+  const lines: object[] = failures.map(({ seed, run, finding }) => ({ event: "failure", seed, run, finding }));
   lines.push({
     event: "summary",
     protocol: subject.name,
@@ -80,11 +72,7 @@ function reportText(subject: Subject, fleet: Fleet, wallMs: number, { paint }: T
     const count = tally.marks.get(name) ?? 0;
     return [count === 0 ? { text: "never", colour: "yellow" } : thousands(count), name, text];
   });
-  const columns = [
-    { title: "times", align: "right" },
-    { title: "mark" },
-    { title: "sometimes" },
-  ] as const;
+  const columns = [{ title: "times", align: "right" }, { title: "mark" }, { title: "sometimes" }] as const;
   const size = `${thousands(tally.steps)} events, ${duration(tally.ms)} of virtual time`;
   const speed = `${duration(wallMs)} on ${jobs} threads, ${perSecond(tally.steps, wallMs)}`;
   const operations = `${thousands(tally.asked)} operations requested, ${thousands(tally.served)} completed`;
@@ -97,7 +85,6 @@ function reportText(subject: Subject, fleet: Fleet, wallMs: number, { paint }: T
     return `\n${paint("red", invariant)} at ${atMs} ms: ${text}\n  quorate replay ${run}\n`;
   });
   const more = failed > shown.length ? `\n… and ${failed - shown.length} more\n` : "";
-  const hint =
-    failed === 0 ? "" : `\nTo shrink a run to the faults that matter, add --shrink.${LAB_HINT}`;
+  const hint = failed === 0 ? "" : `\nTo shrink a run to the faults that matter, add --shrink.${LAB_HINT}`;
   return `${marks.length === 0 ? "" : table(columns, marks, paint)}${shown.join("")}${more}${hint}\n${verdict}\n${size}; ${operations}\n${speed}\n`;
 }

@@ -16,25 +16,14 @@ export const GOSSIP_EXPERIMENTS: Experiments = new Map([
   [
     "scale",
     (flags, terminal) =>
-      scaleReport(
-        { nodes: sizes(flags, [10, 100, 1000]), seed: flags.seed ?? 1, lossPermille: 0 },
-        ({ nodes }) => terminal.warn(`${nodes} nodes done`),
+      scaleReport({ nodes: sizes(flags, [10, 100, 1000]), seed: flags.seed ?? 1, lossPermille: 0 }, ({ nodes }) =>
+        terminal.warn(`${nodes} nodes done`),
       ),
   ],
-  [
-    "lifeguard",
-    ({ seeds = LIFEGUARD_PLAN.seeds }) => lifeguardReport({ ...LIFEGUARD_PLAN, seeds }),
-  ],
-  [
-    "detectors",
-    (flags) => detectorsReport({ nodes: sizes(flags, [50])[0] ?? 50, seeds: flags.seeds ?? 3 }),
-  ],
+  ["lifeguard", ({ seeds = LIFEGUARD_PLAN.seeds }) => lifeguardReport({ ...LIFEGUARD_PLAN, seeds })],
+  ["detectors", (flags) => detectorsReport({ nodes: sizes(flags, [50])[0] ?? 50, seeds: flags.seeds ?? 3 })],
   ["detection", (flags) => detectionReport(sizes(flags, [5, 10, 20, 50]), flags.seeds ?? 60)],
-  [
-    "delivery",
-    (flags) =>
-      deliveryReport({ nodes: sizes(flags, [9, 50, 98]), events: 200, seed: flags.seed ?? 1 }),
-  ],
+  ["delivery", (flags) => deliveryReport({ nodes: sizes(flags, [9, 50, 98]), events: 200, seed: flags.seed ?? 1 })],
   ["storm", (flags) => stormReport(sizes(flags, [10, 100, 1000]), flags.seed ?? 1)],
 ]);
 

@@ -34,11 +34,7 @@ interface Ruling {
 }
 
 /** Checks each history file, where `-` means standard input. The exit status is 1 unless all histories are valid. */
-export async function judge(
-  files: readonly string[],
-  flags: JudgeFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function judge(files: readonly string[], flags: JudgeFlags, terminal: Terminal): Promise<ExitStatus> {
   const promised = promisedBy(flags.promise);
   let status: ExitStatus = EXIT.fine;
   for (const file of files) {
@@ -62,11 +58,7 @@ function promisedBy(name: string | undefined): Promised | undefined {
   throw new CliError({ code: "usage", reason });
 }
 
-async function ruling(
-  file: string,
-  promised: Promised | undefined,
-  budget: number | undefined,
-): Promise<Ruling> {
+async function ruling(file: string, promised: Promised | undefined, budget: number | undefined): Promise<Ruling> {
   try {
     const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
     return rule(history, promised ?? usualFor(history), budget === undefined ? {} : { budget });
@@ -83,9 +75,7 @@ async function ruling(
  * operations.
  */
 function usualFor(history: string): Promised {
-  return /^\s*\[?\s*\{[^]*?"type"\s*:\s*"txn"/.test(history.slice(0, 10_000))
-    ? "isolation"
-    : "linearizable";
+  return /^\s*\[?\s*\{[^]*?"type"\s*:\s*"txn"/.test(history.slice(0, 10_000)) ? "isolation" : "linearizable";
 }
 
 function rule(history: string, promised: Promised, options: { readonly budget?: number }): Ruling {
@@ -104,9 +94,7 @@ function rule(history: string, promised: Promised, options: { readonly budget?: 
       const verdict = judgeSessions(history);
       if (verdict.verdict === "guaranteed") return good("guaranteed");
       if (verdict.verdict === "unknown") {
-        const details = [
-          `all values written to key ${JSON.stringify(verdict.key)} must be different`,
-        ];
+        const details = [`all values written to key ${JSON.stringify(verdict.key)} must be different`];
         return { good: false, json: verdict, details };
       }
       return { good: false, json: verdict, details: [verdict.explanation] };
@@ -114,11 +102,7 @@ function rule(history: string, promised: Promised, options: { readonly budget?: 
     case "isolation": {
       const verdict = judgeIsolation(history);
       if (verdict.verdict === "strict-serializable") return good(verdict.verdict);
-      return {
-        good: false,
-        json: { ...verdict },
-        details: [`excludes ${verdict.rulesOut}`, verdict.explanation],
-      };
+      return { good: false, json: { ...verdict }, details: [`excludes ${verdict.rulesOut}`, verdict.explanation] };
     }
   }
 }

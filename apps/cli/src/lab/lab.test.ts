@@ -39,10 +39,7 @@ test("many seeds run on several threads, and their results are added", async () 
   const { status, out } = await ask("simulate", "raft", "--seeds", "3", "--jobs", "2", "--json");
   const summary = JSON.parse(out) as { event: string; runs: number; failed: number; jobs: number };
   assert.equal(status, 0);
-  assert.deepEqual(
-    [summary.event, summary.runs, summary.failed, summary.jobs],
-    ["summary", 3, 0, 2],
-  );
+  assert.deepEqual([summary.event, summary.runs, summary.failed, summary.jobs], ["summary", 3, 0, 2]);
 });
 
 test("all shards together run each seed once", async () => {
@@ -78,33 +75,19 @@ test("a failing seed gives status 1, and its run can be replayed and shrunk", as
   assert.match(small.out, /= leader t1/);
   const written = /quorate replay (\S+)/.exec(small.out)?.[1];
   const last = (await ask("replay", written!, "--json")).out.trim().split("\n").at(-1)!;
-  assert.equal(
-    (JSON.parse(last) as { finding: { invariant: string } }).finding.invariant,
-    "raft-R16",
-  );
+  assert.equal((JSON.parse(last) as { finding: { invariant: string } }).finding.invariant, "raft-R16");
 });
 
 test("a trace and a history can be written to files", async () => {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-lab-"));
   const [trace, history] = [path.join(directory, "trace"), path.join(directory, "history")];
   const seed = ["--seed", "2", "--scenario", "calm", "--nodes", "3"];
-  const { status, out } = await ask(
-    "simulate",
-    "raft",
-    ...seed,
-    "--trace",
-    trace,
-    "--history",
-    history,
-  );
+  const { status, out } = await ask("simulate", "raft", ...seed, "--trace", trace, "--history", history);
   assert.equal(status, 0);
   assert.match(out, /Every invariant held/);
   const [first] = readFileSync(trace, "utf8").split("\n");
   const { node, kind, state } = JSON.parse(first!) as { node: string; kind: string; state: string };
-  assert.deepEqual(
-    [node, kind, state],
-    ["n1", "start", "follower t0 leader unknown; log [] commit 0"],
-  );
+  assert.deepEqual([node, kind, state], ["n1", "start", "follower t0 leader unknown; log [] commit 0"]);
   assert.equal(judge(readFileSync(history, "utf8")).verdict, "linearizable");
   rmSync(directory, { recursive: true });
 });
@@ -117,11 +100,7 @@ test("exam prints how each bug was found, with the smallest run", async () => {
   assert.match(out, /write quorate lab instead/);
   assert.match(out, /1 of 1 bugs found/);
   const missed = await ask("exam", "raft", "--bug", BUG, "--budget", "1", "--json");
-  assert.equal(
-    (JSON.parse(missed.out) as { found: boolean }).found,
-    true,
-    "one run is always made",
-  );
+  assert.equal((JSON.parse(missed.out) as { found: boolean }).found, true, "one run is always made");
 });
 
 test("exam uses the model checker for bugs that no seed finds within the budget", async () => {

@@ -12,12 +12,7 @@ import { painter } from "../terminal/terminal.ts";
 async function ask(...argv: string[]): Promise<{ status: number; text: string }> {
   let text = "";
   const write = (more: string | Uint8Array): string => (text += String(more));
-  const status = await main(argv, {
-    write,
-    warn: write,
-    paint: painter(false),
-    interactive: false,
-  });
+  const status = await main(argv, { write, warn: write, paint: painter(false), interactive: false });
   return { status, text };
 }
 
@@ -38,8 +33,7 @@ function moduleWith(t: TestContext, options: string, methods: string = ""): stri
   return file;
 }
 
-const ONE_COUNTER =
-  "linearizable: { initial: 0, apply: (count) => ({ state: count + 1, response: count + 1 }) }";
+const ONE_COUNTER = "linearizable: { initial: 0, apply: (count) => ({ state: count + 1, response: count + 1 }) }";
 
 test("a module's failure is found, shrunk, explained by its operations, and opened as a trace", async (t) => {
   const file = moduleWith(t, ONE_COUNTER);
@@ -48,10 +42,7 @@ test("a module's failure is found, shrunk, explained by its operations, and open
   const [, run = ""] = /quorate replay (\S+@\S+)/.exec(found.text) ?? [];
   const shrunk = await ask("replay", "--shrink", run);
   assert.match(shrunk.text, /decisions to 2 /);
-  assert.match(
-    shrunk.text,
-    /this result: n\d answered "next" with 1\n.*\n +n\d answered "next" with 1/,
-  );
+  assert.match(shrunk.text, /this result: n\d answered "next" with 1\n.*\n +n\d answered "next" with 1/);
   assert.match((await ask("check", file)).text, /linearizable: no order of the operations/);
 
   const site = temporaryDirectory(t);
@@ -71,27 +62,17 @@ test("a correct module passes, and refused requests are not judged", async (t) =
       ctx.persist(++this.count);
       ctx.reply(id, this.count);
     }`;
-  const file = moduleWith(
-    t,
-    `${ONE_COUNTER}, isRefusal: (response) => response === "ask n1"`,
-    durable,
-  );
+  const file = moduleWith(t, `${ONE_COUNTER}, isRefusal: (response) => response === "ask n1"`, durable);
   assert.match((await ask("simulate", file, "--seeds", "3")).text, /3 runs, every invariant held/);
   assert.match((await ask("check", file)).text, /holds.*\n.*exhaustive/);
 });
 
 test("invariants are checked by both tools, and `eventually` by the simulator", async (t) => {
-  const small = moduleWith(
-    t,
-    "invariants: { small: (nodes) => nodes.every(({ count }) => count < 2) }",
-  );
+  const small = moduleWith(t, "invariants: { small: (nodes) => nodes.every(({ count }) => count < 2) }");
   assert.match((await ask("simulate", small, "--seed", "1")).text, /"small" broke.* has count=2/);
   assert.match((await ask("check", small)).text, /small: .* has count=2/);
   const never = moduleWith(t, 'eventually: { done: () => "not yet" }');
-  assert.match(
-    (await ask("simulate", never, "--seed", "1")).text,
-    /"done" is still false: not yet/,
-  );
+  assert.match((await ask("simulate", never, "--seed", "1")).text, /"done" is still false: not yet/);
 });
 
 test("a mistake in a module is an error that names it, and never a pass", async (t) => {

@@ -30,11 +30,8 @@ export async function loadModule(
   try {
     exported = await import(pathToFileURL(file).href);
   } catch (error) {
-    const needsLoader =
-      error instanceof Error && "code" in error && error.code === "ERR_UNKNOWN_FILE_EXTENSION";
-    const hint = needsLoader
-      ? "; TypeScript needs Node 22.18 or newer, or compile the module first"
-      : "";
+    const needsLoader = error instanceof Error && "code" in error && error.code === "ERR_UNKNOWN_FILE_EXTENSION";
+    const hint = needsLoader ? "; TypeScript needs Node 22.18 or newer, or compile the module first" : "";
     throw new RunError(`cannot load ${file}: ${reasonOf(error)}${hint}`);
   }
   if (exported.default === undefined) {
@@ -42,9 +39,6 @@ export async function loadModule(
   }
   const name = file
     .replaceAll(path.sep, "/")
-    .replaceAll(
-      /[ -,;-?[-^`{-~]/g,
-      (character) => `%${character.codePointAt(0)!.toString(16).toUpperCase()}`,
-    );
+    .replaceAll(/[ -,;-?[-^`{-~]/g, (character) => `%${character.codePointAt(0)!.toString(16).toUpperCase()}`);
   return { name, definition: defineProtocol(exported.default) };
 }

@@ -6,15 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { HttpPort, router } from "@quorate/http";
-import {
-  encodeRun,
-  play,
-  type Run,
-  runOfSeed,
-  shrink,
-  type Subject,
-  type TraceFile,
-} from "@quorate/lab";
+import { encodeRun, play, type Run, runOfSeed, shrink, type Subject, type TraceFile } from "@quorate/lab";
 import { PICTURED, labRoutes, PAGE_HEADERS, pageFiles, readPageFile } from "@quorate/server/lab";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
@@ -59,9 +51,7 @@ export async function lab(
     mkdirSync(out, { recursive: true });
     for (const name of pageFiles()) writeFileSync(path.join(out, name), readPageFile(name));
     if (trace !== undefined) writeFileSync(path.join(out, "trace.json"), trace);
-    terminal.write(
-      `Wrote ${out}: serve it with any web server${hash && `, and open index.html${hash}`}.\n`,
-    );
+    terminal.write(`Wrote ${out}: serve it with any web server${hash && `, and open index.html${hash}`}.\n`);
     return EXIT.fine;
   }
   if (trace !== undefined) {
@@ -89,9 +79,7 @@ export async function lab(
  * simulated here, and the page draws its trace.
  * @throws CliError if `given` is invalid.
  */
-export async function viewOf(
-  given: string,
-): Promise<{ readonly address: string; readonly trace?: TraceFile }> {
+export async function viewOf(given: string): Promise<{ readonly address: string; readonly trace?: TraceFile }> {
   if (PICTURED.includes(given)) return { address: given };
   if (isTraceFile(given)) return { address: "trace", trace: readTrace(given) };
   if (isModule(given) || !given.includes("@")) {

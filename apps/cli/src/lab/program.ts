@@ -21,9 +21,7 @@ export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
 function addPage(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("lab [run]")
-    .description(
-      "open the lab in a browser: inject faults into a protocol and rewind it, or view a failing run",
-    )
+    .description("open the lab in a browser: inject faults into a protocol and rewind it, or view a failing run")
     .option("--out <directory>", "write the page as static files for any web server, and exit")
     .option("--port <port>", "port on this machine (default: a free one)", natural)
     .option("--no-open", "print the address without opening a browser")
@@ -48,11 +46,7 @@ function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("compare [sections...]")
     .description("measure the protocols in simulated clusters: messages, writes, latency, crashes")
-    .option(
-      "--nodes <sizes>",
-      "cluster sizes for the plots, and for tables that compare sizes",
-      sizes,
-    )
+    .option("--nodes <sizes>", "cluster sizes for the plots, and for tables that compare sizes", sizes)
     .option("--svg <directory>", "write the plots of messages and latency")
     .addHelpText(
       "after",
@@ -71,9 +65,7 @@ function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
 function addCheck(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("check [protocol]")
-    .description(
-      "run the model checker: search all behaviours of a small cluster for violated invariants",
-    )
+    .description("run the model checker: search all behaviours of a small cluster for violated invariants")
     .option("--model <name>", "one of the protocol's models (default: all)")
     .option("--set <name=number...>", "change a setting of the model: --set crashes=2")
     .option("--max-states <count>", "stop after this many states", natural)
@@ -85,9 +77,7 @@ function addCheck(root: Command, terminal: Terminal, ended: Ended): void {
       "after",
       `${examples("quorate check raft", "quorate check ./my-protocol.mjs --set crashes=2", "quorate check raft --model elections --set elections=3 terms=3", "quorate check raft --bug campaigns-before-durable", "quorate check --published --json")}\n\nStatus 0: all invariants hold. 1: one is violated, or a count is wrong. 2: invalid usage.`,
     )
-    .action(async (protocol, flags) =>
-      ended(await (await import("./check.ts")).check(protocol, flags, terminal)),
-    );
+    .action(async (protocol, flags) => ended(await (await import("./check.ts")).check(protocol, flags, terminal)));
 }
 
 function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
@@ -110,9 +100,7 @@ function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
         "Status 0: all histories are valid. 1: one is not, or cannot be read. 2: invalid usage.",
       ),
     )
-    .action(async (files: string[], flags) =>
-      ended(await (await import("./judge.ts")).judge(files, flags, terminal)),
-    );
+    .action(async (files: string[], flags) => ended(await (await import("./judge.ts")).judge(files, flags, terminal)));
 }
 
 function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
@@ -120,19 +108,11 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
     .command("simulate <protocol>")
     .description("simulate a protocol, or your own module, in virtual time under faults")
     .option("--seed <seed>", "run this seed; with --seeds, the first one", natural)
-    .option(
-      "--seeds <count>",
-      "number of seeds to run in parallel, starting at --seed or 1 (default: 100)",
-      natural,
-    )
+    .option("--seeds <count>", "number of seeds to run in parallel, starting at --seed or 1 (default: 100)", natural)
     .option("--shard <i/n>", "run only the i-th of n parts of the seeds")
     .option("--jobs <count>", "number of cores (default: all)", natural)
     .option("--scenario <name>", "kind of faults (default: different for each seed)")
-    .option(
-      "--minutes <count>",
-      "duration of the faults in virtual time (default: a few seconds)",
-      natural,
-    )
+    .option("--minutes <count>", "duration of the faults in virtual time (default: a few seconds)", natural)
     .option(
       "--nodes <count>",
       "number of nodes (default: different for each seed); in an experiment, sizes: 10,100",
@@ -199,9 +179,7 @@ function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
         "Status 0: all invariants hold. 1: one was violated. 2: invalid usage.",
       ),
     )
-    .action(async (run: string, flags) =>
-      ended(await (await import("./replay.ts")).replay(run, flags, terminal)),
-    );
+    .action(async (run: string, flags) => ended(await (await import("./replay.ts")).replay(run, flags, terminal)));
 }
 
 function addExam(root: Command, terminal: Terminal, ended: Ended): void {

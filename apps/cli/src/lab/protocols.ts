@@ -69,9 +69,7 @@ export function checkBug(subject: Subject, name: string | undefined): void {
  * that ends with this text is accepted too.
  * @throws CliError if the run is invalid, or was recorded with another version of the protocol.
  */
-export async function runFrom(
-  given: string,
-): Promise<{ readonly subject: Subject; readonly run: Run }> {
+export async function runFrom(given: string): Promise<{ readonly subject: Subject; readonly run: Run }> {
   const text = given.replace(/^https?:[^#]*#(run\/)?/, "");
   const subject = await protocolOf(understood(() => subjectOf(text)));
   const run = understood(() => decodeRun(text, subject));
@@ -111,8 +109,7 @@ export function findingText(subject: Subject, finding: Finding): string {
   const { invariant, text, atMs, step } = finding;
   const sentence = sentenceOf(subject, invariant);
   // A user's invariant has no sentence besides its name, which is usually a phrase and so needs quotes.
-  if (sentence === invariant)
-    return `"${invariant}" broke at ${atMs} ms (event ${step}): ${text}\n`;
+  if (sentence === invariant) return `"${invariant}" broke at ${atMs} ms (event ${step}): ${text}\n`;
   return `${invariant} broke at ${atMs} ms (event ${step}): ${text}\n  ${invariant}: ${sentence}\n`;
 }
 
@@ -121,5 +118,4 @@ export function replayCommand(subject: Subject, run: Run): string {
 }
 
 /** The hint that is printed below a list of `quorate replay` commands. */
-export const LAB_HINT =
-  "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";
+export const LAB_HINT = "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";

@@ -29,11 +29,7 @@ export interface ReplayFlags {
 }
 
 /** @throws CliError for an invalid run. */
-export async function replay(
-  text: string,
-  flags: ReplayFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function replay(text: string, flags: ReplayFlags, terminal: Terminal): Promise<ExitStatus> {
   if (isTraceFile(text)) return print(text, flags, terminal);
   const { subject, run: given } = await runFrom(text);
   const run = flags.shrink === true ? smallest(subject, given, flags, terminal) : given;
@@ -44,9 +40,7 @@ export async function replay(
   const outcome = understood(() => play(subject, run, options));
   const { nodes } = subject.open(run.settings, run.bug);
   writeEvents({ events: tracer?.finish() ?? [], nodes }, flags, terminal);
-  terminal.write(
-    flags.json === true ? endJson(subject, run, outcome) : endText(subject, outcome, terminal),
-  );
+  terminal.write(flags.json === true ? endJson(subject, run, outcome) : endText(subject, outcome, terminal));
   return outcome.finding === undefined ? EXIT.fine : EXIT.failed;
 }
 
@@ -61,8 +55,7 @@ function print(file: string, flags: ReplayFlags, terminal: Terminal): ExitStatus
   const trace = readTrace(file);
   writeEvents(trace, flags, terminal);
   const { failure } = trace;
-  if (flags.json === true)
-    terminal.write(`${JSON.stringify({ kind: "end", failure: failure ?? null })}\n`);
+  if (flags.json === true) terminal.write(`${JSON.stringify({ kind: "end", failure: failure ?? null })}\n`);
   else if (failure !== undefined) terminal.write(`\n${terminal.paint("red", failure)}\n`);
   return failure === undefined ? EXIT.fine : EXIT.failed;
 }
@@ -75,8 +68,7 @@ function writeEvents(
   if (flags.svg !== undefined) writeDiagram(flags.svg, all, nodes);
   if (flags.quiet === true) return;
   const events = flags.causes === true ? causesOf(all) : all;
-  if (flags.json !== true)
-    terminal.write(traceText(events, nodes, { brief: flags.brief === true }));
+  if (flags.json !== true) terminal.write(traceText(events, nodes, { brief: flags.brief === true }));
   else for (const event of events) terminal.write(`${JSON.stringify(event)}\n`);
 }
 
@@ -99,10 +91,7 @@ function endJson(subject: Subject, run: Run, { finding, steps, atMs }: Outcome):
 
 function endText(subject: Subject, { finding, steps, atMs }: Outcome, { paint }: Terminal): string {
   if (finding === undefined) {
-    return (
-      paint("green", `\nEvery invariant held: ${steps} events in ${atMs} ms of virtual time.`) +
-      "\n"
-    );
+    return paint("green", `\nEvery invariant held: ${steps} events in ${atMs} ms of virtual time.`) + "\n";
   }
   return `\n${paint("red", findingText(subject, finding).trimEnd())}\n`;
 }

@@ -56,11 +56,7 @@ export interface SimulateFlags {
 const SEEDS = 100;
 
 /** @throws CliError for contradictory flags. */
-export async function simulate(
-  protocol: string,
-  flags: SimulateFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function simulate(protocol: string, flags: SimulateFlags, terminal: Terminal): Promise<ExitStatus> {
   const subject = await protocolOf(protocol);
   if (isExperiment(flags)) return experiment(protocol, flags, terminal);
   if (flags.list === true) return list(subject, terminal);
@@ -77,10 +73,7 @@ export async function simulate(
   if (flags.seed !== undefined && flags.seeds === undefined)
     return one(subject, runOfSeed(subject, flags.seed, plan), flags, terminal);
   if (flags.trace !== undefined || flags.history !== undefined || flags.svg !== undefined) {
-    throw new CliError({
-      code: "usage",
-      reason: "--trace, --svg and --history need one --seed, without --seeds",
-    });
+    throw new CliError({ code: "usage", reason: "--trace, --svg and --history need one --seed, without --seeds" });
   }
   const shard = shardOf(flags.shard);
   const seeds = { first: flags.seed ?? 1, count: flags.seeds ?? SEEDS };
@@ -92,16 +85,12 @@ export async function simulate(
 function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Terminal): ExitStatus {
   const isTraced = flags.trace !== undefined || flags.svg !== undefined;
   const tracer = isTraced ? new Tracer(subject.format) : undefined;
-  const options = {
-    history: flags.history !== undefined,
-    ...(tracer === undefined ? {} : { spectator: tracer }),
-  };
+  const options = { history: flags.history !== undefined, ...(tracer === undefined ? {} : { spectator: tracer }) };
   const outcome = understood(() => play(subject, run, options));
   if (flags.history !== undefined && isModule(subject.name)) {
     throw new CliError({
       code: "usage",
-      reason:
-        '--history writes key-value histories; to judge your own, add "linearizable" to the module',
+      reason: '--history writes key-value histories; to judge your own, add "linearizable" to the module',
     });
   }
   if (flags.history !== undefined) writeFileSync(flags.history, outcome.history ?? "");
@@ -111,18 +100,11 @@ function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Termina
     if (flags.trace !== undefined) writeTrace(flags.trace, events, nodes, terminal);
     if (flags.svg !== undefined) writeDiagram(flags.svg, events, nodes);
   }
-  terminal.write(
-    flags.json === true ? oneJson(subject, run, outcome) : oneText(subject, run, outcome),
-  );
+  terminal.write(flags.json === true ? oneJson(subject, run, outcome) : oneText(subject, run, outcome));
   return outcome.finding === undefined ? EXIT.fine : EXIT.failed;
 }
 
-function writeTrace(
-  file: string,
-  events: readonly TraceEvent[],
-  nodes: readonly NodeId[],
-  terminal: Terminal,
-): void {
+function writeTrace(file: string, events: readonly TraceEvent[], nodes: readonly NodeId[], terminal: Terminal): void {
   if (file === "-") terminal.write(traceText(events, nodes));
   else writeFileSync(file, events.map((event) => `${JSON.stringify(event)}\n`).join(""));
 }

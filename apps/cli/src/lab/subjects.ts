@@ -13,10 +13,7 @@ const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["document-hooks", () => import("@quorate/documents/simulation/hooks")],
 ]);
 
-export const SUBJECT_NAMES: readonly string[] = [
-  ...catalogue.map(({ name }) => name),
-  ...SERVICES.keys(),
-];
+export const SUBJECT_NAMES: readonly string[] = [...catalogue.map(({ name }) => name), ...SERVICES.keys()];
 
 /** Loads the protocol, service or module to simulate. Resolves to `undefined` if the name is unknown. */
 export async function loadSubject(name: string): Promise<Subject | undefined> {

@@ -16,14 +16,7 @@ const TRACE_FILE = v.object({
   format: v.literal("quorate-trace-1"),
   title: v.string(),
   nodes: v.array(v.string()),
-  events: v.array(
-    v.object({
-      atMs: v.number(),
-      kind: v.string(),
-      text: v.string(),
-      effects: v.array(v.unknown()),
-    }),
-  ),
+  events: v.array(v.object({ atMs: v.number(), kind: v.string(), text: v.string(), effects: v.array(v.unknown()) })),
 });
 
 /** Whether a command's argument is the path of a trace file. */
@@ -55,9 +48,7 @@ export function traceOf(subject: Subject, run: Run): TraceFile {
     nodes: subject.open(run.settings, run.bug).nodes,
     events,
     ...(finding && { failure: findingText(subject, finding).trimEnd() }),
-    faults: events
-      .filter(({ kind }) => kind === "action")
-      .map(({ atMs, text }) => `${atMs} ms: ${text}`),
+    faults: events.filter(({ kind }) => kind === "action").map(({ atMs, text }) => `${atMs} ms: ${text}`),
     repeat: replayCommand(subject, run),
   };
 }

@@ -14,32 +14,19 @@ import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { findLock, sequencerOf, statusOf, withClient } from "./named-lock.ts";
 
-export async function list(
-  prefix: string = "",
-  flags: ClientFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function list(prefix: string = "", flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await findLock(prefix, flags, true);
   return print(await withClient(found, (q) => q.locks({ prefix: found.name })), flags, terminal);
 }
 
-export async function info(
-  name: string,
-  flags: ClientFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function info(name: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const status = await statusOf(await findLock(name, flags));
-  if (status !== undefined || flags.json === true)
-    return print(status ? [status] : [], flags, terminal);
+  if (status !== undefined || flags.json === true) return print(status ? [status] : [], flags, terminal);
   terminal.write(`${name} is free\n`);
   return EXIT.fine;
 }
 
-export async function breakLock(
-  name: string,
-  flags: ClientFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function breakLock(name: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const lock = await findLock(name, flags);
   if (lock.protocol === "chubby") {
     const cell = { ...endpointsOf({ ...flags, endpoints: lock.url }, HTTP), tls: lock.options.tls };
@@ -53,11 +40,7 @@ export async function breakLock(
   return EXIT.fine;
 }
 
-export async function check(
-  sequencer: string,
-  flags: ClientFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function check(sequencer: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const isValid = await isCurrent(sequencer, flags);
   if (flags.json === true) terminal.write(`${JSON.stringify({ isValid })}\n`);
   else terminal.write(`${sequencer} is ${isValid ? "" : "no longer "}valid\n`);
@@ -71,27 +54,20 @@ async function isCurrent(sequencer: string, flags: ClientFlags): Promise<boolean
     throw new CliError({ code: "usage", reason });
   }
   const { protocol, url } = targetOf(flags);
-  if (protocol === "chubby")
-    return withCell({ ...flags, endpoints: url }, (cell) => cell.check(sequencer));
+  if (protocol === "chubby") return withCell({ ...flags, endpoints: url }, (cell) => cell.check(sequencer));
   const lock = await findLock(path.slice(1), flags);
   const { holders = [], isShared = false } = (await statusOf(lock)) ?? {};
   return holders.some(({ token }) => sequencerOf(lock, isShared, token) === sequencer);
 }
 
-function print(
-  locks: readonly LockStatus[],
-  { json }: ClientFlags,
-  terminal: Terminal,
-): ExitStatus {
+function print(locks: readonly LockStatus[], { json }: ClientFlags, terminal: Terminal): ExitStatus {
   if (json === true) {
     terminal.write(`${JSON.stringify(locks)}\n`);
     return EXIT.fine;
   }
   const rows = locks.map(({ name, isShared, holders, waiting }) => {
     const state = holders.length === 0 ? "delayed" : isShared ? "shared" : "exclusive";
-    const names = holders.map(({ id, value }) =>
-      value === "" ? id : JSON.stringify(value.slice(0, 100)),
-    );
+    const names = holders.map(({ id, value }) => (value === "" ? id : JSON.stringify(value.slice(0, 100))));
     return [name, state, String(holders[0]?.token ?? ""), names.join(", "), String(waiting)];
   });
   const titles = ["LOCK", "STATE", "GENERATION", "HOLDERS", "WAITING"];

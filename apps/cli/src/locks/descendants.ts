@@ -44,10 +44,7 @@ export function withMark(
     index < 3 ? "inherit" : descriptors.includes(index) ? index : "ignore",
   );
   try {
-    return start({
-      env: { ...process.env, ...env, [mark]: "1" },
-      stdio: [...below, file ?? "ignore"],
-    });
+    return start({ env: { ...process.env, ...env, [mark]: "1" }, stdio: [...below, file ?? "ignore"] });
   } finally {
     if (file !== undefined) fs.closeSync(file);
   }
@@ -123,9 +120,7 @@ export class Descendants {
 
   private find(): readonly ProcessRow[] {
     const table = processTable(this.mark);
-    const found = new Set(
-      table.filter(({ identity, isMarked }) => isMarked || this.known.has(identity)),
-    );
+    const found = new Set(table.filter(({ identity, isMarked }) => isMarked || this.known.has(identity)));
     // Add all descendants. Iterating over a Set also visits the rows that are added on the way.
     for (const { pid } of found) for (const row of table) if (row.parent === pid) found.add(row);
     this.known = new Set(Array.from(found, ({ identity }) => identity));

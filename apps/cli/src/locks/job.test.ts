@@ -29,15 +29,11 @@ async function start(t: TestContext, script: string, leaveBackground = false) {
 }
 
 for (const script of ['timeout 100 "$@"; true', 'setsid "$@" &', 'env -i setsid "$@" &']) {
-  test(
-    `a job is stopped with all its processes, and ends after them: ${script}`,
-    LINUX,
-    async (t) => {
-      const { job, state } = await start(t, script);
-      job.stop("SIGTERM");
-      assert.equal(await state, "ended\n");
-    },
-  );
+  test(`a job is stopped with all its processes, and ends after them: ${script}`, LINUX, async (t) => {
+    const { job, state } = await start(t, script);
+    job.stop("SIGTERM");
+    assert.equal(await state, "ended\n");
+  });
 }
 
 test(
@@ -45,11 +41,7 @@ test(
   { skip: NEEDS_SHELL.skip || (!fs.existsSync("/bin/ps") && "needs ps") },
   async (t) => {
     const { existsSync } = fs;
-    t.mock.method(
-      fs,
-      "existsSync",
-      (file: string) => !file.startsWith("/proc") && existsSync(file),
-    );
+    t.mock.method(fs, "existsSync", (file: string) => !file.startsWith("/proc") && existsSync(file));
     const { job, state } = await start(t, '"$@" &');
     job.stop("SIGTERM");
     assert.equal(await state, "ended\n");

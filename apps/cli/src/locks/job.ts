@@ -56,9 +56,7 @@ export class Job {
     let status: number;
     try {
       this.child = withMark(this.mark, env, inherited.descriptors, (options) =>
-        process.platform === "win32"
-          ? spawnOnWindows(file, args, options)
-          : spawn(file, args, options),
+        process.platform === "win32" ? spawnOnWindows(file, args, options) : spawn(file, args, options),
       );
       watchdog.watch(this.processes.add(this.child));
       const [code, signal] = (await once(this.child, "exit")) as [number | null, NodeJS.Signals];

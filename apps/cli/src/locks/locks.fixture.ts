@@ -8,14 +8,7 @@ import { addressIn, Running } from "../harness.fixture.ts";
 
 export async function startNode(t: TestContext) {
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
-  const node = new Running(t, [
-    "serve",
-    "--name",
-    "n1",
-    "--services",
-    "etcd,zookeeper,chubby",
-    ...flags,
-  ]);
+  const node = new Running(t, ["serve", "--name", "n1", "--services", "etcd,zookeeper,chubby", ...flags]);
   const line = await node.line((each) => each.startsWith("n1 serves"));
   const urls = {
     etcd: addressIn(line, "etcd"),

@@ -13,41 +13,33 @@ const STUBBORN = `trap "echo stopping" TERM; echo $$ $QUORATE_SEQUENCER; while :
 test("commands under a lock", NEEDS_SIGNALS, async (t) => {
   const { urls } = await startNode(t);
   for (const [service, url] of Object.entries(urls)) {
-    await t.test(
-      `${service}: the command and the client exclude each other, also after a break`,
-      async (t) => {
-        const at = ["--endpoints", url];
-        await using q = connect(url);
-        const refused = await q.lock("job", () =>
-          ask("lock", "run", "job", "--try", ...at, "true"),
-        );
-        assert.equal(refused.status, 75, refused.stderr);
+    await t.test(`${service}: the command and the client exclude each other, also after a break`, async (t) => {
+      const at = ["--endpoints", url];
+      await using q = connect(url);
+      const refused = await q.lock("job", () => ask("lock", "run", "job", "--try", ...at, "true"));
+      assert.equal(refused.status, 75, refused.stderr);
 
-        const holder = new Running(t, ["lock", "run", "job", "--", "sh", "-c", STUBBORN], {
-          QUORATE_ENDPOINTS: url,
-        });
-        const [pid, sequencer = ""] = (await holder.line(() => true)).split(" ");
-        try {
-          const isBusy = async () =>
-            assert.equal((await q.tryLock("job", () => {})).isAcquired, false);
-          await isBusy();
-          const { stdout } = await ask("lock", "ls", ...at);
-          assert.match(stdout, /job +exclusive/);
-          assert.equal(stdout.includes(` ${holder.child.pid}"`), service !== "chubby", stdout);
-          assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
-          assert.equal((await ask("lock", "break", "job", ...at)).status, 0);
-          await holder.line((line) => line === "stopping");
-          // Pause the holder, so that it cannot kill its command.
-          holder.child.kill("SIGSTOP");
-          await isBusy();
-        } finally {
-          process.kill(Number(pid), "SIGKILL");
-          holder.child.kill("SIGCONT");
-        }
-        assert.equal(await holder.exited, 76);
-        assert.equal((await ask("lock", "check", sequencer, ...at)).status, 1);
-      },
-    );
+      const holder = new Running(t, ["lock", "run", "job", "--", "sh", "-c", STUBBORN], { QUORATE_ENDPOINTS: url });
+      const [pid, sequencer = ""] = (await holder.line(() => true)).split(" ");
+      try {
+        const isBusy = async () => assert.equal((await q.tryLock("job", () => {})).isAcquired, false);
+        await isBusy();
+        const { stdout } = await ask("lock", "ls", ...at);
+        assert.match(stdout, /job +exclusive/);
+        assert.equal(stdout.includes(` ${holder.child.pid}"`), service !== "chubby", stdout);
+        assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
+        assert.equal((await ask("lock", "break", "job", ...at)).status, 0);
+        await holder.line((line) => line === "stopping");
+        // Pause the holder, so that it cannot kill its command.
+        holder.child.kill("SIGSTOP");
+        await isBusy();
+      } finally {
+        process.kill(Number(pid), "SIGKILL");
+        holder.child.kill("SIGCONT");
+      }
+      assert.equal(await holder.exited, 76);
+      assert.equal((await ask("lock", "check", sequencer, ...at)).status, 1);
+    });
   }
 
   const run = ["lock", "run", "other", "--endpoints", urls.etcd];

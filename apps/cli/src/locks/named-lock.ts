@@ -18,13 +18,8 @@ export interface NamedLock extends Target {
  */
 const TIMEOUT_MS = 5000;
 
-export async function findLock(
-  name: string,
-  flags: ClientFlags,
-  isPrefix: boolean = false,
-): Promise<NamedLock> {
-  if (name === "" && !isPrefix)
-    throw new CliError({ code: "usage", reason: "the name of a lock cannot be empty" });
+export async function findLock(name: string, flags: ClientFlags, isPrefix: boolean = false): Promise<NamedLock> {
+  if (name === "" && !isPrefix) throw new CliError({ code: "usage", reason: "the name of a lock cannot be empty" });
   const target = targetOf(flags);
   if (target.protocol !== "chubby") return { ...target, name };
   const cell = await locate(lockPath(name), { ...flags, endpoints: target.url });
@@ -34,10 +29,7 @@ export async function findLock(
 }
 
 /** Runs `work` with a new client that has a short timeout, and closes the client afterwards. */
-export async function withClient<T>(
-  { url, options }: Target,
-  work: (q: Quorate) => Promise<T>,
-): Promise<T> {
+export async function withClient<T>({ url, options }: Target, work: (q: Quorate) => Promise<T>): Promise<T> {
   const q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
   try {
     return await work(q);
@@ -52,10 +44,6 @@ export async function statusOf(lock: NamedLock): Promise<LockStatus | undefined>
 }
 
 /** Formats a sequencer, the proof of holding a lock that `quorate lock check` verifies. */
-export function sequencerOf(
-  { protocol, name }: NamedLock,
-  isShared: boolean,
-  token: number,
-): string {
+export function sequencerOf({ protocol, name }: NamedLock, isShared: boolean, token: number): string {
   return `${isShared ? "shared" : "exclusive"}@${token}${protocol === "chubby" ? "" : "/"}${name}`;
 }

@@ -21,9 +21,7 @@ test("leaders stop during a long outage, and candidates and watches outlast it",
   const count = (pair: readonly Running[], text: string): number =>
     pair.flatMap(({ lines }) => lines).filter((line) => line === text).length;
   for (const url of Object.values(urls)) {
-    const pair = [1, 2].map(
-      () => new Running(t, ["elect", "job", "--endpoints", url, "--", "sh", "-c", COMMAND]),
-    );
+    const pair = [1, 2].map(() => new Running(t, ["elect", "job", "--endpoints", url, "--", "sh", "-c", COMMAND]));
     await using q = connect(url);
     while ((await q.locks("job"))[0]?.waiting !== 1 || count(pair, "leads") === 0) await pause(50);
     elections.push(pair);

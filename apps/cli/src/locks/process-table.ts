@@ -26,14 +26,11 @@ export const MARK_DESCRIPTOR = 19;
 export function processTable(mark: string): readonly ProcessRow[] {
   if (process.platform === "win32") return [];
   if (!fs.existsSync("/proc/self/stat")) return fromPs(mark);
-  return fs
-    .readdirSync("/proc")
-    .flatMap((name) => (/^\d+$/.test(name) ? fromProc(name, mark) : []));
+  return fs.readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name, mark) : []));
 }
 
 function fromProc(pid: string, mark: string): readonly ProcessRow[] {
-  const read = (name: string): string =>
-    orEmpty(() => fs.readFileSync(`/proc/${pid}/${name}`, "latin1"));
+  const read = (name: string): string => orEmpty(() => fs.readFileSync(`/proc/${pid}/${name}`, "latin1"));
   const stat = read("stat");
   // proc(5): these fields follow the program's name, which can contain any character.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
@@ -53,10 +50,7 @@ function fromProc(pid: string, mark: string): readonly ProcessRow[] {
 }
 
 function fromPs(mark: string): readonly ProcessRow[] {
-  const columns = ["pid", "ppid", "stat", "lstart", "command"].flatMap((name) => [
-    "-o",
-    `${name}=`,
-  ]);
+  const columns = ["pid", "ppid", "stat", "lstart", "command"].flatMap((name) => ["-o", `${name}=`]);
   const options = { encoding: "latin1", maxBuffer: Infinity, env: { LC_ALL: "C" } } as const;
   // `e` appends the environment to the command.
   const text = orEmpty(() => execFileSync("/bin/ps", ["axeww", ...columns], options));

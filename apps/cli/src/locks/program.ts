@@ -14,14 +14,9 @@ export function addLocks(root: Command, terminal: Terminal, onEnd: OnEnd): void 
   holding(
     root
       .command("elect <name> [command...]")
-      .description(
-        "run a command while this process is the leader; without a command, show the leader",
-      ),
+      .description("run a command while this process is the leader; without a command, show the leader"),
   )
-    .option(
-      "--value <text>",
-      "value that others see for this leader (default: host name and process id)",
-    )
+    .option("--value <text>", "value that others see for this leader (default: host name and process id)")
     .addHelpText(
       "after",
       `
@@ -69,13 +64,11 @@ Examples:
   overAnyService(lock.command("ls [prefix]").description("list locks with their holders")).action(
     async (prefix, flags) => onEnd(await (await load()).list(prefix, flags, terminal)),
   );
-  overAnyService(lock.command("info <name>").description("show a lock")).action(
-    async (name, flags) => onEnd(await (await load()).info(name, flags, terminal)),
+  overAnyService(lock.command("info <name>").description("show a lock")).action(async (name, flags) =>
+    onEnd(await (await load()).info(name, flags, terminal)),
   );
   overAnyService(
-    lock
-      .command("break <name>")
-      .description("forcibly release a lock that others hold (for administrators)"),
+    lock.command("break <name>").description("forcibly release a lock that others hold (for administrators)"),
   )
     .option("--operator-token-file <file>", "on Chubby: file with an operator's token")
     .action(async (name, flags) => onEnd(await (await load()).breakLock(name, flags, terminal)));
@@ -83,22 +76,15 @@ Examples:
     lock
       .command("check <sequencer>")
       .description("check whether the lock that a sequencer names is still held; status 1 if not"),
-  ).action(async (sequencer, flags) =>
-    onEnd(await (await load()).check(sequencer, flags, terminal)),
-  );
+  ).action(async (sequencer, flags) => onEnd(await (await load()).check(sequencer, flags, terminal)));
   addProxy(lock, terminal, onEnd);
   lock
     .command("end-job <mark> <killMs> <root>", { hidden: true })
-    .action(async (mark, killMs, first) =>
-      (await import("./watchdog.ts")).endJob(mark, Number(killMs), first),
-    );
+    .action(async (mark, killMs, first) => (await import("./watchdog.ts")).endJob(mark, Number(killMs), first));
 }
 
 function overAnyService(command: Command): Command {
-  return overClient(
-    command,
-    "node addresses, host:port,…: etcd ports, or prefixed with zookeeper:// or chubby://",
-  );
+  return overClient(command, "node addresses, host:port,…: etcd ports, or prefixed with zookeeper:// or chubby://");
 }
 
 /** Adds the flags of commands that hold a lock. */
@@ -115,10 +101,7 @@ function holding(command: Command): Command {
       seconds(0, 60),
       10,
     )
-    .option(
-      "--leave-background",
-      "do not wait for processes that the command leaves running when it exits",
-    );
+    .option("--leave-background", "do not wait for processes that the command leaves running when it exits");
 }
 
 function seconds(least: number, most: number): (text: string) => number {

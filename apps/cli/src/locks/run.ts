@@ -160,8 +160,7 @@ class Candidate {
   }
 
   private readonly onSignal = (signal: NodeJS.Signals): void => {
-    const isForCommand =
-      signal === "SIGHUP" ? this.inherited.ignoresHangup : signal.startsWith("SIGUSR");
+    const isForCommand = signal === "SIGHUP" ? this.inherited.ignoresHangup : signal.startsWith("SIGUSR");
     if (isForCommand) return this.job?.forward(signal);
     this.giveUp(`at ${signal}`);
     this.job?.stop(signal === "SIGINT" ? signal : "SIGTERM");

@@ -11,11 +11,7 @@ const EXTENSIONS = ".COM;.EXE;.BAT;.CMD";
  * command that npm installs, and only `cmd.exe` can run those.
  * @throws Error if an argument cannot be passed to a batch file.
  */
-export function spawnOnWindows(
-  name: string,
-  args: readonly string[],
-  options: SpawnOptions,
-): ChildProcess {
+export function spawnOnWindows(name: string, args: readonly string[], options: SpawnOptions): ChildProcess {
   const file = findProgram(name);
   if (file === undefined || !/\.(bat|cmd)$/i.test(file)) return spawn(file ?? name, args, options);
   const line = [file, ...args].map((each) => quoteForBatch(each)).join(" ");

@@ -22,9 +22,7 @@ interface Member {
 }
 
 const steppedDownSchema = v.object({ leaders: v.record(v.string(), v.string()) });
-const changedSchema = v.object({
-  members: v.array(v.object({ name: v.string(), peer: v.string() })),
-});
+const changedSchema = v.object({ members: v.array(v.object({ name: v.string(), peer: v.string() })) });
 
 /** @throws CliError if the cluster rejects the change or does not answer. */
 export async function add(name: string, flags: AddFlags, terminal: Terminal): Promise<ExitStatus> {
@@ -41,11 +39,7 @@ export async function add(name: string, flags: AddFlags, terminal: Terminal): Pr
 }
 
 /** @throws CliError as {@link add}. */
-export async function promote(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function promote(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const members = await change(flags, "/members/promote", { name });
   return print(flags, terminal, members, [`${name} is now a voter`]);
 }
@@ -54,16 +48,10 @@ export async function promote(
  * Transfers a member's leadership to other members.
  * @throws CliError as {@link add}, and also if the member leads no group.
  */
-export async function stepDown(
-  name: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function stepDown(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const { leaders } = await ask(flags, "/members/step-down", { name }, steppedDownSchema);
   const lines = Object.entries(leaders).map(([group, leader]) => `${leader} now leads ${group}`);
-  terminal.write(
-    flags.json === true ? `${JSON.stringify({ leaders })}\n` : `${lines.join("\n")}\n`,
-  );
+  terminal.write(flags.json === true ? `${JSON.stringify({ leaders })}\n` : `${lines.join("\n")}\n`);
   return EXIT.fine;
 }
 
@@ -73,20 +61,14 @@ export interface RemoveFlags extends ClusterFlags {
 }
 
 /** @throws CliError as {@link add}. */
-export async function remove(
-  name: string,
-  flags: RemoveFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function remove(name: string, flags: RemoveFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dryRun = false } = flags;
   // The status is needed only for warnings, so ignore a failure here. The removal itself will report what is wrong.
   const seen = await survey(endpointsOf(flags, HTTP)).catch(() => undefined);
   const members = await change(flags, "/members/remove", { name, dryRun });
   const others = members.map((member) => member.name).join(", ");
   return print(flags, terminal, members, [
-    dryRun
-      ? `${name} can be removed: the others have a quorum`
-      : `${name} was removed; the members are ${others}`,
+    dryRun ? `${name} can be removed: the others have a quorum` : `${name} was removed; the members are ${others}`,
     `Removal is permanent: neither the name nor the data of ${name} can be used again.`,
     ...(seen === undefined ? [] : lossesWithout(name, seen)),
   ]);
@@ -107,9 +89,7 @@ function lossesWithout(name: string, { groups, nodes }: Survey): readonly string
     ...(spare === Infinity ? [] : [`Without it, ${spare === 0 ? "no" : spare} more may fail.`]),
     ...((stats?.["ownPower"] ?? 0) === 0
       ? []
-      : [
-          "It remains a validator of the chain, and counts as a failed one: see quorate chain --help.",
-        ]),
+      : ["It remains a validator of the chain, and counts as a failed one: see quorate chain --help."]),
   ];
 }
 

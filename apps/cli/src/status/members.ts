@@ -28,18 +28,12 @@ interface Member {
 export async function members(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const seen = await survey(endpointsOf(flags, HTTP));
   const list = membersOf(seen);
-  terminal.write(
-    flags.json === true
-      ? `${JSON.stringify({ members: list })}\n`
-      : membersText(list, terminal.paint),
-  );
+  terminal.write(flags.json === true ? `${JSON.stringify({ members: list })}\n` : membersText(list, terminal.paint));
   return works(seen) ? EXIT.fine : EXIT.failed;
 }
 
 export function membersOf({ nodes, groups }: Survey): readonly Member[] {
-  const listed = new Map(
-    nodes.flatMap(({ report }) => report?.members ?? []).map((each) => [each.name, each]),
-  );
+  const listed = new Map(nodes.flatMap(({ report }) => report?.members ?? []).map((each) => [each.name, each]));
   // For each group, prefer the leader's view, because the leader has the newest membership.
   const views = groups.map(({ name, leader }) => {
     const candidates = nodes.flatMap(({ report }) => {
@@ -84,40 +78,21 @@ function gossipOf(nodes: Survey["nodes"]): Readonly<Record<string, string>> {
 }
 
 /** Members that are not nodes: `quorate agent` and `serf agent` processes that joined by gossip. */
-function agentsOf(
-  gossip: Readonly<Record<string, string>>,
-  nodes: ReadonlySet<string>,
-): readonly Member[] {
+function agentsOf(gossip: Readonly<Record<string, string>>, nodes: ReadonlySet<string>): readonly Member[] {
   return Object.entries(gossip)
     .filter(([name]) => !nodes.has(name))
     .map(([name, status]) => {
       const reachable = status === "alive";
-      return {
-        name,
-        reachable,
-        gossip: status,
-        groups: { gossip: "agent" },
-        leads: [],
-        addresses: {},
-      };
+      return { name, reachable, gossip: status, groups: { gossip: "agent" }, leads: [], addresses: {} };
     });
 }
 
 export function membersText(list: readonly Member[], paint: Terminal["paint"]): string {
   const purposes = Object.keys(list[0]?.addresses ?? {});
-  const columns = [
-    "NAME",
-    "REACHABLE",
-    "GOSSIP",
-    "KIND",
-    "LEADS",
-    ...purposes.map((each) => each.toUpperCase()),
-  ];
+  const columns = ["NAME", "REACHABLE", "GOSSIP", "KIND", "LEADS", ...purposes.map((each) => each.toUpperCase())];
   const rows = list.map(({ name, reachable, gossip, groups, leads, addresses }) => [
     name,
-    reachable
-      ? ({ text: "yes", colour: "green" } as const)
-      : ({ text: "no", colour: "red" } as const),
+    reachable ? ({ text: "yes", colour: "green" } as const) : ({ text: "no", colour: "red" } as const),
     gossip,
     [...new Set(Object.values(groups))].join(", "),
     leads.length === 0 ? "-" : { text: leads.join(", "), colour: "cyan" as const },

@@ -169,9 +169,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
     return groups.map((group) => {
       const service = several ? [group?.name ?? "-"] : [];
       const numbers =
-        group === undefined
-          ? Array.from({ length: 6 }, () => "-")
-          : stats(group, commitOf(seen, group.name));
+        group === undefined ? Array.from({ length: 6 }, () => "-") : stats(group, commitOf(seen, group.name));
       return [name, String(report.pid), healthOf(report, group)].concat(
         service,
         numbers,
@@ -189,8 +187,8 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
   verdicts.push(
-    ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map(
-      (line) => paint("yellow", line),
+    ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map((line) =>
+      paint("yellow", line),
     ),
   );
   const warnings = [...brokenLinks(seen).map(describeLink), ...shortagesOf(seen)];
@@ -271,16 +269,11 @@ function commitOf({ nodes }: Survey, name: string): number {
   return Math.max(...groups.filter((each) => each.name === name).map((each) => each.commitIndex));
 }
 
-function verdict(
-  group: GroupSurvey,
-  alarms: ReadonlyMap<string, readonly string[]>,
-  paint: Terminal["paint"],
-): string {
+function verdict(group: GroupSurvey, alarms: ReadonlyMap<string, readonly string[]>, paint: Terminal["paint"]): string {
   const { name, leader, term, voters, able, quorum, spare } = group;
   const of = `${able.length} of ${counted(voters.length, "voter")}`;
   if (!quorum) {
-    const why =
-      leader === undefined ? "it has no leader" : `only ${of} are healthy and follow the leader`;
+    const why = leader === undefined ? "it has no leader" : `only ${of} are healthy and follow the leader`;
     return paint("red", `${name} cannot commit: ${why}`);
   }
   const more = spare === 0 ? "no more may fail" : `${spare} more may fail`;

@@ -8,11 +8,7 @@ import { groupsOf, type Survey, type SurveyedNode } from "./survey.ts";
 
 const voters = ["n1", "n2", "n3"];
 
-function answered(
-  name: string,
-  group: Partial<GroupReport>,
-  node: Partial<NodeReport> = {},
-): SurveyedNode {
+function answered(name: string, group: Partial<GroupReport>, node: Partial<NodeReport> = {}): SurveyedNode {
   const report: NodeReport = {
     name,
     version: "1.0.0",
@@ -92,9 +88,7 @@ test("a state with values on disk is shown with its parts", () => {
     statusText({ nodes, groups: groupsOf(nodes) }, painter(false)),
     /^etcd uses 110 MiB of 200 MiB: 10 MiB of 50 MiB in memory, 100 MiB in a file of 130 MiB$/m,
   );
-  const small = [
-    answered("n2", { size: { ...size, bytes: 5000, memoryBytes: 900, fileBytes: 0 } }),
-  ];
+  const small = [answered("n2", { size: { ...size, bytes: 5000, memoryBytes: 900, fileBytes: 0 } })];
   assert.match(
     statusText({ nodes: small, groups: groupsOf(small) }, painter(false)),
     /^etcd uses 5 KiB of 200 MiB: 1 KiB of 50 MiB in memory, 5 KiB on disk$/m,

@@ -106,13 +106,8 @@ interface Asked {
   readonly result: StatusResult;
 }
 
-async function fetchAll(
-  endpoints: readonly string[],
-  tls: ClientTls | undefined,
-): Promise<readonly Asked[]> {
-  const results = endpoints.map((endpoint) =>
-    fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }),
-  );
+async function fetchAll(endpoints: readonly string[], tls: ClientTls | undefined): Promise<readonly Asked[]> {
+  const results = endpoints.map((endpoint) => fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }));
   const all = await Promise.all(results);
   return endpoints.map((endpoint, at) => ({ endpoint, result: all[at]! }));
 }
@@ -130,9 +125,7 @@ function reasonOf(result: StatusResult | undefined): string {
 }
 
 export function groupsOf(nodes: readonly SurveyedNode[]): readonly GroupSurvey[] {
-  const names = new Set(
-    nodes.flatMap(({ report }) => report?.groups ?? []).map(({ name }) => name),
-  );
+  const names = new Set(nodes.flatMap(({ report }) => report?.groups ?? []).map(({ name }) => name));
   return [...names].map((name) => {
     const views = nodes.flatMap(({ report }) => {
       const group = report?.groups.find((each) => each.name === name);
@@ -142,10 +135,7 @@ export function groupsOf(nodes: readonly SurveyedNode[]): readonly GroupSurvey[]
   });
 }
 
-function groupSurvey(
-  name: string,
-  views: readonly { report: NodeReport; group: GroupReport }[],
-): GroupSurvey {
+function groupSurvey(name: string, views: readonly { report: NodeReport; group: GroupReport }[]): GroupSurvey {
   const leading = views.filter(({ group }) => group.role === "leader");
   const newest = leading.toSorted((a, b) => b.group.term - a.group.term)[0];
   const leader = newest?.report.name;

@@ -19,9 +19,7 @@ export function table(
   rows: readonly (readonly Cell[])[],
   paint: Terminal["paint"],
 ): string {
-  const widths = columns.map(({ title }, at) =>
-    Math.max(width(title), ...rows.map((row) => width(textOf(row[at])))),
-  );
+  const widths = columns.map(({ title }, at) => Math.max(width(title), ...rows.map((row) => width(textOf(row[at])))));
   const line = (cells: readonly (Cell | undefined)[]): string =>
     columns
       .map(({ align }, at) => {

@@ -45,14 +45,9 @@ const txSchema = v.object({
 });
 type Tx = Awaited<ReturnType<Administration["show"]>> | v.InferOutput<typeof txSchema>;
 
-const listSchema = v.object({
-  transactions: v.array(txSchema),
-  problems: v.record(v.string(), v.string()),
-});
+const listSchema = v.object({ transactions: v.array(txSchema), problems: v.record(v.string(), v.string()) });
 const participantsSchema = v.object({
-  participants: v.array(
-    v.object({ name: v.string(), type: v.string(), url: v.string(), secret: v.string() }),
-  ),
+  participants: v.array(v.object({ name: v.string(), type: v.string(), url: v.string(), secret: v.string() })),
 });
 const addedSchema = v.object({ warnings: v.array(v.string()) });
 
@@ -60,18 +55,13 @@ const addedSchema = v.object({ warnings: v.array(v.string()) });
 const ADVICE: Readonly<Record<string, string>> = {
   contrary:
     "heuristic outcome, contrary to the decision: correct the data by hand, then run quorate tx resolve with --acknowledge",
-  forgotten:
-    "prepared, but its decision has been forgotten: commit or roll it back by hand at the participant",
+  forgotten: "prepared, but its decision has been forgotten: commit or roll it back by hand at the participant",
   undecidable:
     "prepared, but none of these databases decides it: give the right address, or restore the deciding database; if that is lost, commit or roll the branch back by hand",
 };
 
 /** Prints the SQL for Quorate's tables, or applies it. @throws CliError if the database refuses a statement. */
-export async function schema(
-  url: string,
-  flags: SchemaFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function schema(url: string, flags: SchemaFlags, terminal: Terminal): Promise<ExitStatus> {
   const statements = orUsage(() => schemaStatements(url, flags));
   if (flags.apply !== true) {
     terminal.write(statements.map((statement) => `${statement};\n`).join(""));
@@ -92,13 +82,10 @@ export async function schema(
  */
 export async function list(flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
   const { transactions, problems } =
-    (await withoutCluster(flags, (own) => own.list())) ??
-    (await ask(flags, "/transactions/list", {}, listSchema));
+    (await withoutCluster(flags, (own) => own.list())) ?? (await ask(flags, "/transactions/list", {}, listSchema));
   if (flags.json === true) terminal.write(`${JSON.stringify({ transactions, problems })}\n`);
   else {
-    terminal.write(
-      transactions.length === 0 ? "no transaction is in doubt\n" : text(transactions, terminal),
-    );
+    terminal.write(transactions.length === 0 ? "no transaction is in doubt\n" : text(transactions, terminal));
     for (const [name, reason] of Object.entries(problems)) {
       terminal.write(`${terminal.paint("red", "cannot ask")} ${name}: ${reason}\n`);
     }
@@ -107,27 +94,17 @@ export async function list(flags: InspectFlags, terminal: Terminal): Promise<Exi
 }
 
 /** @throws CliError as {@link list}. */
-export async function show(
-  tx: string,
-  flags: InspectFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function show(tx: string, flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
   const view = await withoutCluster(flags, (own) => own.show(tx));
   return print(view ?? (await ask(flags, "/transactions/show", { tx }, txSchema)), flags, terminal);
 }
 
 /** @throws CliError as {@link list}, or if the transaction cannot be resolved in the requested way. */
-export async function resolve(
-  tx: string,
-  flags: ResolveFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function resolve(tx: string, flags: ResolveFlags, terminal: Terminal): Promise<ExitStatus> {
   const { abandon, acknowledge = false } = flags;
   const view = await withoutCluster(flags, async (own) => {
     if (abandon === undefined) return acknowledge ? own.acknowledge(tx) : own.resolve(tx);
-    throw new Error(
-      `--abandon needs a cluster: without one, remove ${abandon} from the participants`,
-    );
+    throw new Error(`--abandon needs a cluster: without one, remove ${abandon} from the participants`);
   });
   if (view !== undefined) return print(view, flags, terminal);
   if (abandon !== undefined) {
@@ -140,12 +117,7 @@ export async function resolve(
 
 /** @throws CliError as {@link list}. */
 export async function participants(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { participants: all } = await ask(
-    flags,
-    "/transactions/participants",
-    {},
-    participantsSchema,
-  );
+  const { participants: all } = await ask(flags, "/transactions/participants", {}, participantsSchema);
   if (flags.json === true) terminal.write(`${JSON.stringify({ participants: all })}\n`);
   else {
     const titles = ["NAME", "TYPE", "ADDRESS", "PASSWORD"].map((title) => ({ title }));
@@ -156,12 +128,7 @@ export async function participants(flags: ClusterFlags, terminal: Terminal): Pro
 }
 
 /** @throws CliError as {@link list}, or if the participant cannot take part in transactions. */
-export async function add(
-  name: string,
-  url: string,
-  flags: AddFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function add(name: string, url: string, flags: AddFlags, terminal: Terminal): Promise<ExitStatus> {
   const body = { name, type: orUsage(() => typeOf(name, url)), url, secret: secretOf(flags) };
   const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
   for (const warning of warnings) terminal.warn(`warning: ${name}: ${warning}`);
@@ -170,11 +137,7 @@ export async function add(
 }
 
 /** @throws CliError as {@link list}, or if the participant may still have an unfinished transaction. */
-export async function remove(
-  name: string,
-  flags: RemoveFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function remove(name: string, flags: RemoveFlags, terminal: Terminal): Promise<ExitStatus> {
   await ask(flags, "/transactions/unregister", { name, force: flags.force }, v.unknown());
   if (flags.force === true) {
     terminal.warn(
@@ -246,24 +209,19 @@ function print(tx: Tx, flags: ClusterFlags, terminal: Terminal): ExitStatus {
 
 function text(transactions: readonly Tx[], { paint }: Terminal): string {
   const now = Date.now();
-  const rows = transactions.map(
-    ({ tx, state, decidedMs, deadlineMs, branches }): readonly Cell[] => {
-      const age =
-        decidedMs === null
-          ? deadlineMs > now
-            ? `until ${new Date(deadlineMs).toISOString()}`
-            : "-"
-          : duration(Math.max(0, now - decidedMs));
-      const list = branches.map((branch) => `${branch.participant} ${branch.state}`);
-      return [tx, state, age, list.join(", ")];
-    },
-  );
+  const rows = transactions.map(({ tx, state, decidedMs, deadlineMs, branches }): readonly Cell[] => {
+    const age =
+      decidedMs === null
+        ? deadlineMs > now
+          ? `until ${new Date(deadlineMs).toISOString()}`
+          : "-"
+        : duration(Math.max(0, now - decidedMs));
+    const list = branches.map((branch) => `${branch.participant} ${branch.state}`);
+    return [tx, state, age, list.join(", ")];
+  });
   const titles = ["TRANSACTION", "OUTCOME", "DECIDED", "BRANCHES"].map((title) => ({ title }));
   const states = new Set(
-    transactions.flatMap(({ state, branches }) => [
-      state,
-      ...branches.map((branch) => branch.state),
-    ]),
+    transactions.flatMap(({ state, branches }) => [state, ...branches.map((branch) => branch.state)]),
   );
   const advice = [...states].flatMap((state) => {
     const line = ADVICE[state];

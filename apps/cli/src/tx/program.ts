@@ -7,11 +7,7 @@ import { addDefault } from "../default-command.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-export function addTx(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addTx(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const load = () => import("./commands.ts");
   const tx = root
     .command("tx")
@@ -28,50 +24,34 @@ Examples:
   quorate tx list
   quorate tx resolve q.k3v9x.mfw3k8zq.7c1e`,
     );
-  inBothModes(
-    addDefault(tx, "list").description("list transactions that are unfinished at some participant"),
-  ).action(async (flags) => onEnd(await (await load()).list(flags, terminal)));
-  inBothModes(
-    tx.command("show <transaction>").description("show the outcome and branches of a transaction"),
-  ).action(async (id, flags) => onEnd(await (await load()).show(id, flags, terminal)));
+  inBothModes(addDefault(tx, "list").description("list transactions that are unfinished at some participant")).action(
+    async (flags) => onEnd(await (await load()).list(flags, terminal)),
+  );
+  inBothModes(tx.command("show <transaction>").description("show the outcome and branches of a transaction")).action(
+    async (id, flags) => onEnd(await (await load()).show(id, flags, terminal)),
+  );
   inBothModes(
     tx
       .command("resolve <transaction>")
       .description("abort an undecided transaction, or record how a decided one was repaired"),
   )
-    .option(
-      "--abandon <participant>",
-      "give up its branch at this participant, which is permanently lost",
-    )
-    .option(
-      "--acknowledge",
-      "remove it from the list, after you have repaired its heuristic outcomes",
-    )
+    .option("--abandon <participant>", "give up its branch at this participant, which is permanently lost")
+    .option("--acknowledge", "remove it from the list, after you have repaired its heuristic outcomes")
     .action(async (id, flags) => onEnd(await (await load()).resolve(id, flags, terminal)));
-  schemaCommand(tx).action(async (url, flags) =>
-    onEnd(await (await load()).schema(url, flags, terminal)),
-  );
-  overHttp(tx.command("participants").description("list the registered participants")).action(
-    async (flags) => onEnd(await (await load()).participants(flags, terminal)),
+  schemaCommand(tx).action(async (url, flags) => onEnd(await (await load()).schema(url, flags, terminal)));
+  overHttp(tx.command("participants").description("list the registered participants")).action(async (flags) =>
+    onEnd(await (await load()).participants(flags, terminal)),
   );
   overHttp(
     tx
       .command("add <name> <url>")
       .description("register or change a database, a service, or a key space of another cluster"),
   )
-    .option(
-      "--password-env <variable>",
-      "environment variable that holds its password, on nodes and clients",
-    )
+    .option("--password-env <variable>", "environment variable that holds its password, on nodes and clients")
     .option("--password-file <file>", "file that holds its password, on nodes and clients")
-    .action(async (name, url, flags) =>
-      onEnd(await (await load()).add(name, url, flags, terminal)),
-    );
+    .action(async (name, url, flags) => onEnd(await (await load()).add(name, url, flags, terminal)));
   overHttp(tx.command("remove <name>").description("remove a participant"))
-    .option(
-      "--force",
-      "remove it even if it does not answer; its prepared branches keep their locks",
-    )
+    .option("--force", "remove it even if it does not answer; its prepared branches keep their locks")
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
 }
 
@@ -87,10 +67,7 @@ function schemaCommand(tx: Command): Command {
   return tx
     .command("schema <url>")
     .description("print the SQL that creates Quorate's tables in a database, or apply it")
-    .option(
-      "--grant <role>",
-      "the application's role, which may then use the tables (MySQL: USER or USER@HOST)",
-    )
+    .option("--grant <role>", "the application's role, which may then use the tables (MySQL: USER or USER@HOST)")
     .option("--apply", "run the SQL as the user in the address, instead of printing it")
     .option("--password-env <variable>", "environment variable that holds that user's password")
     .option("--password-file <file>", "file that holds that user's password");

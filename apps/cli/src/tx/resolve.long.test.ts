@@ -24,9 +24,7 @@ async function start(t: TestContext) {
   };
   await until(async () => (await ledger()) !== "");
 
-  const billing = new HttpPort({
-    handler: (_, response) => void response.end('{"identity":"billing","txs":[]}'),
-  });
+  const billing = new HttpPort({ handler: (_, response) => void response.end('{"identity":"billing","txs":[]}') });
   t.after(() => billing.close());
   const { port } = await billing.listen({ host: "127.0.0.1", port: 0 });
   assert.equal((await tx("add", "billing", `http://127.0.0.1:${port}`)).status, 0);

@@ -9,13 +9,9 @@ import { Transactions } from "@quorate/transactions/client";
 import { addressIn, ask, Running } from "../harness.fixture.ts";
 
 /** A participant that holds one prepared transaction. Resolves to its address. */
-async function serveParticipant(
-  t: TestContext,
-  prepared: () => readonly string[],
-): Promise<string> {
+async function serveParticipant(t: TestContext, prepared: () => readonly string[]): Promise<string> {
   const port = new HttpPort({
-    handler: (_, response) =>
-      void response.end(JSON.stringify({ identity: "billing", txs: prepared() })),
+    handler: (_, response) => void response.end(JSON.stringify({ identity: "billing", txs: prepared() })),
   });
   t.after(() => port.close());
   return `http://127.0.0.1:${(await port.listen({ host: "127.0.0.1", port: 0 })).port}`;
@@ -36,10 +32,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
   const id = `q.${(await cluster()).ledger}.${deadline}.left`;
   let prepared: readonly string[] = [id];
   const url = await serveParticipant(t, () => prepared);
-  assert.match(
-    (await tx("add", "Billing", url)).stderr,
-    /Billing is not a valid name for a participant/,
-  );
+  assert.match((await tx("add", "Billing", url)).stderr, /Billing is not a valid name for a participant/);
   assert.match((await tx("add", "billing", "ftp://x")).stderr, /must begin with postgres:/);
   for (const open of [
     "postgres://app:secret@db/shop",
@@ -71,10 +64,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
   const participants = { billing: url, shop: "postgres://app:secret@127.0.0.1:1/shop" };
   const transactions = new Transactions({ endpoints: [endpoint], participants });
   t.after(() => transactions.close());
-  assert.equal(
-    (await transactions.run((each) => each.http("billing").add(1))).outcome,
-    "committed",
-  );
+  assert.equal((await transactions.run((each) => each.http("billing").add(1))).outcome, "committed");
   assert.match((await tx("participants")).stdout, new RegExp(`billing +http +${url}`));
   await assert.rejects(
     transactions.run((each) => each.postgres("shop").query("SELECT 1")),
@@ -86,19 +76,13 @@ test("without a cluster, the participants are given by name", async () => {
   const shop = "--participant=shop=postgres://app:secret@127.0.0.1:1/shop";
   assert.match((await ask("tx", "list", shop)).stdout, /cannot ask shop: .*ECONNREFUSED/);
   assert.match((await ask("tx", "list", "--participant=postgres://db/shop")).stderr, /as NAME=URL/);
-  assert.match(
-    (await ask("tx", "list", shop, "--endpoints=db:1")).stderr,
-    /cannot be used together/,
-  );
+  assert.match((await ask("tx", "list", shop, "--endpoints=db:1")).stderr, /cannot be used together/);
   assert.match((await ask("tx", "show", "q.k3v9x.1.x", shop)).stderr, /pass --endpoints instead/);
 });
 
 test("the schema is printed with its grants, without a connection", async () => {
   const print = async (url: string) => (await ask("tx", "schema", url, "--grant", "app")).stdout;
   assert.match(await print("postgres://db1/shop"), /^CREATE SCHEMA .*^GRANT .* TO "app";$/ms);
-  assert.match(
-    await print("mysql://db2/shop"),
-    /^GRANT .* ON `quorate_shop`.branches TO `app`@`%`;$/m,
-  );
+  assert.match(await print("mysql://db2/shop"), /^GRANT .* ON `quorate_shop`.branches TO `app`@`%`;$/m);
   assert.match((await ask("tx", "schema", "http://billing")).stderr, /only a postgres: or mysql:/);
 });

@@ -33,18 +33,9 @@ export type UpEvent =
       readonly restartInMs: number | undefined;
     }
   | { readonly event: "restarted"; readonly name: string; readonly pid: number }
-  | {
-      readonly event: "leader";
-      readonly group: string;
-      readonly leader: string;
-      readonly term: number;
-    }
+  | { readonly event: "leader"; readonly group: string; readonly leader: string; readonly term: number }
   /** Startup is taking long, and the named nodes are not ready yet. */
-  | {
-      readonly event: "waiting";
-      readonly names: readonly string[];
-      readonly logs: readonly string[];
-    }
+  | { readonly event: "waiting"; readonly names: readonly string[]; readonly logs: readonly string[] }
   | { readonly event: "stopping" }
   | { readonly event: "stopped" };
 
@@ -113,17 +104,10 @@ function summary(
   return `${paint("bold", heading)}\n\n${listed}\n${nextSteps(nodes, scheme, authority)}\n`;
 }
 
-function nextSteps(
-  nodes: readonly ServingNode[],
-  scheme: string,
-  authority: string | undefined,
-): string {
+function nextSteps(nodes: readonly ServingNode[], scheme: string, authority: string | undefined): string {
   const { http = "", etcd, ethereum } = nodes[0]!.addresses;
   const trust = authority === undefined ? "" : ` --cacert ${authority}`;
-  const lines = [
-    `Status page     ${scheme}://${http}/`,
-    `The lab         ${scheme}://${http}/lab/`,
-  ];
+  const lines = [`Status page     ${scheme}://${http}/`, `The lab         ${scheme}://${http}/lab/`];
   if (etcd !== undefined) {
     const endpoints = nodes.map(({ addresses }) => addresses["etcd"] ?? "");
     const prefix = authority === undefined ? "" : "https://";
@@ -140,11 +124,9 @@ function describe(event: Exclude<UpEvent, { event: "ready" }>, paint: Terminal["
   switch (event.event) {
     case "exited": {
       const { name, status, signal, reason, restartInMs } = event;
-      const how =
-        signal === null ? `exited with status ${status ?? "?"}` : `was killed by ${signal}`;
+      const how = signal === null ? `exited with status ${status ?? "?"}` : `was killed by ${signal}`;
       const why = reason === undefined ? "" : `: ${reason}`;
-      const next =
-        restartInMs === undefined ? "not restarted" : `restart in ${duration(restartInMs)}`;
+      const next = restartInMs === undefined ? "not restarted" : `restart in ${duration(restartInMs)}`;
       return `${paint("red", `${name} ${how}`)}${why}; ${next}`;
     }
     case "restarted":

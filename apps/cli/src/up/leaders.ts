@@ -2,10 +2,7 @@
 
 export class Leaders {
   /** The latest leader of each group that a node has mentioned, or undefined while the group has had none. */
-  private readonly groups = new Map<
-    string,
-    { readonly leader: string; readonly term: number } | undefined
-  >();
+  private readonly groups = new Map<string, { readonly leader: string; readonly term: number } | undefined>();
 
   /** Records a node's report, and returns whether it names a new leader. `leader` is null if the node knows none. */
   note(group: string, leader: string | null, term: number): boolean {
@@ -25,8 +22,6 @@ export class Leaders {
 
   /** Returns the leader's name for each group that has had one. */
   byGroup(): ReadonlyMap<string, string> {
-    return new Map(
-      [...this.groups].flatMap(([group, known]) => (known ? [[group, known.leader]] : [])),
-    );
+    return new Map([...this.groups].flatMap(([group, known]) => (known ? [[group, known.leader]] : [])));
   }
 }

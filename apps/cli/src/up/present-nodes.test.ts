@@ -22,11 +22,7 @@ const FOUNDERS = NAMES.map((name, index) => ({ name, port: 7501 + 20 * index }))
 
 /** Creates the directory of a founder. */
 async function found(dataDir: string, name: string): Promise<void> {
-  const directory = {
-    path: path.join(dataDir, name),
-    clusterId: clusterIdOf(NAMES, "t"),
-    nodeId: name,
-  };
+  const directory = { path: path.join(dataDir, name), clusterId: clusterIdOf(NAMES, "t"), nodeId: name };
   await (await DataDirectory.open(directory)).close();
 }
 
@@ -82,10 +78,7 @@ test("the settings must fit the cluster in the directory", async (t) => {
   await check(3);
   await assert.rejects(check(1), /has a cluster of 3 nodes: use --nodes 3/);
   const five = ["n1", "n2", "n3", "n4", "n5"].map((name, i) => ({ name, port: 7501 + 20 * i }));
-  await assert.rejects(
-    checkFounders(dataDir, "t", five, []),
-    /has a cluster of 3 nodes: use --nodes 3/,
-  );
+  await assert.rejects(checkFounders(dataDir, "t", five, []), /has a cluster of 3 nodes: use --nodes 3/);
 
   const members = [{ name: "n1", host: "127.0.0.1", port: 9001 }];
   const cluster = { clusterToken: "t", founders: members, members, services: [] };

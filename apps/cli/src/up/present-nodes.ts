@@ -49,10 +49,7 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
  * undefined. Only these members may be started. Any other node in `dataDir` still belongs to the old cluster, and would
  * bring it back.
  */
-export function continuedFounders(
-  dataDir: string,
-  names: readonly string[],
-): readonly string[] | undefined {
+export function continuedFounders(dataDir: string, names: readonly string[]): readonly string[] | undefined {
   for (const name of names) {
     const founders = readSavedCluster(path.join(dataDir, name))?.founders.map((each) => each.name);
     if (founders?.includes(name) === true) return founders;
@@ -73,8 +70,7 @@ export async function checkFounders(
 ): Promise<void> {
   const names = founders.map(({ name }) => name);
   const first = await DataDirectory.identityOf(path.join(dataDir, "n1"));
-  while (fs.existsSync(path.join(dataDir, `n${names.length + 1}`)))
-    names.push(`n${names.length + 1}`);
+  while (fs.existsSync(path.join(dataDir, `n${names.length + 1}`))) names.push(`n${names.length + 1}`);
   const present = names.filter((name) => fs.existsSync(path.join(dataDir, name)));
   if (first !== undefined && present.length !== founders.length) {
     const { clusterIdOf } = await import("@quorate/host");
@@ -120,9 +116,7 @@ export async function lostFounders(
   if (present.length === 0 || missing.length < majority) return [];
   // Import this lazily, because it is rarely needed and slow to load.
   const { RecordedDisks } = await import("@quorate/host");
-  const known = new Set(
-    present.flatMap((name) => new RecordedDisks(path.join(dataDir, name)).members),
-  );
+  const known = new Set(present.flatMap((name) => new RecordedDisks(path.join(dataDir, name)).members));
   const lost = missing.filter((name) => known.has(name));
   if (lost.length < majority || present.length >= majority) return lost;
   const [survivor] = present;

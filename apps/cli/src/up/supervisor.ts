@@ -210,8 +210,7 @@ export class Supervisor {
 
   private onLeader(group: string, leader: string | null, term: number): void {
     const isNew = this.leaders.note(group, leader, term);
-    if (isNew && leader !== null && this.ready)
-      this.options.onEvent({ event: "leader", group, leader, term });
+    if (isNew && leader !== null && this.ready) this.options.onEvent({ event: "leader", group, leader, term });
   }
 
   private checkReady(): void {
@@ -231,12 +230,7 @@ export class Supervisor {
     this.options.onEvent({ event: "ready", nodes, leaders });
   }
 
-  private onExit(
-    node: Supervised,
-    { pid }: Child,
-    status: number | null,
-    signal: string | null,
-  ): void {
+  private onExit(node: Supervised, { pid }: Child, status: number | null, signal: string | null): void {
     const { failure } = node;
     const { name, log } = node.plan;
     node.child = undefined;

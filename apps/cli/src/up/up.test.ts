@@ -52,10 +52,7 @@ test("a cluster of three", async (t) => {
     for (const node of nodes) await until(() => isHealthy(node));
     const status = await ask("status", ...http);
     assert.equal(status.status, 0);
-    assert.match(
-      status.stdout,
-      /etcd works: n\d leads in term \d+, 3 of 3 voters available, 1 more may fail/,
-    );
+    assert.match(status.stdout, /etcd works: n\d leads in term \d+, 3 of 3 voters available, 1 more may fail/);
   });
 
   await t.test("starts without a warning in the logs", async () => {
@@ -71,9 +68,7 @@ test("a cluster of three", async (t) => {
 
   await t.test("members announce the ports that the system has chosen", async () => {
     const members = await run(["members", "--endpoints", nodes[1]!.http, "--json"]);
-    const listed = JSON.parse(members.stdout) as {
-      members: { name: string; addresses: Record<string, string> }[];
-    };
+    const listed = JSON.parse(members.stdout) as { members: { name: string; addresses: Record<string, string> }[] };
     assert.deepEqual(
       listed.members.map(({ name, addresses }) => [name, addresses["http"], addresses["etcd"]]),
       nodes.map((node) => [node.name, node.http, node.etcd]),
@@ -109,10 +104,7 @@ test("a cluster of three", async (t) => {
     assert.equal(await watcher.interrupt(), IS_WINDOWS ? null : 0);
     const lease = await ask("kv", "put", "x", "y", "--lease", "beef", ...etcd);
     assert.equal(lease.status, 1);
-    assert.match(
-      lease.stderr,
-      /^quorate: 127\.0\.0\.1:\d+: etcdserver: requested lease not found\n$/,
-    );
+    assert.match(lease.stderr, /^quorate: 127\.0\.0\.1:\d+: etcdserver: requested lease not found\n$/);
   });
 
   await t.test("a second cluster in the same directory fails, with the reason", async () => {

@@ -56,8 +56,7 @@ const PARENT_CHECK_MS = 200;
  */
 export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir, authority, plans } = await plan(flags);
-  const print =
-    flags.json === true ? jsonPrinter(terminal) : textPrinter(terminal, { dataDir, authority });
+  const print = flags.json === true ? jsonPrinter(terminal) : textPrinter(terminal, { dataDir, authority });
   let end: (failure: ServerError | undefined) => void = () => {};
   const ended = new Promise<ServerError | undefined>((resolve) => (end = resolve));
   const supervisor = new Supervisor({
@@ -127,8 +126,7 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const dataDir = path.resolve(resolved.values.dataDir);
   const members = localMembers(count, HOST, portBase);
   const passedOn = Object.keys(settingTable).flatMap((name) => {
-    const isShared =
-      settingTable[name]!.isPerNode !== true && name !== "dataDir" && name !== "portBase";
+    const isShared = settingTable[name]!.isPerNode !== true && name !== "dataDir" && name !== "portBase";
     const value = flags[name];
     if (isShared && value === true) return [`--${kebab(name)}`];
     return isShared && typeof value === "string" ? [`--${kebab(name)}`, value] : [];

@@ -28,11 +28,7 @@ export interface AdminFlags {
 }
 
 /** Runs a server until it is stopped or fails. */
-export async function serve(
-  file: string,
-  properties: readonly string[],
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function serve(file: string, properties: readonly string[], terminal: Terminal): Promise<ExitStatus> {
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => stop.abort());
   const { ignoresHangup } = findInherited();
@@ -48,8 +44,7 @@ export function convertDirectory(file: string, terminal: Terminal): Promise<Exit
   return withUsageErrors(async () => {
     const config = readZooConfig(file, jvmOptions(file, process.env));
     const place = finalPlace(config);
-    if (place === undefined)
-      throw new ZooConfigError(`${config.dataLogDir} contains no Quorate data`);
+    if (place === undefined) throw new ZooConfigError(`${config.dataLogDir} contains no Quorate data`);
     const snapshot = await convertBack(config, place.dataDir);
     terminal.write(
       `${snapshot}: start ZooKeeper; if the name of this file differs between the servers, first replace the other servers' files with the last leader's\n`,
@@ -62,17 +57,11 @@ async function withUsageErrors(work: () => Promise<void>): Promise<ExitStatus> {
     await work();
     return EXIT.fine;
   } catch (error) {
-    throw error instanceof ZooConfigError
-      ? new CliError({ code: "usage", reason: error.message })
-      : error;
+    throw error instanceof ZooConfigError ? new CliError({ code: "usage", reason: error.message }) : error;
   }
 }
 
-export async function importDirectory(
-  directory: string,
-  flags: AdminFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function importDirectory(directory: string, flags: AdminFlags, terminal: Terminal): Promise<ExitStatus> {
   const tree = await readDataDirectory(directory, flags.logDir).catch((error: unknown) => {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CliError({ code: "usage", reason: error.message });
@@ -85,11 +74,7 @@ export async function importDirectory(
   return EXIT.fine;
 }
 
-export async function exportDirectory(
-  directory: string,
-  flags: AdminFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function exportDirectory(directory: string, flags: AdminFlags, terminal: Terminal): Promise<ExitStatus> {
   // Ask for a snapshot without the trailing zxid, so that ZooKeeper can read it with `digest.enabled` on or off. The
   // file name contains the zxid anyway.
   const response = await request(flags, "snapshot?last_zxid=false", {});
@@ -108,13 +93,12 @@ async function request(flags: AdminFlags, command: string, init: RequestInit): P
     throw new CliError({ code: "usage", reason: `--admin ${endpoint}: use http://HOST:PORT` });
   }
   const headers = { authorization: `digest ${auth}` };
-  const response = await fetch(new URL(`/commands/${command}`, endpoint), {
-    ...init,
-    headers,
-  }).catch((error: Error) => {
-    const reason = error.cause instanceof Error ? error.cause.message : error.message;
-    throw new CliError({ code: "unreachable", endpoints: [endpoint], reason, absent: false });
-  });
+  const response = await fetch(new URL(`/commands/${command}`, endpoint), { ...init, headers }).catch(
+    (error: Error) => {
+      const reason = error.cause instanceof Error ? error.cause.message : error.message;
+      throw new CliError({ code: "unreachable", endpoints: [endpoint], reason, absent: false });
+    },
+  );
   if (response.ok) return response;
   const { error } = (await response.json()) as { error: string };
   throw new CliError({ code: "refused", endpoint, reason: error });

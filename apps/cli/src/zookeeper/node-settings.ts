@@ -6,12 +6,7 @@
 import { RenewableTls } from "@quorate/net";
 import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
-import {
-  type FromZooConfig,
-  type ServerPlacement,
-  translate,
-  type ZooConfig,
-} from "@quorate/zookeeper";
+import { type FromZooConfig, type ServerPlacement, translate, type ZooConfig } from "@quorate/zookeeper";
 
 export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
 
@@ -51,10 +46,7 @@ export function settingsReader(
     compared,
     addressOf,
     certificateFiles: zooConfig.reloadedFiles,
-    ofService: new Map(given.ofService).set("zookeeper", {
-      ...given.ofService.get("zookeeper"),
-      fromFile,
-    }),
+    ofService: new Map(given.ofService).set("zookeeper", { ...given.ofService.get("zookeeper"), fromFile }),
   };
   let calls = 0;
   return () => {

@@ -6,11 +6,7 @@ import { addDefault } from "../default-command.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-export function addZooKeeper(
-  root: Command,
-  terminal: Terminal,
-  onEnd: (status: ExitStatus) => void,
-): void {
+export function addZooKeeper(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const load = () => import("./commands.ts");
   const zookeeper = root
     .command("zookeeper")
@@ -26,37 +22,24 @@ Examples:
     );
   addDefault(zookeeper, "serve <config>")
     .description("run one server in the foreground; its number is in the file myid in dataDir")
-    .option(
-      "-D <property>",
-      "JVM property, as KEY=VALUE; also read from SERVER_JVMFLAGS and JVMFLAGS",
-      gather,
-      [],
-    )
+    .option("-D <property>", "JVM property, as KEY=VALUE; also read from SERVER_JVMFLAGS and JVMFLAGS", gather, [])
     .action(async (config: string, { D }: { D: readonly string[] }) =>
       onEnd(await (await load()).serve(config, D, terminal)),
     );
   zookeeper
     .command("convert-back <config>")
     .description("convert a stopped server's data back to Apache ZooKeeper's format")
-    .action(async (config: string) =>
-      onEnd(await (await load()).convertDirectory(config, terminal)),
-    );
+    .action(async (config: string) => onEnd(await (await load()).convertDirectory(config, terminal)));
   overAdmin(
     zookeeper
       .command("import <directory>")
       .description("replace the tree with the one in a stopped ZooKeeper server's dataDir"),
   )
     .option("--log-dir <directory>", "the server's dataLogDir, if it has one")
-    .action(async (directory, flags) =>
-      onEnd(await (await load()).importDirectory(directory, flags, terminal)),
-    );
+    .action(async (directory, flags) => onEnd(await (await load()).importDirectory(directory, flags, terminal)));
   overAdmin(
-    zookeeper
-      .command("export <directory>")
-      .description("write a snapshot that a ZooKeeper server can load"),
-  ).action(async (directory, flags) =>
-    onEnd(await (await load()).exportDirectory(directory, flags, terminal)),
-  );
+    zookeeper.command("export <directory>").description("write a snapshot that a ZooKeeper server can load"),
+  ).action(async (directory, flags) => onEnd(await (await load()).exportDirectory(directory, flags, terminal)));
 }
 
 function overAdmin(command: Command): Command {

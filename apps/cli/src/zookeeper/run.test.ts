@@ -52,12 +52,7 @@ test("a server that is stopped while it opens any port leaves none open, and rel
 });
 
 test("a single server opens only the ports of its zoo.cfg", async (t) => {
-  const { run } = prepare(
-    t,
-    "admin.enableServer=false",
-    "standaloneEnabled=true",
-    "server.1=127.0.0.1:0:0",
-  );
+  const { run } = prepare(t, "admin.enableServer=false", "standaloneEnabled=true", "server.1=127.0.0.1:0:0");
   const listen = t.mock.method(Server.prototype, "listen");
   const stop = new AbortController();
   const running = run(stop);
@@ -102,8 +97,5 @@ test("a damaged file of the cluster is reported with the remedy", async (t) => {
   const { dataDir, run } = prepare(t);
   mkdirSync(path.join(dataDir, "quorate"));
   writeFileSync(path.join(dataDir, "quorate", "cluster.json"), "{");
-  await assert.rejects(
-    run(new AbortController()),
-    /cluster\.json .*delete it and start again while the other/,
-  );
+  await assert.rejects(run(new AbortController()), /cluster\.json .*delete it and start again while the other/);
 });

@@ -134,13 +134,11 @@ export class ZooKeeperProcess {
       if (saved !== undefined) {
         // Ask whether the other servers list this server as removed. Normally a peer would report the removal, but
         // peers that were removed at the same time as this server cannot.
-        if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true)
-          return saved;
+        if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true) return saved;
         forgetCluster(saved.dataDir);
       }
       if (!("waitingFor" in found)) return this.withData(found);
-      if (found.waitingFor !== reported)
-        this.terminal.warn(`quorate: waiting for ${found.waitingFor}`);
+      if (found.waitingFor !== reported) this.terminal.warn(`quorate: waiting for ${found.waitingFor}`);
       reported = found.waitingFor;
     }
     return undefined;
@@ -160,10 +158,7 @@ export class ZooKeeperProcess {
     if (signal.aborted) return;
     const failed = new AbortController();
     const hasLeader = new AbortController();
-    const hooks: Hooks = {
-      onServers: (latest) => (this.servers = latest),
-      onFatal: (error) => failed.abort(error),
-    };
+    const hooks: Hooks = { onServers: (latest) => (this.servers = latest), onFatal: (error) => failed.abort(error) };
     const read = settingsReader(place, config, this.read, hooks);
     const onLeader = (): void => {
       if (hasLeader.signal.aborted) return;
@@ -180,10 +175,7 @@ export class ZooKeeperProcess {
     void this.watch(place, hasLeader.signal, hooks);
     const parent = new ParentChannel();
     try {
-      await runNode(read, parent, terminal, {
-        signal: AbortSignal.any([signal, failed.signal]),
-        onLeader,
-      });
+      await runNode(read, parent, terminal, { signal: AbortSignal.any([signal, failed.signal]), onLeader });
       failed.signal.throwIfAborted();
     } finally {
       hasLeader.abort();
@@ -199,11 +191,7 @@ export class ZooKeeperProcess {
    * one of a minority of founders that accept only each other, or if its peers now have new names or belong to another
    * ensemble.
    */
-  private async watch(
-    place: ServerPlacement,
-    signal: AbortSignal,
-    { onFatal }: Hooks,
-  ): Promise<void> {
+  private async watch(place: ServerPlacement, signal: AbortSignal, { onFatal }: Hooks): Promise<void> {
     const identityOf = ({ clusterToken, founders }: ServerPlacement) => [
       clusterToken,
       founders.map(({ name }) => name).toSorted(),
@@ -237,8 +225,7 @@ export class ZooKeeperProcess {
   private leave(place: ServerPlacement, error: unknown): void {
     const { isSaved, source, dataDir } = place;
     const cause = error instanceof ServerError ? (error.cause ?? error) : error;
-    const refusal =
-      cause instanceof HostError && cause.data.code === "refused" ? cause.data : undefined;
+    const refusal = cause instanceof HostError && cause.data.code === "refused" ? cause.data : undefined;
     let outcome = "the server looks for its ensemble again";
     if (error instanceof ServerError && error.data.code === "removed") forgetCluster(dataDir);
     else if (error instanceof ServerError && error.data.code === "passing") {

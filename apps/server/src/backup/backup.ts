@@ -173,11 +173,7 @@ async function importBackup(file: string): Promise<Backup | undefined> {
   return undefined;
 }
 
-function backupOf(
-  { name, groupId, engines }: Service,
-  { id, machine }: ImportedSnapshot,
-  created: Date,
-): Backup {
+function backupOf({ name, groupId, engines }: Service, { id, machine }: ImportedSnapshot, created: Date): Backup {
   async function* groups() {
     yield firstState(groupId, { name, machine }, engines[0]!);
   }
@@ -187,10 +183,7 @@ function backupOf(
   return { cluster, groups: groups() };
 }
 
-async function* readGroups(
-  file: string,
-  frames: AsyncGenerator<Frame, void>,
-): AsyncGenerator<GroupState, void> {
+async function* readGroups(file: string, frames: AsyncGenerator<Frame, void>): AsyncGenerator<GroupState, void> {
   let next = await frames.next();
   async function* pieces(): AsyncGenerator<Uint8Array, void> {
     for (;;) {
@@ -201,8 +194,7 @@ async function* readGroups(
   }
   while (next.done !== true && next.value.kind === FRAME.group) {
     const group = v.safeParse(groupSchema, jsonOf(next.value));
-    if (!group.success)
-      throw damaged(file, `was written by a later release (${group.issues[0].message})`);
+    if (!group.success) throw damaged(file, `was written by a later release (${group.issues[0].message})`);
     yield { ...group.output, pieces: pieces() };
   }
   if (next.done !== true && next.value.kind === FRAME.failure) {

@@ -18,10 +18,7 @@ type NamedGroup = Pick<GroupState, "id" | "name">;
  * Returns the groups that are etcd key spaces.
  * @throws ServerError if `bumpRevision` is not 0 and there is no key space.
  */
-export async function keySpacesOf(
-  groups: readonly NamedGroup[],
-  bumpRevision: number,
-): Promise<readonly NamedGroup[]> {
+export async function keySpacesOf(groups: readonly NamedGroup[], bumpRevision: number): Promise<readonly NamedGroup[]> {
   const kindOf = await groupKinds();
   const found = groups.filter(({ id }) => kindOf(id)?.machine.bumpRevision !== undefined);
   if (found.length > 0 || bumpRevision === 0) return found;

@@ -35,9 +35,7 @@ test("a restored and then recovered node keeps the key spaces and access flags o
 
   await restore({ ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
   assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
-  assert.deepEqual(settingsWith({ keyspaces: "stock,config,more" }), {
-    keyspaces: ["stock", "config", "more"],
-  });
+  assert.deepEqual(settingsWith({ keyspaces: "stock,config,more" }), { keyspaces: ["stock", "config", "more"] });
   assert.throws(() => settingsWith({ keyspaces: "config,stock" }), /must begin .*: stock,config$/);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 

@@ -7,14 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
-import {
-  clusterIdOf,
-  memberAddress,
-  readSurvivor,
-  recoveredToken,
-  type Survivor,
-  writeMember,
-} from "@quorate/host";
+import { clusterIdOf, memberAddress, readSurvivor, recoveredToken, type Survivor, writeMember } from "@quorate/host";
 import type { Member } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -92,15 +85,14 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const fresh = freshDirectory(dataDir);
   const copy = receivedFile(dataDir);
   const source = typeof file === "string" ? file : { ...file, bytes: copying(file.bytes, copy) };
-  const { checked, keySpaces, clusterToken } = await planRestore(
-    { ...options, file: source },
-    check,
-  ).catch((error: unknown) => {
-    fs.rmSync(copy, { force: true });
-    fs.rmdirSync(fresh);
-    if (isNew) fs.rmdirSync(dataDir);
-    throw error;
-  });
+  const { checked, keySpaces, clusterToken } = await planRestore({ ...options, file: source }, check).catch(
+    (error: unknown) => {
+      fs.rmSync(copy, { force: true });
+      fs.rmdirSync(fresh);
+      if (isNew) fs.rmdirSync(dataDir);
+      throw error;
+    },
+  );
   const names = founders.map((founder) => founder.name);
   const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
   const backup = await readBackup(typeof file === "string" ? file : copy);
@@ -118,10 +110,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
 }
 
 /** Passes a stream through unchanged, and writes a copy to `file`, which only its owner may read. */
-async function* copying(
-  bytes: AsyncIterable<Uint8Array>,
-  file: string,
-): AsyncGenerator<Uint8Array, void> {
+async function* copying(bytes: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array, void> {
   fs.writeFileSync(file, "", { mode: 0o600 });
   for await (const chunk of bytes) {
     try {
@@ -244,13 +233,11 @@ export async function recover(
     const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
     const groups = bumpRevisions(surviving, keySpaces, bumpRevision);
     const fresh = freshDirectory(dataDir);
-    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch(
-      (error: unknown) => {
-        // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
-        fs.rmSync(fresh, { recursive: true, force: true });
-        throw error;
-      },
-    );
+    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch((error: unknown) => {
+      // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
+      fs.rmSync(fresh, { recursive: true, force: true });
+      throw error;
+    });
     const withData = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveKept(fresh, kept);
@@ -271,18 +258,13 @@ export async function recover(
  * Reads the data directory to recover, and replaces its damaged values with good copies from the directories in
  * `valuesFrom`.
  */
-async function readRepaired({
-  dataDir,
-  valuesFrom = [],
-  omitDamaged = false,
-}: RecoverOptions): Promise<Survivor> {
+async function readRepaired({ dataDir, valuesFrom = [], omitDamaged = false }: RecoverOptions): Promise<Survivor> {
   const kindOf = await groupKinds(readKept(dataDir));
   const donors: Survivor[] = [];
   try {
     // The directories that supply replacement values may be damaged too. That is safe, because values are matched by
     // their content, so a bad copy is never used.
-    for (const directory of valuesFrom)
-      donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
+    for (const directory of valuesFrom) donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
     return await readSurvivor(dataDir, kindOf, { donors, omitsDamaged: omitDamaged });
   } finally {
     for (const donor of donors) await donor.close();
@@ -310,9 +292,7 @@ function formerAddress(
   return { host: known?.host ?? "127.0.0.1", port: known?.port ?? 0 };
 }
 
-function enginesOf(
-  groups: readonly Pick<SavedGroup, "id" | "engine">[],
-): ReadonlyMap<string, EngineName> {
+function enginesOf(groups: readonly Pick<SavedGroup, "id" | "engine">[]): ReadonlyMap<string, EngineName> {
   const withLogs = catalogue.filter((service) => !keepsOwnData(service));
   const engines = withLogs.flatMap(({ groupId, name }) => {
     const group = groups.find(({ id }) => id === groupId);

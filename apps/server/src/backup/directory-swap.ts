@@ -117,13 +117,9 @@ function isIncomplete(dataDir: string): boolean {
  * Moves the old content into a subdirectory, and then moves the new content into `dataDir`.
  * @returns The directory with the old content; undefined if there was none.
  */
-export function swap(
-  dataDir: string,
-  rename: (from: string, to: string) => void = fs.renameSync,
-): string | undefined {
+export function swap(dataDir: string, rename: (from: string, to: string) => void = fs.renameSync): string | undefined {
   const [written, moving] = [path.join(dataDir, WRITTEN), path.join(dataDir, MOVING)];
-  const saved =
-    readSavedCluster(fs.existsSync(written) ? written : moving) ?? readSavedCluster(dataDir);
+  const saved = readSavedCluster(fs.existsSync(written) ? written : moving) ?? readSavedCluster(dataDir);
   const kept = path.join(dataDir, `${KEPT}${saved?.clusterToken.slice(-12) ?? ""}`);
   const isFormat = (name: string): number => Number(name === FORMAT);
   if (fs.existsSync(written)) {

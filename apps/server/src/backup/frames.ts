@@ -75,8 +75,7 @@ export async function* readFrames({ name, bytes }: BackupStream): AsyncGenerator
   try {
     const title = await reader.take(TITLE.length);
     if (title.length === 0) throw damaged(name, "is empty");
-    if (!title.equals(TITLE))
-      throw damaged(name, "is not a backup of this release or an earlier one");
+    if (!title.equals(TITLE)) throw damaged(name, "is not a backup of this release or an earlier one");
     let checksum = crc32(title);
     for (;;) {
       const head = await reader.take(HEAD_BYTES);

@@ -6,13 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 
-import {
-  HostError,
-  type Node,
-  type NodeGroup,
-  type SavedState,
-  yieldToRequests,
-} from "@quorate/host";
+import { HostError, type Node, type NodeGroup, type SavedState, yieldToRequests } from "@quorate/host";
 import { SampledMetrics } from "@quorate/net/metrics";
 import { type Operation, operation, type PreparedService, refused } from "@quorate/service";
 import * as v from "valibot";
@@ -40,9 +34,7 @@ export function backupOperation(
     "Complete backups that this node has sent.",
     () => completed,
   );
-  async function* inBackground(
-    frames: AsyncIterable<Uint8Array>,
-  ): AsyncGenerator<Uint8Array, void> {
+  async function* inBackground(frames: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     try {
       let startMs = performance.now();
       for await (const frame of frames) {
@@ -57,17 +49,12 @@ export function backupOperation(
   }
   return operation(
     "/backup",
-    v.strictObject({
-      serializable: v.optional(v.boolean(), false),
-      omitDamaged: v.optional(v.boolean(), false),
-    }),
+    v.strictObject({ serializable: v.optional(v.boolean(), false), omitDamaged: v.optional(v.boolean(), false) }),
     async ({ serializable, omitDamaged }) => {
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
-      const empty = node.groups.find(
-        (group) => serializable && !isMemberList(group) && isEmpty(group),
-      );
+      const empty = node.groups.find((group) => serializable && !isMemberList(group) && isEmpty(group));
       if (empty !== undefined) {
         const reason = `this node knows no committed entry of ${empty.name}, so its backup would be empty: use another node`;
         return refused(503, "unavailable", reason);

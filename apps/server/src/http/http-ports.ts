@@ -101,16 +101,11 @@ export class HttpPorts {
     await Promise.all(this.ports.map((port) => port.close()));
   }
 
-  private create(
-    rights: Pick<RoutesOptions, "operations" | "areViewsOpen">,
-    tls?: PortTls,
-  ): HttpPort {
+  private create(rights: Pick<RoutesOptions, "operations" | "areViewsOpen">, tls?: PortTls): HttpPort {
     const { services, hostNames, warnings } = this.options;
     const views = () => [...services.values()].flatMap((each) => each.views ?? []);
-    const ofServices = () =>
-      [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
-    const upgrades = () =>
-      [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
+    const ofServices = () => [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
+    const upgrades = () => [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
       handler: routes({ ...this.options, ...rights, ofServices, views }),

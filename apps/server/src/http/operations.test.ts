@@ -189,31 +189,17 @@ test("both ends report why a TLS handshake failed", async (t) => {
     assert.match(from, /^127\.0\.0\.1:\d+$/);
     said.push(what);
   };
-  const secure = await serve(
-    t,
-    { ...CERTIFICATES, requestCert: true, rejectUnauthorized: true },
-    say,
-  );
+  const secure = await serve(t, { ...CERTIFICATES, requestCert: true, rejectUnauthorized: true }, say);
   const plain = await serve(t, undefined, say);
   const { ca } = CERTIFICATES;
   const cases = [
     [secure, undefined, /as a port that requires TLS does/, "it does not use TLS"],
     [secure, { ca }, /requires a certificate/, "it must present a certificate, but has none"],
-    [
-      secure,
-      {},
-      /not signed by a CA that is trusted here/,
-      "it closed the connection during the TLS handshake",
-    ],
+    [secure, {}, /not signed by a CA that is trusted here/, "it closed the connection during the TLS handshake"],
     [plain, { ca }, /it does not use TLS/, "it uses TLS, which is not configured here"],
   ] as const;
   for (const [endpoint, tls, words, logged] of cases) {
-    const told = await callOperation(
-      endpoint,
-      "/greet",
-      { name: "n1" },
-      { timeoutMs: 60_000, tls },
-    );
+    const told = await callOperation(endpoint, "/greet", { name: "n1" }, { timeoutMs: 60_000, tls });
     assert.ok(told.type === "noAnswer");
     assert.match(told.reason, words);
     assert.equal(told.absent, false);

@@ -16,10 +16,7 @@ const BODY_BYTES = 64 << 10;
  * Creates the route for an operation. The route checks the caller's rights before it runs the operation.
  * @param operation - An operation or a view. A view also receives the client's request.
  */
-export function operationRoute(
-  operation: Omit<Operation, "run"> & View,
-  rules: OperatorRules,
-): Route {
+export function operationRoute(operation: Omit<Operation, "run"> & View, rules: OperatorRules): Route {
   const { run, ownerIn, isOpen } = operation;
   return {
     method: "POST",

@@ -70,8 +70,5 @@ export function pageRoutes(): readonly (readonly [string, Route])[] {
 /** Serves a static file. It is read again for each request, so that the page takes up none of the node's memory. */
 function fileRoute(name: string): Route {
   const type = TYPES[path.extname(name)] ?? "application/octet-stream";
-  return {
-    method: "GET",
-    answer: () => ({ status: 200, type, body: readPageFile(name) }),
-  };
+  return { method: "GET", answer: () => ({ status: 200, type, body: readPageFile(name) }) };
 }

@@ -27,38 +27,22 @@ export type StatusResult = { readonly type: "report"; readonly report: NodeRepor
 export type OperationResult =
   | { readonly type: "done"; readonly value: unknown }
   /** The node refused the operation. `code` is meant for programs, and `reason` for people. */
-  | {
-      readonly type: "refused";
-      readonly status: number;
-      readonly code: string;
-      readonly reason: string;
-    }
+  | { readonly type: "refused"; readonly status: number; readonly code: string; readonly reason: string }
   /** The node did not answer. If `sent` is true, it may still have received and executed the request. */
   | (NoAnswer & { readonly sent: boolean });
 
-const FOREIGN: NoAnswer = {
-  type: "noAnswer",
-  reason: "not the HTTP port of a Quorate node",
-  absent: false,
-};
+const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not the HTTP port of a Quorate node", absent: false };
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });
 const membersSchema = v.object({
   members: v.array(
-    v.object({
-      http: v.string(),
-      report: v.optional(v.unknown()),
-      reason: v.optional(v.string(), FOREIGN.reason),
-    }),
+    v.object({ http: v.string(), report: v.optional(v.unknown()), reason: v.optional(v.string(), FOREIGN.reason) }),
   ),
 });
 
 /** Gets the status of the node at `host:port`. Never throws. */
-export async function fetchStatus(
-  endpoint: string,
-  options: RequestOptions,
-): Promise<StatusResult> {
+export async function fetchStatus(endpoint: string, options: RequestOptions): Promise<StatusResult> {
   try {
     const { value } = await exchange(endpoint, "/status", undefined, options);
     const report = parseReport(value);
@@ -87,10 +71,7 @@ export async function fetchMembers(
 }
 
 /** Gets the history of the node at `host:port`; undefined without an answer. Never throws. */
-export async function fetchHistory(
-  endpoint: string,
-  options: RequestOptions,
-): Promise<NodeHistory | undefined> {
+export async function fetchHistory(endpoint: string, options: RequestOptions): Promise<NodeHistory | undefined> {
   try {
     const { value } = await exchange(endpoint, "/history", undefined, options);
     return parseHistory(value);
@@ -130,9 +111,7 @@ export async function download<T>(
   let response: IncomingMessage;
   try {
     const headers = operatorHeaders(endpoint, options.tokenFile);
-    response = await (
-      await clientFor(endpoint, options)
-    ).open(endpoint, path, body, options.timeoutMs, headers);
+    response = await (await clientFor(endpoint, options)).open(endpoint, path, body, options.timeoutMs, headers);
   } catch (error) {
     // Report the request as not sent, even if it was. A backup changes nothing, so the caller can safely try another
     // node.

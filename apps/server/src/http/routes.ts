@@ -49,10 +49,7 @@ export function routes(options: RoutesOptions): HttpHandler {
     ["/health", get(({ url = "" }) => health(reporter, new URLSearchParams(url.split("?")[1])))],
     ...reports(options),
     ["/cluster", get(async () => json(200, (await view.look()) satisfies ClusterStatus))],
-    [
-      "/cluster/history",
-      get(async () => json(200, (await view.histories()) satisfies readonly MemberHistory[])),
-    ],
+    ["/cluster/history", get(async () => json(200, (await view.histories()) satisfies readonly MemberHistory[]))],
     ["/metrics", get(metrics)],
     ...pageRoutes(),
   ];
@@ -116,10 +113,7 @@ function get(answer: Route["answer"]): Route {
  * Answers a health check in etcd's format, so that probes written for etcd work. With `serializable=true`, only this
  * node is checked.
  */
-async function health(
-  reporter: RoutesOptions["reporter"],
-  parameters: URLSearchParams,
-): Promise<HttpResponse> {
+async function health(reporter: RoutesOptions["reporter"], parameters: URLSearchParams): Promise<HttpResponse> {
   const isLocal = parameters.get("serializable") === "true";
   let reason = isLocal ? reporter.reason : await reporter.confirmedReason();
   const excluded = parameters.getAll("exclude");
@@ -131,10 +125,6 @@ async function health(
   // Differences between the members' settings are reported but do not fail the check. Otherwise a rolling restart that
   // changes a setting would wait forever.
   const { differences } = reporter;
-  const body = {
-    health: String(isHealthy),
-    reason,
-    ...(differences.length > 0 && { differences }),
-  };
+  const body = { health: String(isHealthy), reason, ...(differences.length > 0 && { differences }) };
   return json(isHealthy ? 200 : 503, body);
 }

@@ -41,17 +41,9 @@ function fileOf(t: TestContext, content: string): string {
   return file;
 }
 
-async function start(
-  t: TestContext,
-  flags: object,
-  ofOriginal: Parameters<typeof nodeSettings>[1] = {},
-) {
+async function start(t: TestContext, flags: object, ofOriginal: Parameters<typeof nodeSettings>[1] = {}) {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0, logLevel: "fatal" };
-  const own = {
-    services: "etcd,zookeeper",
-    bcryptCost: 4,
-    operatorTokenFile: fileOf(t, OPERATOR_TOKEN),
-  };
+  const own = { services: "etcd,zookeeper", bcryptCost: 4, operatorTokenFile: fileOf(t, OPERATOR_TOKEN) };
   const settings = nodeSettings({ flags: { ...place, ...own, ...flags } }, ofOriginal);
   const node = new RunningNode({ settings, onFatal: assert.ifError });
   atEnd(t, () => node.stop());
@@ -65,10 +57,7 @@ test("a page of another origin can neither request a view nor read one", async (
   const url = `http://${http}/views/etcd/list`;
   const send = (method: string, headers: Record<string, string>) =>
     fetch(url, { method, headers, ...(method === "POST" && { body: '{"path":""}' }) });
-  const [json, origin] = [
-    { "content-type": "application/json" },
-    { origin: "https://example.com" },
-  ];
+  const [json, origin] = [{ "content-type": "application/json" }, { origin: "https://example.com" }];
   const responses = await Promise.all([
     send("POST", { ...json, origin: `http://${http}` }),
     send("POST", { ...json, ...origin }),
@@ -89,11 +78,7 @@ test("a page of another origin can neither request a view nor read one", async (
 
 test("with the listeners of an original, views are for operators, and the status names no lock", async (t) => {
   const any = [{ host: "127.0.0.1", port: 0 }];
-  const { http, etcd, dataDir } = await start(
-    t,
-    {},
-    { listeners: { peer: any, http: any, sharesPeerPort: false } },
-  );
+  const { http, etcd, dataDir } = await start(t, {}, { listeners: { peer: any, http: any, sharesPeerPort: false } });
   await post(`${etcd}/v3/lease/grant`, { ID: 7, TTL: 3600 });
   await post(`${etcd}/v3/lock/lock`, { name: btoa(SECRET), lease: 7 });
   for (const group of ["etcd", "zookeeper"]) {
@@ -117,15 +102,13 @@ test("with the listeners of an original, views are for operators, and the status
 test("a watch follows the permissions of its user, and ends with the user", async (t) => {
   const { http, etcd } = await start(t, {});
   for (const [call, body] of WITH_USERS) assert.ok((await post(`${etcd}/v3/${call}`, body)).ok);
-  const logIn = (user: string, password: string) =>
-    post(`${http}/views/etcd/login`, { user, password });
+  const logIn = (user: string, password: string) => post(`${http}/views/etcd/login`, { user, password });
   const as = async (user: string) => {
     return { authorization: ((await (await logIn(user, user)).json()) as { token: string }).token };
   };
   assert.equal((await logIn("ann", "wrong")).status, 401);
   const root = await as("root");
-  const asRoot = async (call: string, body: object) =>
-    assert.ok((await post(`${etcd}/v3/${call}`, body, root)).ok);
+  const asRoot = async (call: string, body: object) => assert.ok((await post(`${etcd}/v3/${call}`, body, root)).ok);
   const { body } = await post(`${http}/views/etcd/watch`, { path: "" }, await as("ann"));
   await asRoot("kv/put", { key: btoa("other"), value: btoa("hidden") });
   await asRoot("kv/put", { key: btoa(SECRET), value: btoa("shown") });
@@ -149,30 +132,18 @@ test("a watch follows the permissions of its user, and ends with the user", asyn
 test("a view needs the certificate that the clients need, and its common name is the user", async (t) => {
   const authority = new Authority("authority");
   const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
-  const files = {
-    certFile: fileOf(t, cert),
-    keyFile: fileOf(t, key),
-    trustedCaFile: fileOf(t, authority.pem),
-  };
+  const files = { certFile: fileOf(t, cert), keyFile: fileOf(t, key), trustedCaFile: fileOf(t, authority.pem) };
   const { http, etcd } = await start(t, { ...files, clientCertAuth: true });
   const send = async (name: string | undefined, url: string, body: object): Promise<string> => {
     const tls = name === undefined ? { ca: authority.pem } : authority.credentials(name);
     const headers = { "content-type": "application/json" };
-    const request = https.request(`https://${url}`, {
-      ...tls,
-      method: "POST",
-      headers,
-      agent: false,
-    });
-    const [response] = (await once(request.end(JSON.stringify(body)), "response")) as [
-      IncomingMessage,
-    ];
+    const request = https.request(`https://${url}`, { ...tls, method: "POST", headers, agent: false });
+    const [response] = (await once(request.end(JSON.stringify(body)), "response")) as [IncomingMessage];
     return `${response.statusCode} ${await text(response)}`;
   };
   const list = (name?: string) => send(name, `${http}/views/etcd/list`, { path: "" });
   await assert.rejects(list());
-  for (const [call, body] of WITH_USERS)
-    assert.match(await send("operator", `${etcd}/v3/${call}`, body), /^200/);
+  for (const [call, body] of WITH_USERS) assert.match(await send("operator", `${etcd}/v3/${call}`, body), /^200/);
   assert.match(await list("ann"), new RegExp(`^200 .*${SECRET}`));
   assert.match(await list("eve"), /^401 .*permission denied/);
 });

@@ -3,13 +3,7 @@ import { test } from "node:test";
 
 import type { MembershipChange } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
-import {
-  type Group,
-  type GroupStatus,
-  HostError,
-  type HostErrorData,
-  type Member as Part,
-} from "@quorate/host";
+import { type Group, type GroupStatus, HostError, type HostErrorData, type Member as Part } from "@quorate/host";
 import { TestGroup } from "@quorate/host/testing";
 
 import { ClusterMembers, type ClusterMembersOptions } from "./cluster-members.ts";
@@ -48,9 +42,7 @@ class FakeGroup {
   }
 
   async reconfigure(changes: readonly MembershipChange[]): Promise<readonly Part[]> {
-    this.asked.push(
-      changes.map((each) => `${each.type} ${"node" in each ? each.node : ""}`).join(", "),
-    );
+    this.asked.push(changes.map((each) => `${each.type} ${"node" in each ? each.node : ""}`).join(", "));
     const failure = this.failures.shift();
     if (failure !== undefined) throw new HostError(failure);
     return this.members;
@@ -112,10 +104,7 @@ test("temporary errors are retried, others reported, and a change is not made tw
   assert.equal(group.asked.length, 3);
   group.failures.push(refusedFor("usedName"));
   assert.match((await cluster(group).change([add]))?.reason ?? "", /names cannot be reused/);
-  group.failures.push(
-    { code: "rejected", reason: "lostLeadership", definite: false },
-    refusedFor("alreadyMember"),
-  );
+  group.failures.push({ code: "rejected", reason: "lostLeadership", definite: false }, refusedFor("alreadyMember"));
   assert.equal(await cluster(group).change([add]), undefined);
   group.failures.push({ code: "timeout", afterMs: 1 });
   await assert.rejects(cluster(group).change([add]), /whether the command was executed is unknown/);
@@ -132,17 +121,13 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
   );
   const refusal = await cluster(few).change([remove("n2")]);
   assert.equal(refusal?.problem, "quorum");
-  assert.match(
-    refusal.reason,
-    /only 1 of the 2 voters of a would be running, but 2 are needed: start n3 first/,
-  );
+  assert.match(refusal.reason, /only 1 of the 2 voters of a would be running, but 2 are needed: start n3 first/);
   few.leader = undefined;
   const stuck = await cluster(few).change([remove("n2")]);
   assert.match(stuck?.reason ?? "", /no answer from n2, n3\. .* quorate recover --data-dir DIR/);
   assert.deepEqual([...last.asked, ...few.asked], []);
 
-  const unchecked = (group: FakeGroup) =>
-    new ClusterMembers({ ...optionsOf([group]), checksRemovals: false });
+  const unchecked = (group: FakeGroup) => new ClusterMembers({ ...optionsOf([group]), checksRemovals: false });
   assert.equal(await unchecked(few).change([remove("n2")]), undefined);
   assert.equal((await unchecked(last).change([remove("n1")]))?.problem, "noVoters");
 });
@@ -150,10 +135,7 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
 test("a removal that one group cannot afford is made in no group", async () => {
   // In the second group this node is still a learner.
   const learner: Part = { ...voter("n1"), part: "learner" };
-  const groups = [
-    new FakeGroup("a", [voter("n1"), voter("n2")]),
-    new FakeGroup("b", [learner, voter("n2")]),
-  ] as const;
+  const groups = [new FakeGroup("a", [voter("n1"), voter("n2")]), new FakeGroup("b", [learner, voter("n2")])] as const;
   const refusal = await cluster(...groups).change([{ type: "remove", node: "n2" }]);
   assert.equal(refusal?.reason, "n2 is the last voter of b");
   assert.deepEqual(groups[0].asked, []);
@@ -184,10 +166,7 @@ test("operations check their input, and a node that takes over an unstarted memb
     assert.equal(outcome.type === "refused" && outcome.status, 400);
   }
   const taken = await run("add", { name: "n4", address: "h:4001" });
-  assert.match(
-    taken.type === "refused" ? taken.reason : "",
-    /~ab was added there, but its node has not started/,
-  );
+  assert.match(taken.type === "refused" ? taken.reason : "", /~ab was added there, but its node has not started/);
   assert.equal((await run("claim", { name: "n4", unstarted: "~ab" })).type, "done");
   assert.deepEqual(group.asked, ["remove ~ab, add n4"]);
   const gone = await run("claim", { name: "n4", unstarted: "~cd" });
@@ -207,9 +186,7 @@ test("a removal can be checked without being made", async () => {
 });
 
 test("a member steps down in the groups that it leads", async () => {
-  const groups = ["etcd", "locks"].map(
-    (name) => new FakeGroup(name, [voter("n1"), voter("n2"), voter("n3")]),
-  );
+  const groups = ["etcd", "locks"].map((name) => new FakeGroup(name, [voter("n1"), voter("n2"), voter("n3")]));
   groups[1]!.leader = "n3";
   const members = cluster(...groups);
   assert.deepEqual(await members.stepDown("n1"), new Map([["etcd", "n2"]]));

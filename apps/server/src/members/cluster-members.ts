@@ -39,10 +39,7 @@ export interface ClusterMembersOptions {
    * Lets the service that owns a consensus group carry out a membership change itself. Returns undefined if the caller
    * should reconfigure the group directly.
    */
-  readonly reconfigure?: (
-    group: string,
-    changes: readonly MembershipChange[],
-  ) => Promise<void> | undefined;
+  readonly reconfigure?: (group: string, changes: readonly MembershipChange[]) => Promise<void> | undefined;
   /** Whether this node can serve. */
   readonly isHealthy: () => boolean;
   /**
@@ -159,10 +156,7 @@ export class ClusterMembers {
     return leaders;
   }
 
-  private async changeIn(
-    group: AnyGroup,
-    changes: readonly MembershipChange[],
-  ): Promise<Refusal | undefined> {
+  private async changeIn(group: AnyGroup, changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
     const deadline = performance.now() + PASSING_MS;
     /** Whether an earlier attempt may have made the change. */
     let isUncertain = false;
@@ -192,18 +186,14 @@ export class ClusterMembers {
    * Prepares the removal of a voter: checks that the remaining voters have a quorum, and moves the leadership to one of
    * them.
    */
-  private async prepare(
-    group: AnyGroup,
-    changes: readonly MembershipChange[],
-  ): Promise<Refusal | undefined> {
+  private async prepare(group: AnyGroup, changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
     const removal = changes.find(({ type }) => type === "remove");
     if (removal?.type !== "remove") return undefined;
     const { node } = removal;
     const danger = await this.checkRemoval(group, node);
     if (danger !== undefined) return danger;
     // Best effort: a removed leader also transfers its leadership when it stops.
-    if (group.status().leader === node)
-      await group.transfer(undefined, TRANSFER_MS).catch(() => undefined);
+    if (group.status().leader === node) await group.transfer(undefined, TRANSFER_MS).catch(() => undefined);
     return undefined;
   }
 
@@ -229,17 +219,11 @@ export class ClusterMembers {
     if (others.length === 0) {
       return { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` };
     }
-    return this.options.checksRemovals === false
-      ? undefined
-      : this.checkQuorum(group, node, others);
+    return this.options.checksRemovals === false ? undefined : this.checkQuorum(group, node, others);
   }
 
   /** Checks that enough of `others` are running to form a quorum without `node`. Returns a refusal if not. */
-  private async checkQuorum(
-    group: AnyGroup,
-    node: string,
-    others: readonly string[],
-  ): Promise<Refusal | undefined> {
+  private async checkQuorum(group: AnyGroup, node: string, others: readonly string[]): Promise<Refusal | undefined> {
     const answers = await Promise.all(others.map((name) => this.stateOf(group, name)));
     const missing = others.filter((_, at) => answers[at] !== "working");
     const running = others.length - missing.length;

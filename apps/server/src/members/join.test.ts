@@ -82,12 +82,7 @@ class FakeMember {
   }
 
   /** Starts a join with two contacts: first an address that is down, and then this member. */
-  join(
-    name: string,
-    onWait: (what: string) => void = () => {},
-    host: string = self.host,
-    joinAs?: string,
-  ) {
+  join(name: string, onWait: (what: string) => void = () => {}, host: string = self.host, joinAs?: string) {
     const stop = new AbortController();
     const joining = join({
       self: { ...self, name, host },
@@ -112,10 +107,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
   });
   const cluster = await joining;
   assert.equal(waits.length, 1);
-  assert.match(
-    waits[0]!,
-    /^being added: quorate members add n4 --address 127\.0\.0\.1:7561 --endp/,
-  );
+  assert.match(waits[0]!, /^being added: quorate members add n4 --address 127\.0\.0\.1:7561 --endp/);
   const founder = { name: "n1", host: "127.0.0.1", port: 7501 };
   assert.deepEqual(cluster, {
     clusterToken: "token",
@@ -130,15 +122,9 @@ test("a node waits until it is added, and then has the settings of the cluster",
   t.after(() => fs.rmSync(directory, { recursive: true, force: true }));
   assert.equal(readSavedCluster(directory), undefined);
   saveCluster(directory, cluster);
-  assert.deepEqual(
-    { ...readSavedCluster(directory), kept: cluster.kept, hasEntries: false },
-    cluster,
-  );
+  assert.deepEqual({ ...readSavedCluster(directory), kept: cluster.kept, hasEntries: false }, cluster);
   fs.writeFileSync(path.join(directory, "cluster.json"), "{");
-  assert.throws(
-    () => readSavedCluster(directory),
-    /cluster\.json is damaged .* start the node with --join/,
-  );
+  assert.throws(() => readSavedCluster(directory), /cluster\.json is damaged .* start the node with --join/);
 });
 
 test("a node gets all services and key spaces of the cluster, from a member that has started", async (t) => {
@@ -170,15 +156,9 @@ test("the name of a founder, a removed member or a member with another address i
   const member = new FakeMember();
   await member.listen(t);
   await assert.rejects(member.join("n1").joining, /^ServerError: n1: founded the cluster/);
-  await assert.rejects(
-    member.join("old").joining,
-    /was removed from the cluster, and names cannot be reused/,
-  );
+  await assert.rejects(member.join("old").joining, /was removed from the cluster, and names cannot be reused/);
   member.add(listed("n4", "127.0.0.1:9001"));
-  await assert.rejects(
-    member.join("n4").joining,
-    /was added at 127\.0\.0\.1:9001, but its peer port is 7561/,
-  );
+  await assert.rejects(member.join("n4").joining, /was added at 127\.0\.0\.1:9001, but its peer port is 7561/);
 });
 
 test("a waiting node can be stopped, and asks for an address if it listens on all", async (t) => {

@@ -117,9 +117,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
   );
   // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
   return waiting(
-    claimed.type === "done"
-      ? "the cluster to accept it"
-      : `its place in the cluster: ${http}: ${claimed.reason}`,
+    claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`,
   );
 }
 
@@ -135,10 +133,7 @@ function isMissingFromGroup(name: string, { groups }: NodeReport): boolean {
  */
 async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Promise<Step> {
   const body = { name: self.name, address: joinAs };
-  const added = await callOperation(http, "/members/add", body, {
-    ...request,
-    timeoutMs: CHANGE_MS,
-  });
+  const added = await callOperation(http, "/members/add", body, { ...request, timeoutMs: CHANGE_MS });
   const failure = added.type === "done" ? "" : ` (${http}: ${added.reason})`;
   return waiting(`the cluster to add it${failure}`);
 }
@@ -147,10 +142,7 @@ async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Pr
  * An operator can add a member by address only, before the node has started. Returns the name of such a placeholder
  * member if one has this node's address.
  */
-async function unstartedMemberFor(
-  self: Member,
-  members: readonly MemberReport[],
-): Promise<string | undefined> {
+async function unstartedMemberFor(self: Member, members: readonly MemberReport[]): Promise<string | undefined> {
   for (const { name, peer } of members) {
     const address = isUnstartedMember(name) ? parseAddress(peer) : undefined;
     if (address?.port !== self.port) continue;
@@ -174,9 +166,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
  */
 function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   const engines = report.groups
-    .filter(
-      ({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name),
-    )
+    .filter(({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name))
     .map(({ name, engine }) => `${name}=${engine}`)
     .join(",");
   const consensus = engines === "" ? new Map() : parseEngines(engines);
@@ -193,9 +183,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   return {
     clusterToken: report.clusterToken,
     founders: report.founders.map((founder) => memberOf(founder, report)),
-    members: report.members
-      .filter(({ name }) => !isUnstartedMember(name))
-      .map((member) => memberOf(member, report)),
+    members: report.members.filter(({ name }) => !isUnstartedMember(name)).map((member) => memberOf(member, report)),
     services: services.map(({ name }) => name),
     consensus,
     kept: keptOf(report.groups, report.accessFlags),

@@ -44,15 +44,9 @@ export function readKnownMembers(dataDir: string): readonly KnownMember[] {
 }
 
 /** Adds the client URLs and the alias that each member has announced to this node. */
-export function withAnnounced(
-  members: readonly KnownMember[],
-  { announced }: Node,
-): readonly KnownMember[] {
+export function withAnnounced(members: readonly KnownMember[], { announced }: Node): readonly KnownMember[] {
   return members.map((member) => {
-    const [clientUrls = [], alias] = [
-      announced.clientUrls.get(member.name),
-      announced.aliases.get(member.name),
-    ];
+    const [clientUrls = [], alias] = [announced.clientUrls.get(member.name), announced.aliases.get(member.name)];
     return { ...member, ...(clientUrls.length > 0 && { clientUrls }), ...(alias && { alias }) };
   });
 }

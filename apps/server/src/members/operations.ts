@@ -23,10 +23,7 @@ const nameInLog = v.pipe(
   v.check((text) => NODE_NAME.test(givenName(text)), "must be a node's name"),
 );
 /** Validates the name of any member, including an unstarted one that was added by address only. */
-const anyName = v.pipe(
-  v.string(),
-  v.regex(/^~?[A-Za-z0-9_.-]{1,63}(\+\d+)?$/, "must be a member's name"),
-);
+const anyName = v.pipe(v.string(), v.regex(/^~?[A-Za-z0-9_.-]{1,63}(\+\d+)?$/, "must be a member's name"));
 const address = v.pipe(
   v.string(),
   v.check((text) => parseAddress(text) !== undefined, "must be HOST:PORT"),
@@ -47,10 +44,7 @@ const claim = v.strictObject({
  * @param isClaimOpen - Whether `claim` needs no credential, as after `member add` in an etcd cluster without
  *   certificates. A claim only gives a name to a member that an operator has added, and cannot change its address.
  */
-export function memberOperations(
-  members: ClusterMembers,
-  isClaimOpen: boolean = false,
-): readonly Operation[] {
+export function memberOperations(members: ClusterMembers, isClaimOpen: boolean = false): readonly Operation[] {
   const change = async (...changes: readonly MembershipChange[]): Promise<OperationOutcome> => {
     return result(await members.change(changes));
   };
@@ -93,16 +87,12 @@ export function memberOperations(
       async ({ name: node, dryRun }) =>
         dryRun ? result(await members.objectionTo(node)) : change({ type: "remove", node }),
     ),
-    operation(
-      "/members/update",
-      v.strictObject({ name: anyName, address }),
-      async ({ name: node, address: at }) => {
-        // An address in the log may end with a `#note` suffix. Carry it over to the new address.
-        const [, note] = members.find(node)?.address.split("#") ?? [];
-        const noted = note === undefined ? at : `${at}#${note}`;
-        return taken(at, node) ?? change({ type: "describe", node, address: noted });
-      },
-    ),
+    operation("/members/update", v.strictObject({ name: anyName, address }), async ({ name: node, address: at }) => {
+      // An address in the log may end with a `#note` suffix. Carry it over to the new address.
+      const [, note] = members.find(node)?.address.split("#") ?? [];
+      const noted = note === undefined ? at : `${at}#${note}`;
+      return taken(at, node) ?? change({ type: "describe", node, address: noted });
+    }),
     { ...claimOperation(members, change), isOpen: isClaimOpen },
   ];
 }

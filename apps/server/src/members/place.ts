@@ -28,15 +28,8 @@ const CLUSTER_FILES = ["cluster.json", "kept-settings.json", "addresses.json"];
  * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
-export async function findPlace(
-  given: CompleteSettings,
-  waiting: WaitOptions,
-): Promise<CompleteSettings | undefined> {
-  const request = {
-    timeoutMs: ASK_MS,
-    tls: memberRequestTls(given),
-    tokenFile: given.operatorTokenFile,
-  };
+export async function findPlace(given: CompleteSettings, waiting: WaitOptions): Promise<CompleteSettings | undefined> {
+  const request = { timeoutMs: ASK_MS, tls: memberRequestTls(given), tokenFile: given.operatorTokenFile };
   const mayRejoin = canRejoin(given);
   const settings = mayRejoin ? await readyToRejoin(given, request, waiting) : given;
   if (settings.membership !== "joining") return settings;
@@ -81,9 +74,7 @@ async function prepareReplacement(
  */
 function isFounderWithJoin(settings: CompleteSettings): boolean {
   const { membership, cluster, listeners } = settings;
-  return (
-    membership === "joining" && cluster.length > 1 && listeners === undefined && canRejoin(settings)
-  );
+  return membership === "joining" && cluster.length > 1 && listeners === undefined && canRejoin(settings);
 }
 
 async function hasData({ dataDir }: CompleteSettings): Promise<boolean> {

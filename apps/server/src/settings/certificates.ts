@@ -103,10 +103,7 @@ function parse(file: NamedFile, text: string): readonly X509Certificate[] {
 
 function privateKey(file: NamedFile, text: string): ReturnType<typeof createPrivateKey> {
   if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(text)) {
-    throw wrong(
-      file,
-      "is protected by a passphrase, which is not supported: use a key without one",
-    );
+    throw wrong(file, "is protected by a passphrase, which is not supported: use a key without one");
   }
   try {
     return createPrivateKey(text);

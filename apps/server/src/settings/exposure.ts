@@ -13,10 +13,7 @@ import type { Listeners } from "../listeners.ts";
 import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
-export interface Exposure extends Pick<
-  NodeSettings,
-  "host" | "insecure" | "allowAnonymous" | "services"
-> {
+export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allowAnonymous" | "services"> {
   readonly cluster: readonly Member[];
   readonly membership: "founder" | "joined" | "joining";
   readonly clientTls: ClientPortTls | undefined;
@@ -37,9 +34,7 @@ export function checkExposure(exposure: Exposure, source: string): void {
   const missing = [
     missingForClients(exposure),
     needsPeerTls(exposure) ? "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file" : "",
-    ...servicesNamed(services).map(
-      (service) => service.missingForExposure?.(ofService.get(service.name)!) ?? "",
-    ),
+    ...servicesNamed(services).map((service) => service.missingForExposure?.(ofService.get(service.name)!) ?? ""),
   ].filter((flags) => flags !== "");
   if (missing.length === 0) return;
   const reason =
@@ -53,9 +48,7 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
     "--trusted-ca-file and --client-cert-auth (or --allow-anonymous to serve clients without certificates)";
   if (clientTls?.requireClientCertificate === true) return "";
   if (allowAnonymous) return clientTls === undefined ? "--cert-file and --key-file" : "";
-  return clientTls === undefined
-    ? `--cert-file, --key-file, ${clientCertificates}`
-    : clientCertificates;
+  return clientTls === undefined ? `--cert-file, --key-file, ${clientCertificates}` : clientCertificates;
 }
 
 /**

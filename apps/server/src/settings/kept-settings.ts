@@ -42,10 +42,7 @@ const schema = v.objectWithRest({ accessFlags: v.array(v.string()) }, v.array(v.
  * Computes the settings that are stored with a node's data: the names of its consensus groups and its access flags.
  * `groups` must be sorted by id.
  */
-export function keptOf(
-  groups: readonly { readonly name: string }[],
-  accessFlags: readonly string[],
-): KeptSettings {
+export function keptOf(groups: readonly { readonly name: string }[], accessFlags: readonly string[]): KeptSettings {
   const lists = catalogue
     .flatMap(({ namedGroups }) => namedGroups ?? [])
     .map(({ setting, prefix }) => {
@@ -80,11 +77,7 @@ export function saveKept(dataDir: string, kept: KeptSettings): void {
  * @param source - Where `kept` came from, for error messages.
  * @throws ServerError if the two contradict each other.
  */
-export function withKept<S extends ServiceSettings>(
-  settings: S,
-  kept: KeptSettings,
-  source: string,
-): S {
+export function withKept<S extends ServiceSettings>(settings: S, kept: KeptSettings, source: string): S {
   const accessFlags = accessFlagsOf(settings, kept, source);
   const ofService = new Map(settings.ofService);
   const lists: Record<string, readonly string[]> = {};

@@ -13,12 +13,7 @@ import { isAnyAddress } from "../members/members.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
 import type { Certificates, ClientPortTls } from "../tls.ts";
-import {
-  type NamedFile,
-  readAuthorities,
-  readIdentity,
-  readRevocationLists,
-} from "./certificates.ts";
+import { type NamedFile, readAuthorities, readIdentity, readRevocationLists } from "./certificates.ts";
 import { checkExposure } from "./exposure.ts";
 import { keptFile, type KeptSettings, NOTHING_KEPT, readKept, withKept } from "./kept-settings.ts";
 import { checkNames, checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
@@ -35,9 +30,7 @@ export interface CompleteSettings extends NodeSettings, Certificates {
    */
   readonly membership: "founder" | "joined" | "joining";
   /** The cluster-wide settings that the user gave explicitly, as opposed to defaults. */
-  readonly given: Partial<
-    Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">
-  >;
+  readonly given: Partial<Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">>;
   /** Returns the number on which a port should listen, or 0 for any free port. */
   readonly portOf: (port: NamedPort) => number;
   /** The settings of each service, by its name. */
@@ -245,10 +238,7 @@ function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: Na
 /** Returns the services in `names` whose current settings restrict them to a single node. */
 export function servicesForOneNode(names: readonly string[], sources: Sources): readonly string[] {
   return servicesNamed(names)
-    .filter(
-      (service) =>
-        service.isForOneNode?.(resolveSettings(service.settings, sources).values) === true,
-    )
+    .filter((service) => service.isForOneNode?.(resolveSettings(service.settings, sources).values) === true)
     .map(({ name }) => name);
 }
 

@@ -49,9 +49,7 @@ function refusal(run: () => unknown): string {
 }
 
 function refusedNode(flags: object, environment: Record<string, string> = {}): string {
-  return refusal(() =>
-    nodeSettings({ flags: { ...base, ...flags }, environment, file: undefined }),
-  );
+  return refusal(() => nodeSettings({ flags: { ...base, ...flags }, environment, file: undefined }));
 }
 
 test("a setting has the same name everywhere", () => {
@@ -66,12 +64,7 @@ test("flags override variables, variables the file, and the file the defaults", 
       environment: { QUORATE_PORT_BASE: "2000", QUORATE_ELECTION_MS: "800" },
       file,
     });
-    assert.deepEqual(values, {
-      portBase: 1000,
-      electionMs: 800,
-      heartbeatMs: 60,
-      logLevel: "info",
-    });
+    assert.deepEqual(values, { portBase: 1000, electionMs: 800, heartbeatMs: 60, logLevel: "info" });
     assert.ok(given("portBase"));
     assert.ok(!given("logLevel"));
   });
@@ -91,9 +84,7 @@ test("the error for an invalid value contains its source and the allowed values"
     '--election-ms is "fast", but must be a whole number of milliseconds from 50 to 60000',
   );
   assert.equal(
-    refusal(() =>
-      resolve(["portBase"], { ...nowhere, environment: { QUORATE_PORT_BASE: "70000" } }),
-    ),
+    refusal(() => resolve(["portBase"], { ...nowhere, environment: { QUORATE_PORT_BASE: "70000" } })),
     'QUORATE_PORT_BASE is "70000", but must be a port number from 0 to 65516',
   );
   withFile('{"logLevel": 7}', (file) => {
@@ -107,10 +98,7 @@ test("the error for an invalid value contains its source and the allowed values"
 
 test("the error for a malformed cluster contains the invalid part", () => {
   const message = refusedNode({ cluster: "n1=127.0.0.1:7501,n2" });
-  assert.match(
-    message,
-    /^--cluster is .* but must be a comma-separated list of NAME=HOST:PEERPORT .*; "n2" does not/,
-  );
+  assert.match(message, /^--cluster is .* but must be a comma-separated list of NAME=HOST:PEERPORT .*; "n2" does not/);
 });
 
 test("a file that is missing, not a JSON object, or has unknown settings is rejected", () => {
@@ -137,10 +125,7 @@ test("a node without --cluster founds a cluster with one member", () => {
 
 test("a node must be in its cluster, with its own port", () => {
   const cluster = "n2=127.0.0.1:7521,n3=127.0.0.1:7541";
-  assert.match(
-    refusedNode({ cluster }),
-    /--name is "n1", but must be one of the members .*: n2, n3/,
-  );
+  assert.match(refusedNode({ cluster }), /--name is "n1", but must be one of the members .*: n2, n3/);
   assert.match(
     refusedNode({ name: "n2", cluster, portBase: "7500" }),
     /--cluster has port 7521 for n2, but its peer port is 7501: give --peer-port 7521/,
@@ -168,13 +153,7 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
   const self = { name: "n4", host: "far", port: 7561 };
   const consensus = new Map([["etcd", "paxos"]] as const);
   const services = ["etcd"];
-  const book = {
-    clusterToken: "t",
-    founders: [founder],
-    members: [self, founder],
-    services,
-    consensus,
-  };
+  const book = { clusterToken: "t", founders: [founder], members: [self, founder], services, consensus };
   saveCluster(dataDir, book);
   // `--consensus` is ignored on a restart. A group may have switched protocols in the meantime, so the protocol
   // recorded in its data wins.
@@ -205,10 +184,7 @@ test("the election timeout must be at least three heartbeats", () => {
 test("a node that listens beyond this machine needs TLS or --insecure", () => {
   const cluster = "n1=10.0.0.1:7501,n2=10.0.0.2:7501,n3=10.0.0.3:7501";
   const message = refusedNode({ host: "0.0.0.0", cluster });
-  assert.match(
-    message,
-    /--host is 0\.0\.0\.0, .* --cert-file, --key-file, --trusted-ca-file and --client-cert-auth/,
-  );
+  assert.match(message, /--host is 0\.0\.0\.0, .* --cert-file, --key-file, --trusted-ca-file and --client-cert-auth/);
   assert.match(message, /, --peer-cert-file, --peer-key-file and --peer-trusted-ca-file/);
   const told = { ...base, host: "0.0.0.0", cluster, insecure: true };
   assert.equal(nodeSettings({ ...nowhere, flags: told }).insecure, true);
@@ -264,10 +240,7 @@ test("certificates come in full sets", () => {
 });
 
 test("only engines and services that exist are accepted", () => {
-  assert.match(
-    refusedNode({ consensus: "etcd=synod" }),
-    /comma-separated list of SERVICE=PROTOCOL: etcd on raft/,
-  );
+  assert.match(refusedNode({ consensus: "etcd=synod" }), /comma-separated list of SERVICE=PROTOCOL: etcd on raft/);
   assert.match(
     refusedNode({ services: "etcd,mongo" }),
     /--services is "etcd,mongo", but must be all, or a comma-separated list/,
@@ -306,8 +279,7 @@ test("all services can be selected at once, and each has its own settings", () =
 });
 
 test("--join-as needs --join, an address that others can use, and the node's peer port", () => {
-  const refusalOf = (flags: object) =>
-    refusal(() => nodeSettings({ flags: { ...base, ...flags } }));
+  const refusalOf = (flags: object) => refusal(() => nodeSettings({ flags: { ...base, ...flags } }));
   assert.match(refusalOf({ joinAs: "a:7501" }), /--join-as also needs --join/);
   assert.match(refusalOf({ join: "b:7501", joinAs: "0.0.0.0:7501" }), /other members can connect/);
   assert.match(refusalOf({ join: "b:7501", joinAs: "a:7601" }), /peer port, which is 7501/);

@@ -50,8 +50,7 @@ export function resolveSettings<T extends object>(
   const values: Partial<T> = {};
   // The cast is needed because `Object.keys` returns plain strings.
   for (const name of Object.keys(table) as (keyof T & string)[]) {
-    const preset =
-      name in presets ? { source: `--${kebab(name)}`, value: presets[name] } : undefined;
+    const preset = name in presets ? { source: `--${kebab(name)}`, value: presets[name] } : undefined;
     const found = find(name, { flags, environment, config, path }) ?? preset;
     if (found === undefined) {
       values[name] = fallbacks?.[name] ?? defaultOf(name, table[name]);
@@ -131,10 +130,7 @@ export function checkNames(values: object, source: string): void {
   const key = Object.keys(values).find((name) => !Object.hasOwn(settingTable, name));
   if (key === undefined) return;
   const hint = didYouMean(key, Object.keys(settingTable));
-  throw new ServerError({
-    code: "settings",
-    reason: `"${key}" in ${source} is not a setting${hint}`,
-  });
+  throw new ServerError({ code: "settings", reason: `"${key}" in ${source} is not a setting${hint}` });
 }
 
 /**

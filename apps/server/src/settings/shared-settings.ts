@@ -13,14 +13,10 @@ import { kebab } from "./table.ts";
 const VALUE_LENGTH = 64;
 
 /** The node-level settings that restrict which clients may connect. */
-type AccessSettings = Pick<
-  CompleteSettings,
-  "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators"
->;
+type AccessSettings = Pick<CompleteSettings, "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators">;
 
 export function sharedSettings(
-  settings: Pick<CompleteSettings, "services" | "ofService" | "founders" | "compared"> &
-    Partial<AccessSettings>,
+  settings: Pick<CompleteSettings, "services" | "ofService" | "founders" | "compared"> & Partial<AccessSettings>,
 ): readonly SharedSetting[] {
   const { services, ofService, founders, compared = [] } = settings;
   const shared = [...compared, ...accessOf(settings)].map(({ name, value, isFixed }) => {

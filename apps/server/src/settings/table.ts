@@ -17,14 +17,7 @@ import {
   wholeNumber,
 } from "@quorate/service/settings";
 
-import {
-  catalogue,
-  engineChoices,
-  parseEngines,
-  parseServices,
-  serviceChoices,
-  USUAL_SERVICES,
-} from "../catalogue.ts";
+import { catalogue, engineChoices, parseEngines, parseServices, serviceChoices, USUAL_SERVICES } from "../catalogue.ts";
 import { isAnyAddress, NODE_NAME, parseCluster } from "../members/members.ts";
 import { LAST_PORT_BASE, NODE_PORTS } from "../ports.ts";
 
@@ -64,10 +57,7 @@ export interface NodeSettings {
   readonly logLevel: (typeof LOG_LEVELS)[number];
 }
 
-const ports: readonly NamedPort[] = [
-  ...NODE_PORTS,
-  ...catalogue.flatMap((service) => service.ports),
-];
+const ports: readonly NamedPort[] = [...NODE_PORTS, ...catalogue.flatMap((service) => service.ports)];
 const layout = ports
   .toSorted((a, b) => a.offset - b.offset)
   .map(({ name, offset }) => `+${offset} ${name}`)
@@ -82,9 +72,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   name: {
     argument: "<name>",
     description: "name of this node: one of those in --cluster, or a new one with --join",
-    ...text("a name of at most 63 letters, digits, dots, dashes and underscores", (name) =>
-      NODE_NAME.test(name),
-    ),
+    ...text("a name of at most 63 letters, digits, dots, dashes and underscores", (name) => NODE_NAME.test(name)),
     isPerNode: true,
   },
   dataDir: {
@@ -111,8 +99,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   cluster: {
     argument: "<members>",
-    description:
-      "the initial members of a new cluster, with their peer addresses: n1=HOST:PEERPORT,n2=…",
+    description: "the initial members of a new cluster, with their peer addresses: n1=HOST:PEERPORT,n2=…",
     allowed: "a comma-separated list of NAME=HOST:PEERPORT without duplicates",
     // `nodeSettings` replaces the empty list with a cluster that consists of this node alone.
     fallback: [],
@@ -121,8 +108,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   join: {
     argument: "<members>",
-    description:
-      "join an existing cluster through these members: HOST:PEERPORT,… or http://HOST:PORT,…",
+    description: "join an existing cluster through these members: HOST:PEERPORT,… or http://HOST:PORT,…",
     ...parsedText("a comma-separated list of HOST:PEERPORT or http://HOST:PORT", (list) => {
       const contacts = split(list);
       const areAddresses = contacts.every((contact) => {
@@ -145,9 +131,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
     isPerNode: true,
   },
   rejoin: {
-    ...toggle(
-      "if the data is lost or rolled back, fetch it from the other members and keep the name",
-    ),
+    ...toggle("if the data is lost or rolled back, fetch it from the other members and keep the name"),
     isPerNode: true,
   },
   clusterToken: {
@@ -180,8 +164,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   allowAnonymous: toggle("serve clients on other machines even if they have no certificate"),
   operators: {
     argument: "<names>",
-    description:
-      "DNS names in client certificates that grant operator rights, such as changing the members",
+    description: "DNS names in client certificates that grant operator rights, such as changing the members",
     ...names,
     fallback: ["operator"],
   },
@@ -190,8 +173,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   ),
   hostNames: {
     argument: "<names>",
-    description:
-      "further host names under which browsers and other HTTP clients may reach this node",
+    description: "further host names under which browsers and other HTTP clients may reach this node",
     ...names,
     fallback: [],
   },

@@ -36,9 +36,7 @@ const groupSchema = v.object({
    * Counts of corrupt values on this node's disk: how many were found and repaired since the start, and how many have
    * no good copy on any member.
    */
-  damage: v.optional(
-    v.object({ found: count, repaired: count, unavailable: count, labels: v.array(text) }),
-  ),
+  damage: v.optional(v.object({ found: count, repaired: count, unavailable: count, labels: v.array(text) })),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
   /** Size of the group's state on this node, and its quotas. */
@@ -55,12 +53,7 @@ const groupSchema = v.object({
   alarms: v.optional(v.array(text)),
 });
 
-const memberSchema = v.object({
-  name: text,
-  peer: text,
-  http: text,
-  services: v.record(v.string(), text),
-});
+const memberSchema = v.object({ name: text, peer: text, http: text, services: v.record(v.string(), text) });
 
 const reportSchema = v.object({
   name: text,
@@ -102,12 +95,8 @@ const reportSchema = v.object({
    * The state of the scrub, which checks files for damage in the background. Absent if the scrub is off. `ageMs` is the
    * time since the last pass finished, and is absent before the first one.
    */
-  scrub: v.optional(
-    v.object({ ageMs: v.optional(count), foundFiles: count, damagedFiles: v.array(text) }),
-  ),
-  certificates: v.optional(
-    v.array(v.object({ use: text, subject: text, leftMs: count, isNearEnd: v.boolean() })),
-  ),
+  scrub: v.optional(v.object({ ageMs: v.optional(count), foundFiles: count, damagedFiles: v.array(text) })),
+  certificates: v.optional(v.array(v.object({ use: text, subject: text, leftMs: count, isNearEnd: v.boolean() }))),
   resources: v.optional(
     v.object({
       diskFreeBytes: v.optional(count),
@@ -203,11 +192,7 @@ export interface NodeReport {
   readonly electionMs?: number | undefined;
   readonly syncs?: { readonly medianMs: number; readonly p99Ms: number } | undefined;
   readonly scrub?:
-    | {
-        readonly ageMs?: number | undefined;
-        readonly foundFiles: number;
-        readonly damagedFiles: readonly string[];
-      }
+    | { readonly ageMs?: number | undefined; readonly foundFiles: number; readonly damagedFiles: readonly string[] }
     | undefined;
   readonly certificates?: readonly CertificateReport[] | undefined;
   readonly resources?: ResourceReport | undefined;

@@ -47,10 +47,7 @@ export class Reporter {
 
   constructor(
     node: Node,
-    settings: Pick<
-      CompleteSettings,
-      "clusterToken" | "dataDir" | "electionMs" | "founders" | "kept" | "removed"
-    >,
+    settings: Pick<CompleteSettings, "clusterToken" | "dataDir" | "electionMs" | "founders" | "kept" | "removed">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
     supervisor: Reporter["supervisor"],
@@ -128,13 +125,7 @@ export class Reporter {
       founders: settings.founders.map((founder) => {
         return { name: founder.name, peer: formatAddress(founder) };
       }),
-      removed: [
-        ...new Set(
-          node.groups
-            .flatMap(({ log }) => log.configuration.removed)
-            .concat(settings.removed ?? []),
-        ),
-      ],
+      removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed).concat(settings.removed ?? []))],
       pid: process.pid,
       healthy: reason === "",
       reason,
@@ -144,9 +135,7 @@ export class Reporter {
       peers: Object.fromEntries(node.peers),
       // Truncate each error, because a status report with a text over 1,000 characters fails validation. Errors get
       // long when they quote a peer or list many addresses.
-      linkErrors: Object.fromEntries(
-        Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)]),
-      ),
+      linkErrors: Object.fromEntries(Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)])),
       met: node.met,
       settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
       differences: this.differences,
@@ -178,9 +167,7 @@ export class Reporter {
       name: member.name,
       peer: members.addressOf(member, PEER),
       http: members.addressOf(member, HTTP),
-      services: Object.fromEntries(
-        ports.map((port) => [port.name, members.addressOf(member, port)]),
-      ),
+      services: Object.fromEntries(ports.map((port) => [port.name, members.addressOf(member, port)])),
     };
   }
 
@@ -225,10 +212,7 @@ export class Reporter {
 
   private async counters(): Promise<Readonly<Record<string, number>>> {
     const { registry } = this.node.metrics;
-    const counters: Record<string, number> = {
-      residentBytes: process.memoryUsage.rss(),
-      memoryBytes: memoryBytes(),
-    };
+    const counters: Record<string, number> = { residentBytes: process.memoryUsage.rss(), memoryBytes: memoryBytes() };
     for (const [name, metric] of Object.entries(COUNTERS)) {
       // The metrics do not exist before the node has opened its log and its peer port.
       const values = (await registry.getSingleMetric(metric)?.get())?.values ?? [];

@@ -16,11 +16,7 @@ test("a full disk is reported, whether it holds the data directory or only the w
   // The cast is safe because `Resources` only registers its gauges.
   const registry: Partial<Node["metrics"]["registry"]> = { registerMetric: () => {} };
   const metrics = { registry } as Node["metrics"];
-  const resources = new Resources(
-    { logger: createLogger("n", "silent"), metrics },
-    "data",
-    () => [],
-  );
+  const resources = new Resources({ logger: createLogger("n", "silent"), metrics }, "data", () => []);
   await resources.check();
   assert.equal(resources.report().shortages.disk, undefined);
   for (full of [path.join("data", "wal"), "data"]) {

@@ -71,9 +71,7 @@ export class Resources {
     // The write-ahead log may be a link to another disk. The node stops when either disk is full, so report the one
     // with less free space.
     const places = [this.dataDir, path.join(this.dataDir, "wal")];
-    const free = (await Promise.all(places.map(freeBytesAt))).filter(
-      (bytes) => bytes !== undefined,
-    );
+    const free = (await Promise.all(places.map(freeBytesAt))).filter((bytes) => bytes !== undefined);
     this.isMeasuring = false;
     this.freeBytes = free.length > 0 ? Math.min(...free) : undefined;
     const { disk, memory } = this.report().shortages;
@@ -95,8 +93,7 @@ export class Resources {
 
   private warn(resource: string, shortage: string | undefined, remedy: string): void {
     const now = performance.now();
-    if (shortage === undefined || now - (this.warnedAt.get(resource) ?? -REPEAT_MS) < REPEAT_MS)
-      return;
+    if (shortage === undefined || now - (this.warnedAt.get(resource) ?? -REPEAT_MS) < REPEAT_MS) return;
     this.warnedAt.set(resource, now);
     this.node.logger.warn({ resource }, `this node has ${shortage}: ${remedy}`);
   }
@@ -114,8 +111,7 @@ async function freeBytesAt(place: string): Promise<number | undefined> {
  */
 function usedMemoryBytes(): number {
   try {
-    const [, kilobytes] =
-      /^RssAnon:\s+(\d+)/m.exec(fs.readFileSync("/proc/self/status", "utf8")) ?? [];
+    const [, kilobytes] = /^RssAnon:\s+(\d+)/m.exec(fs.readFileSync("/proc/self/status", "utf8")) ?? [];
     if (kilobytes !== undefined) return Number(kilobytes) * 1024;
   } catch {
     // Only Linux has this file. Other systems use the estimate below.

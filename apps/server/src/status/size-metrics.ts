@@ -19,10 +19,7 @@ const GAUGES: readonly (readonly [string, string, (size: StateSize) => number])[
  * Registers the gauges for the groups' sizes and quotas.
  * @param sizes - Returns the size of each group's state, by group name.
  */
-export function observeSizes(
-  { metrics: { registry } }: Node,
-  sizes: () => ReadonlyMap<string, StateSize>,
-): void {
+export function observeSizes({ metrics: { registry } }: Node, sizes: () => ReadonlyMap<string, StateSize>): void {
   const metrics = new SampledMetrics(registry);
   for (const [name, help, valueOf] of GAUGES) {
     const read = (report: Report): void => {

@@ -31,10 +31,7 @@ async function start(t: TestContext, services: string) {
 /** Makes the next command of a service throw. */
 async function plant(t: TestContext, service: string, error: Error): Promise<void> {
   const machine = (await servicesNamed([service])[0]!.load()).machine!(0)!;
-  const apply = t.mock.method(
-    Object.getPrototypeOf(machine) as Required<typeof machine>,
-    "applyInSlices",
-  );
+  const apply = t.mock.method(Object.getPrototypeOf(machine) as Required<typeof machine>, "applyInSlices");
   apply.mock.mockImplementationOnce(() => assert.fail(error));
 }
 

@@ -3,12 +3,7 @@
 import type { Node } from "@quorate/host";
 import type { Address } from "@quorate/net";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
-import {
-  guardedClock,
-  type PreparedService,
-  type Service,
-  type ServiceHost,
-} from "@quorate/service";
+import { guardedClock, type PreparedService, type Service, type ServiceHost } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 import { StorageError } from "@quorate/storage";
 
@@ -57,12 +52,7 @@ export class Supervisor {
     const isUp = each(({ service, failure }) => Number(service !== undefined && !failure));
     metrics.gauge("quorate_service_up", "Whether a service is running.", isUp, ["service"]);
     const count = each(({ failureCount }) => failureCount);
-    metrics.counter(
-      "quorate_service_failures_total",
-      "Number of times that a service has failed.",
-      count,
-      ["service"],
-    );
+    metrics.counter("quorate_service_failures_total", "Number of times that a service has failed.", count, ["service"]);
   }
 
   /** For each failed service, the reason why it is not serving. */

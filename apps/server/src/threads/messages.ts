@@ -12,11 +12,7 @@ import type { OperationOutcome, OwnBackup, StateSize, ThreadHost } from "@quorat
 import { ServerError } from "@quorate/service/settings";
 
 /** The error classes that are preserved when an error crosses from one thread to the other. */
-export const ERRORS: readonly (new (...parameters: never[]) => Error)[] = [
-  HostError,
-  ListenError,
-  ServerError,
-];
+export const ERRORS: readonly (new (...parameters: never[]) => Error)[] = [HostError, ListenError, ServerError];
 
 /** Everything that the worker thread needs to start. It is passed as `workerData`. */
 export interface ThreadPlan {

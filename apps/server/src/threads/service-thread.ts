@@ -22,13 +22,7 @@ import {
   type ServiceHost,
 } from "@quorate/service";
 
-import {
-  ERRORS,
-  type ThreadStats,
-  type PlainTls,
-  type ServiceMethods,
-  type ThreadPlan,
-} from "./messages.ts";
+import { ERRORS, type ThreadStats, type PlainTls, type ServiceMethods, type ThreadPlan } from "./messages.ts";
 import { Tunnel } from "./tunnel.ts";
 
 /** The share of the process's memory that one thread's heap may use. */
@@ -58,11 +52,7 @@ export interface RunningService extends PreparedService {
  * Starts a worker thread and creates the service in it.
  * @throws whatever the service's `prepare` throws.
  */
-export function prepareThread(
-  definition: Service,
-  host: ServiceHost,
-  settings: object,
-): Promise<RunningService> {
+export function prepareThread(definition: Service, host: ServiceHost, settings: object): Promise<RunningService> {
   return new ServiceThread(definition, host, settings).prepare();
 }
 
@@ -93,25 +83,16 @@ class ServiceThread {
     this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
       workerData: plan,
       execArgv: threadArguments(),
-      resourceLimits: {
-        maxOldGenerationSizeMb: heapBytes / 2 ** 20,
-        maxYoungGenerationSizeMb: YOUNG_MB,
-      },
+      resourceLimits: { maxOldGenerationSizeMb: heapBytes / 2 ** 20, maxYoungGenerationSizeMb: YOUNG_MB },
     });
     const channel = new Channel({ port: this.worker, errors: ERRORS, onError: fail });
     this.far = channel.far();
     threads.add(channel);
     this.terminate = () => endThread(this.worker, (gate) => channel.pause(gate));
     this.tunnel = new Tunnel(channel);
-    this.processes = node.hostThread({
-      channel,
-      onFailure: fail,
-      onStopped: () => void this.end(),
-    });
+    this.processes = node.hostThread({ channel, onFailure: fail, onStopped: () => void this.end() });
     const stopRenewing =
-      tls instanceof RenewableTls
-        ? tls.onRenewed(() => this.far.tell("renewTls", plainTls(tls)))
-        : undefined;
+      tls instanceof RenewableTls ? tls.onRenewed(() => this.far.tell("renewTls", plainTls(tls))) : undefined;
     let cause: Error = new HostError({ code: "stopped" });
     this.worker.on("error", (error: Error) => (cause = explained(error)));
     this.worker.once("exit", () => {
@@ -127,13 +108,11 @@ class ServiceThread {
 
   async prepare(): Promise<RunningService> {
     const { far, name, processes } = this;
-    const { operations, routes, upgrades, hasBackup } = await far
-      .call("prepare")
-      .catch(async (error: unknown) => {
-        this.isClosed = true;
-        await this.terminate();
-        throw error;
-      });
+    const { operations, routes, upgrades, hasBackup } = await far.call("prepare").catch(async (error: unknown) => {
+      this.isClosed = true;
+      await this.terminate();
+      throw error;
+    });
     this.isPrepared = true;
     return {
       listen: () => far.call("listen"),
@@ -146,9 +125,7 @@ class ServiceThread {
         return `${name} has been busy with one task for ${Math.round(processes.busyMs / 1000)} s`;
       },
       operations: operations.map(({ path, isOpen }) => ({ path, isOpen, run: this.operate(path) })),
-      routes: new Map(
-        routes.map(({ path, method }) => [path, { method, answer: this.answer(path) }]),
-      ),
+      routes: new Map(routes.map(({ path, method }) => [path, { method, answer: this.answer(path) }])),
       upgrades: new Map(upgrades.map((path) => [path, this.upgrade(path)])),
       openBackup: hasBackup ? (mayBeStale) => this.openBackup(mayBeStale) : undefined,
     };
@@ -262,8 +239,7 @@ function plainTls({ options: { revoked, ...options } }: RenewableTls): PlainTls 
 
 function explained(error: NodeJS.ErrnoException): Error {
   if (error.code !== "ERR_WORKER_OUT_OF_MEMORY") return error;
-  const advice =
-    "give the process more memory, or a larger heap with NODE_OPTIONS=--max-old-space-size=MEGABYTES";
+  const advice = "give the process more memory, or a larger heap with NODE_OPTIONS=--max-old-space-size=MEGABYTES";
   return new Error(`its heap is exhausted: ${advice}`, { cause: error });
 }
 

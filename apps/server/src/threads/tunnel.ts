@@ -116,10 +116,7 @@ export class Tunnel {
    */
   socket(id: number, remote: Pick<Socket, "remoteAddress" | "remotePort">): Socket {
     // `setKeepAlive` does nothing here, because the node's port has already enabled keepalive on the real socket.
-    const socket = Object.assign(this.open(id), remote, {
-      bytesRead: 0,
-      setKeepAlive: () => socket,
-    });
+    const socket = Object.assign(this.open(id), remote, { bytesRead: 0, setKeepAlive: () => socket });
     socket.pause().on("data", ({ length }: Buffer) => (socket.bytesRead += length));
     return socket as unknown as Socket;
   }

@@ -41,9 +41,7 @@ test("the time without a leader is exact", async () => {
     [7, 7, 7],
   );
   contest.seek(1_000);
-  const elected = contest.sessions[0]!.frame.happenings.find(({ text }) =>
-    /is the leader/.test(text),
-  );
+  const elected = contest.sessions[0]!.frame.happenings.find(({ text }) => /is the leader/.test(text));
   assert.equal(counts(contest)[0]!.interruptedMs, elected!.atMs);
 });
 

@@ -98,8 +98,7 @@ export class Contest {
   static async open(line: string): Promise<Contest> {
     const [, name, seed = "1", until = "0", actions = ""] = LINE.exec(line) ?? [];
     const group = GROUPS.find((each) => each.name === name);
-    if (group === undefined)
-      throw new RunError(`"${line}" names no group of protocols, or has a malformed action`);
+    if (group === undefined) throw new RunError(`"${line}" names no group of protocols, or has a malformed action`);
     const displays = await Promise.all(group.protocols.map(loadDisplay));
     const runs = displays.map((display) => {
       return new Session(display!, newRun(display!, Number(seed), { nodes: 5 }));

@@ -103,11 +103,7 @@ export class Custody {
       const proof = inclusionProof(sha256, transferLeaves, at - 1);
       transfers.push({ value: this.transfers[at - 1]!, index: at - 1, proof });
     }
-    const last = {
-      value: { item, place },
-      index,
-      proof: inclusionProof(sha256, itemLeaves, index),
-    };
+    const last = { value: { item, place }, index, proof: inclusionProof(sha256, itemLeaves, index) };
     return { last, transfers };
   }
 
@@ -141,11 +137,7 @@ export function faultOf(roots: Roots, item: string, proof: HistoryProof): string
   return place === 0 ? undefined : "the beginning is missing";
 }
 
-function isIn<T>(
-  tree: Roots["items"],
-  codec: Codec<T>,
-  { value, index, proof }: Proved<T>,
-): boolean {
+function isIn<T>(tree: Roots["items"], codec: Codec<T>, { value, index, proof }: Proved<T>): boolean {
   return isIncluded(sha256, tree, index, leafOf(codec, value), proof);
 }
 

@@ -18,11 +18,7 @@ import { crypto } from "./identity.ts";
 import { GENESIS, rootsIn } from "./network.ts";
 
 export class LightClient {
-  private readonly rules = new StakeRules({
-    ...STAKE_DEFAULTS,
-    crypto,
-    chain: hashOf(crypto, GENESIS),
-  });
+  private readonly rules = new StakeRules({ ...STAKE_DEFAULTS, crypto, chain: hashOf(crypto, GENESIS) });
   private last: Verified<StakeState> = {
     hash: hashOf(crypto, GENESIS),
     header: GENESIS,

@@ -13,16 +13,7 @@ import {
   ProofOfStake,
   stakeGenesis,
 } from "@quorate/blockchain";
-import {
-  bytes,
-  type Codec,
-  decode,
-  encode,
-  list,
-  MalformedInput,
-  struct,
-  uint,
-} from "@quorate/kernel";
+import { bytes, type Codec, decode, encode, list, MalformedInput, struct, uint } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
 import { Custody, type Roots, type Transfer, transferCodec } from "./custody.ts";
@@ -117,10 +108,7 @@ export class Network {
     return this.executed.get(hash)?.custody ?? new Custody();
   }
 
-  private executable(before: Custody): {
-    readonly added: readonly Transfer[];
-    readonly custody: Custody;
-  } {
+  private executable(before: Custody): { readonly added: readonly Transfer[]; readonly custody: Custody } {
     const added: Transfer[] = [];
     let custody = before;
     for (const transfer of this.waiting) {

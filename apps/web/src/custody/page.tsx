@@ -64,8 +64,8 @@ class Page {
       <main class="custody">
         <h1>Custody of items</h1>
         <p>
-          Four validators agree on each transfer. Block {client.height} is the last one that the
-          light client in this page has verified{fault === undefined ? "." : `: ${fault}.`}
+          Four validators agree on each transfer. Block {client.height} is the last one that the light client in this
+          page has verified{fault === undefined ? "." : `: ${fault}.`}
         </p>
         <section class="card">
           <h2>Items</h2>
@@ -112,11 +112,7 @@ class Page {
         <h2>History of {item}</h2>
         <p>
           The node{" "}
-          <select
-            id="lie"
-            value={this.lie}
-            onChange={(event) => (this.lie = event.currentTarget.value as Lie)}
-          >
+          <select id="lie" value={this.lie} onChange={(event) => (this.lie = event.currentTarget.value as Lie)}>
             {lies.map(([lie, text]) => (
               <option key={lie} value={lie}>
                 {text}

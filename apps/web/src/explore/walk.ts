@@ -4,14 +4,7 @@
  */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
-import {
-  type Action,
-  actionText,
-  check,
-  type Model,
-  nextActions,
-  Path,
-} from "@quorate/lab/checker";
+import { type Action, actionText, check, type Model, nextActions, Path } from "@quorate/lab/checker";
 
 interface Rule {
   readonly name: string;

@@ -59,9 +59,7 @@ function ActionButtons({
       key={button.key}
       type="button"
       id={`act-${button.key}`}
-      title={
-        button.hint === undefined ? `Key: ${button.key}` : `${button.hint}. Key: ${button.key}`
-      }
+      title={button.hint === undefined ? `Key: ${button.key}` : `${button.hint}. Key: ${button.key}`}
       disabled={button.actions.length === 0}
       onClick={() => onButton(button)}
     >
@@ -70,12 +68,7 @@ function ActionButtons({
   ));
 }
 
-function NodeActs({
-  frame,
-  selected,
-  onAct,
-  onButton,
-}: ActsProps & { readonly selected: NodeId }): ComponentChildren {
+function NodeActs({ frame, selected, onAct, onButton }: ActsProps & { readonly selected: NodeId }): ComponentChildren {
   return (
     <div class="buttons node-acts" role="group" aria-label={`Faults of ${selected}`}>
       <strong>{selected}</strong>
@@ -106,21 +99,13 @@ function NodeActs({
 }
 
 /** The node that receives the next operation. */
-export function targetOf(
-  frame: Frame,
-  display: Display,
-  selected: NodeId | undefined,
-): NodeId | undefined {
+export function targetOf(frame: Frame, display: Display, selected: NodeId | undefined): NodeId | undefined {
   const isRunning = frame.running.some(({ id }) => id === selected);
   return isRunning ? display.target(frame, selected) : display.target(frame);
 }
 
 /** Returns the buttons that act on the whole cluster, other than those for client operations. */
-export function buttonsOf(
-  frame: Frame,
-  display: Display,
-  selected: NodeId | undefined,
-): readonly ActionButton[] {
+export function buttonsOf(frame: Frame, display: Display, selected: NodeId | undefined): readonly ActionButton[] {
   const hint = "Restarts and resumes all nodes, and repairs all links and disks";
   const repair = { label: "Repair all", key: "h", hint, actions: repairsOf(frame) };
   return [...(display.buttons?.(frame, selected) ?? []), repair];
@@ -141,11 +126,7 @@ export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
       ? { label: "Repair disk", key: "d", actions: [{ type: "release", node }] }
       : { label: "Stall disk", key: "d", actions: [{ type: "stall", node }] },
     frame.isIsolated(node)
-      ? {
-          label: "Reconnect",
-          key: "i",
-          actions: reconnecting(frame.cuts, node),
-        }
+      ? { label: "Reconnect", key: "i", actions: reconnecting(frame.cuts, node) }
       : { label: "Isolate", key: "i", actions: [{ type: "partition", way: "both", side: [node] }] },
   ];
 }

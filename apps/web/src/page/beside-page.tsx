@@ -144,13 +144,7 @@ function Actions({
   return (
     <div class="buttons acts" role="group" aria-label="Clients and faults">
       {actionsOf(group).map(({ action, key, label }) => (
-        <button
-          key={action}
-          type="button"
-          id={action}
-          title={`Key: ${key}`}
-          onClick={() => onPerform(action)}
-        >
+        <button key={action} type="button" id={action} title={`Key: ${key}`} onClick={() => onPerform(action)}>
           {label}
         </button>
       ))}

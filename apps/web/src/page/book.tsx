@@ -80,10 +80,7 @@ export class Book {
   private advance(passedMs: number): void {
     const { session, lesson, step } = this.reading!;
     const fromMs = lesson.steps[step]!.atMs;
-    const speed = Math.max(
-      session.display.speed ?? USUAL_SPEED,
-      (this.endMs - fromMs) / LONGEST_MS,
-    );
+    const speed = Math.max(session.display.speed ?? USUAL_SPEED, (this.endMs - fromMs) / LONGEST_MS);
     session.seek(Math.min(this.endMs, session.nowMs + passedMs * speed));
     if (session.nowMs >= this.endMs) this.animation.stop();
     this.draw();

@@ -42,12 +42,7 @@ export function Events({ frame, onSeek }: EventsProps): ComponentChildren {
       <ol>
         {shown.map(({ atMs, text, isMajor }, i) => (
           <li key={happenings.length - i} class={isMajor ? "major" : ""}>
-            <button
-              type="button"
-              class="plain"
-              title="Go to this moment"
-              onClick={() => onSeek(atMs)}
-            >
+            <button type="button" class="plain" title="Go to this moment" onClick={() => onSeek(atMs)}>
               <time>{`${atMs} ms`}</time>
               <span>{text}</span>
             </button>

@@ -45,9 +45,7 @@ export function Controls({ player }: { readonly player: Player }): ComponentChil
 function Slider({ player }: { readonly player: Player }): ComponentChildren {
   const { nowMs, furthestMs, endMs, majorTimes } = player.timeline;
   const maxMs = Math.min(endMs, Math.max(1_000, furthestMs));
-  const marks = majorTimes
-    .filter((ms) => ms <= furthestMs)
-    .map((ms) => Math.round((ms / Math.max(1, maxMs)) * 996));
+  const marks = majorTimes.filter((ms) => ms <= furthestMs).map((ms) => Math.round((ms / Math.max(1, maxMs)) * 996));
   return (
     <div class="timeline">
       <svg viewBox="0 0 1000 8" preserveAspectRatio="none" aria-hidden="true">

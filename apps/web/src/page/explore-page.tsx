@@ -46,8 +46,7 @@ function Contents(): ComponentChildren {
     <main class="contents">
       <h1>Explore</h1>
       <p class="hint">
-        A model checker tries every order of events of a small cluster. Here you choose the next
-        event yourself.
+        A model checker tries every order of events of a small cluster. Here you choose the next event yourself.
       </p>
       <ol>
         {WALKS.map(({ name, title, summary }) => (

@@ -37,9 +37,7 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
           id="nodes"
           aria-label="Number of nodes"
           value={String(nodes)}
-          onChange={({ currentTarget }) =>
-            onBegin({ ...chosen, nodes: Number(currentTarget.value) })
-          }
+          onChange={({ currentTarget }) => onBegin({ ...chosen, nodes: Number(currentTarget.value) })}
         >
           {[...new Set([...sizes, nodes])]
             .toSorted((a, b) => a - b)
@@ -55,9 +53,7 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
           id="variant"
           aria-label="Variant"
           value={variant.title}
-          onChange={({ currentTarget }) =>
-            onBegin({ ...chosen, ...variants[currentTarget.selectedIndex]!.settings })
-          }
+          onChange={({ currentTarget }) => onBegin({ ...chosen, ...variants[currentTarget.selectedIndex]!.settings })}
         >
           {variants.map(({ title }) => (
             <option key={title}>{title}</option>
@@ -127,12 +123,7 @@ function Share({ line }: { readonly line: string }): ComponentChildren {
         <p>The link records everything that you have done, so it opens at exactly this moment.</p>
         {/* Browsers offer the clipboard only to pages served over HTTPS or from localhost. */}
         {isSecureContext && (
-          <button
-            type="button"
-            id="share"
-            onClick={() => void copy()}
-            onBlur={() => setCopied(false)}
-          >
+          <button type="button" id="share" onClick={() => void copy()} onBlur={() => setCopied(false)}>
             {isCopied ? "Copied" : "Copy the link"}
           </button>
         )}

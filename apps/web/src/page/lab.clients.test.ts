@@ -17,11 +17,7 @@ const served = new ServedPage();
 after(() => served.close());
 afterEach(() => assert.deepEqual(served.problems.splice(0), []));
 
-async function opened(
-  t: TestContext,
-  hash: string,
-  options?: BrowserContextOptions,
-): Promise<Page> {
+async function opened(t: TestContext, hash: string, options?: BrowserContextOptions): Promise<Page> {
   const page = await served.open(hash, options);
   t.after(() => page.close());
   return page;
@@ -75,8 +71,7 @@ test("in a frame, the page runs only in sight, follows the colours around, and l
   await frame.click("#write");
   assert.equal(await page.evaluate(() => history.length), entries);
   assert.ok(await frame.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
-  const ground = (): Promise<string> =>
-    frame.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const ground = (): Promise<string> => frame.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const dark = await ground();
   await page.evaluate(() => document.documentElement.style.setProperty("color-scheme", "light"));
   assert.notEqual(await ground(), dark);
@@ -141,15 +136,9 @@ test("everything works by keyboard, and a link shows the same moment", async (t)
 });
 
 test("a click opens a message and drops it, and the link replays the loss", async (t) => {
-  const page = await opened(
-    t,
-    "#raft@1,seed=2,scenario=manual,until=310,do=301.ask.n1.1.write.tea",
-  );
+  const page = await opened(t, "#raft@1,seed=2,scenario=manual,until=310,do=301.ask.n1.1.write.tea");
   await page.click("[data-message='n1>n2']:has-text('store tea') .shape");
-  assert.match(
-    await page.innerText("[role=dialog]"),
-    /n1 → n2: store tea[^]*add entries to its log/,
-  );
+  assert.match(await page.innerText("[role=dialog]"), /n1 → n2: store tea[^]*add entries to its log/);
   await assertAccessible(page);
   await page.click("#drop");
   assert.match(await page.evaluate(() => location.hash), /~message\.n1\.n2\.\d+\.lost$/);
@@ -158,11 +147,7 @@ test("a click opens a message and drops it, and the link replays the loss", asyn
   assert.equal(await page.locator("[role=dialog]:not(:has(#drop))").count(), 1);
   await page.keyboard.press("Escape");
   await page.locator("[role=dialog]").waitFor({ state: "detached" });
-  await visit(
-    page,
-    "two-phase@1,nodes=4,seed=1,scenario=manual,until=30,do=10.ask.n1.13",
-    ".handle",
-  );
+  await visit(page, "two-phase@1,nodes=4,seed=1,scenario=manual,until=30,do=10.ask.n1.13", ".handle");
   await page.click(".sent text");
   assert.match(await page.innerText("[role=dialog]"), /n1 → n2: prepare/);
 });

@@ -151,10 +151,7 @@ export class Lab {
     const session = this.session!;
     render(
       <>
-        <Header
-          session={session}
-          onBegin={(settings) => this.begin(session.display, settings, "push")}
-        />
+        <Header session={session} onBegin={(settings) => this.begin(session.display, settings, "push")} />
         <PlayPage
           session={session}
           player={this.player}

@@ -45,9 +45,7 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
         {frame.finding !== undefined && <p class="card violated">{frame.finding.text}</p>}
         <details class="card guide">
           <summary>How to read the picture</summary>
-          {display.guide}{" "}
-          <a href={`#story/${storyOf(display.subject.name)!.name}`}>Read the story</a> for the
-          basics.
+          {display.guide} <a href={`#story/${storyOf(display.subject.name)!.name}`}>Read the story</a> for the basics.
         </details>
         {Panel && <Panel frame={frame} />}
       </div>
@@ -66,11 +64,7 @@ function Question({
   onWatch,
 }: LessonPageProps & { readonly current: Step }): ComponentChildren {
   return (
-    <section
-      class={`card question${chosen === undefined ? "" : " answered"}`}
-      aria-label="Question"
-      tabIndex={-1}
-    >
+    <section class={`card question${chosen === undefined ? "" : " answered"}`} aria-label="Question" tabIndex={-1}>
       <p class="given">
         <span class="hint">{`Question ${step + 1} of ${lesson.steps.length}`}</span> {current.text}
       </p>

@@ -17,11 +17,7 @@ interface LatestMessagesProps {
   readonly onOpen: (flight: Flight) => void;
 }
 
-export function LatestMessages({
-  session,
-  selected,
-  onOpen,
-}: LatestMessagesProps): ComponentChildren {
+export function LatestMessages({ session, selected, onOpen }: LatestMessagesProps): ComponentChildren {
   const { frame, display } = session;
   const flights = frame
     .flights(frame.atMs - RECENT_MS)
@@ -59,29 +55,19 @@ interface OpenMessageProps {
   readonly onClose: () => void;
 }
 
-export function OpenMessage({
-  session,
-  flight,
-  onDrop,
-  onClose,
-}: OpenMessageProps): ComponentChildren {
+export function OpenMessage({ session, flight, onDrop, onClose }: OpenMessageProps): ComponentChildren {
   const { display, nowMs } = session;
   const { from, to, sentMs, arrivesMs, message } = flight;
   const [label, purpose] = display.explain(message);
   const card = useRef<HTMLElement>(null);
   useLayoutEffect(() => card.current?.focus(), [flight]);
   const hasArrived = arrivesMs !== undefined && arrivesMs <= nowMs;
-  const fate =
-    arrivesMs === undefined
-      ? "is lost"
-      : `${hasArrived ? "arrived" : "will arrive"} at ${arrivesMs} ms`;
+  const fate = arrivesMs === undefined ? "is lost" : `${hasArrived ? "arrived" : "will arrive"} at ${arrivesMs} ms`;
   return (
     <section class="card opened" role="dialog" aria-label="Message" tabIndex={-1} ref={card}>
       <p class="asked">{`${from} → ${to}: ${label}`}</p>
       <p>{purpose}</p>
-      {display.keep === undefined && (
-        <code tabIndex={0}>{display.subject.format.message(message)}</code>
-      )}
+      {display.keep === undefined && <code tabIndex={0}>{display.subject.format.message(message)}</code>}
       <p class="hint">{`It was sent at ${sentMs} ms, and ${fate}.`}</p>
       <p class="buttons">
         {arrivesMs !== undefined && (

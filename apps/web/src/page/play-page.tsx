@@ -53,8 +53,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
         <div class={`headline ${headline.tone}`} aria-live="polite">
           <h1>{headline.text}</h1>
           <p>
-            {headline.explanation}{" "}
-            {finding !== undefined && <a href={`#run/${session.line}`}>What led to this?</a>}
+            {headline.explanation} {finding !== undefined && <a href={`#run/${session.line}`}>What led to this?</a>}
           </p>
         </div>
         <section class="card stage" aria-label="Cluster">

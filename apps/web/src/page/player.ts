@@ -7,10 +7,7 @@ import type { Session } from "../play/session.ts";
 import { Animation, prefersStillness } from "./animation.ts";
 
 /** What a player controls: one run, or several runs that share a clock. */
-export type Timeline = Pick<
-  Session,
-  "nowMs" | "furthestMs" | "endMs" | "majorTimes" | "seek" | "step"
->;
+export type Timeline = Pick<Session, "nowMs" | "furthestMs" | "endMs" | "majorTimes" | "seek" | "step">;
 
 /** The default playback speed, in virtual milliseconds per real millisecond. A protocol's display may set another. */
 export const USUAL_SPEED = 0.1;

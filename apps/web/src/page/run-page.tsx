@@ -144,16 +144,11 @@ function Start({ problem }: { readonly problem: string }): ComponentChildren {
     <main class="contents">
       <h1>Find out why a run failed</h1>
       <p class="hint">
-        <code>quorate simulate</code> and <code>quorate exam</code> print a line for each violated
-        invariant. This page shows it in the protocol's picture, beside the steps that led to it.
+        <code>quorate simulate</code> and <code>quorate exam</code> print a line for each violated invariant. This page
+        shows it in the protocol's picture, beside the steps that led to it.
       </p>
       <form onSubmit={onSubmit}>
-        <input
-          id="line"
-          aria-label="A line of quorate replay"
-          placeholder="raft@1,seed=…"
-          required
-        />
+        <input id="line" aria-label="A line of quorate replay" placeholder="raft@1,seed=…" required />
         <button type="submit" class="primary">
           Explain
         </button>

@@ -12,8 +12,8 @@ export function StoryList(): ComponentChildren {
     <main class="stories">
       <h1>Stories</h1>
       <p class="hint">
-        Each story explains one protocol from the beginning, and takes about five minutes. You need
-        no prior knowledge. The pictures show the real code, running in a simulator in your browser.
+        Each story explains one protocol from the beginning, and takes about five minutes. You need no prior knowledge.
+        The pictures show the real code, running in a simulator in your browser.
       </p>
       <ol>
         {STORIES.map(({ name, title, question }) => (
@@ -57,20 +57,10 @@ export function StoryPage(props: StoryPageProps): ComponentChildren {
         </section>
       )}
       <p class="sentence" aria-live="polite">
-        <span>
-          {beat?.step.text
-            .split("*")
-            .map((part, i) => (i % 2 === 0 ? part : <dfn key={i}>{part}</dfn>))}
-        </span>
+        <span>{beat?.step.text.split("*").map((part, i) => (i % 2 === 0 ? part : <dfn key={i}>{part}</dfn>))}</span>
       </p>
       <div class="buttons turn">
-        <button
-          type="button"
-          id="back"
-          title="Key: left arrow"
-          disabled={index === 0}
-          onClick={() => onGo(index - 1)}
-        >
+        <button type="button" id="back" title="Key: left arrow" disabled={index === 0} onClick={() => onGo(index - 1)}>
           ← Back
         </button>
         {beat === undefined ? (
@@ -87,13 +77,7 @@ export function StoryPage(props: StoryPageProps): ComponentChildren {
             >
               Watch again
             </button>
-            <button
-              type="button"
-              class="primary"
-              id="next"
-              title="Key: right arrow"
-              onClick={() => onGo(index + 1)}
-            >
+            <button type="button" class="primary" id="next" title="Key: right arrow" onClick={() => onGo(index + 1)}>
               Next →
             </button>
           </>

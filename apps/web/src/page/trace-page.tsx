@@ -34,8 +34,7 @@ export class TraceViewer {
   async open(): Promise<void> {
     const [response] = await Promise.all([fetch("trace.json"), loadStyle("trace")]);
     if (!response.ok) {
-      const text =
-        "There is no trace here. Start the lab with a module, a run or a trace file: quorate lab FILE";
+      const text = "There is no trace here. Start the lab with a module, a run or a trace file: quorate lab FILE";
       return render(<Problem text={text} start="#" />, this.root);
     }
     const trace: TraceFile = await response.json();
@@ -70,9 +69,7 @@ export class TraceViewer {
   private select(event: TraceEvent | undefined): void {
     this.selected = event;
     this.draw();
-    this.root
-      .querySelector(".trace-rows [aria-current=true]")
-      ?.scrollIntoView({ block: "nearest" });
+    this.root.querySelector(".trace-rows [aria-current=true]")?.scrollIntoView({ block: "nearest" });
   }
 
   private toggleInternals(): void {
@@ -103,20 +100,12 @@ export class TraceViewer {
           <section class="card trace-steps" aria-label="Steps">
             <div class="trace-tools">
               <label>
-                <input
-                  type="checkbox"
-                  checked={isCausesOnly}
-                  onChange={() => this.filter(!isCausesOnly)}
-                />
+                <input type="checkbox" checked={isCausesOnly} onChange={() => this.filter(!isCausesOnly)} />
                 {" Only the steps that led to the last one"}
               </label>
               {(trace.members?.length ?? 0) > 0 && (
                 <label>
-                  <input
-                    type="checkbox"
-                    checked={this.showsInternals}
-                    onChange={() => this.toggleInternals()}
-                  />
+                  <input type="checkbox" checked={this.showsInternals} onChange={() => this.toggleInternals()} />
                   {" Show the cluster's internal steps"}
                 </label>
               )}
@@ -135,11 +124,7 @@ export class TraceViewer {
               onSelect={(event) => this.select(event)}
             />
           </section>
-          <Details
-            trace={trace}
-            event={selected}
-            conditions={selected && conditions.get(selected)}
-          />
+          <Details trace={trace} event={selected} conditions={selected && conditions.get(selected)} />
         </main>
       </>,
       this.root,
@@ -153,11 +138,7 @@ interface DetailsProps {
   readonly conditions: Conditions | undefined;
 }
 
-function Details({
-  trace: { faults = [], repeat },
-  event,
-  conditions,
-}: DetailsProps): ComponentChildren {
+function Details({ trace: { faults = [], repeat }, event, conditions }: DetailsProps): ComponentChildren {
   return (
     <div class="trace-details" role="group" aria-label="Details" tabIndex={0}>
       {event && (

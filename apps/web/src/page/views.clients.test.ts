@@ -37,11 +37,7 @@ async function assertOnBothScreens(part?: string): Promise<void> {
 function failingSeed(subject: Subject): { readonly line: string; readonly verdict: string } {
   for (let seed = 1; seed <= 20; seed++) {
     for (const { name: bug, scenarios, settings = {} } of subject.bugs) {
-      const run = runOfSeed(subject, seed, {
-        bug,
-        scenario: scenarios[0] ?? "swarm",
-        given: settings,
-      });
+      const run = runOfSeed(subject, seed, { bug, scenario: scenarios[0] ?? "swarm", given: settings });
       const { finding } = play(subject, { ...run, until: EARLY_MS });
       if (finding === undefined) continue;
       return { line: encodeRun(run, subject), verdict: `${finding.invariant} is violated` };
@@ -83,10 +79,7 @@ const OTHER_VIEWS = [
   ["explore", "a[href='#explore/zab']"],
   ["explore/paxos/0.0", ".explore"],
   ["raft@1,nodes=99", ".problem"],
-  ...GROUPS.map(({ name }) => [
-    `side-by-side/${name},until=700,do=500.ask`,
-    `option[value=${name}]:checked >> ..`,
-  ]),
+  ...GROUPS.map(({ name }) => [`side-by-side/${name},until=700,do=500.ask`, `option[value=${name}]:checked >> ..`]),
 ] as const;
 
 for (const [address, selector] of OTHER_VIEWS) {
@@ -104,16 +97,7 @@ test("a trace file is drawn, and shows the nodes' states at the selected step", 
     nodes: ["a", "b"],
     events: [
       { step: 1, atMs: 1, node: "a", kind: "timer", text: "tick", effects: [send], state: "sent" },
-      {
-        step: 2,
-        atMs: 5,
-        node: "b",
-        kind: "message",
-        from: "a",
-        cause: 1,
-        text: "ping",
-        effects: [],
-      },
+      { step: 2, atMs: 5, node: "b", kind: "message", from: "a", cause: 1, text: "ping", effects: [] },
       { step: 2, atMs: 6, node: "a", kind: "stop", text: "", effects: [] },
     ],
     failure: "a has forgotten",

@@ -9,10 +9,7 @@ import { newRun, Session } from "./session.ts";
 function isolated(): Session {
   const session = new Session(display, newRun(display, 7));
   session.seek(400);
-  session.act(
-    { type: "partition", way: "both", side: ["n2"] },
-    { type: "partition", way: "both", side: ["n5"] },
-  );
+  session.act({ type: "partition", way: "both", side: ["n2"] }, { type: "partition", way: "both", side: ["n5"] });
   return session;
 }
 
@@ -24,11 +21,8 @@ function reached(session: Session): readonly string[] {
   session.seek(sinceMs + 200);
   const { frame } = session;
   const flights = frame.flights(sinceMs).filter(({ from }) => from === "n2");
-  for (const { to, arrivesMs } of flights)
-    assert.equal(arrivesMs === undefined, frame.isCut("n2", to), to);
-  return [
-    ...new Set(flights.flatMap(({ to, arrivesMs }) => (arrivesMs === undefined ? [] : [to]))),
-  ].toSorted();
+  for (const { to, arrivesMs } of flights) assert.equal(arrivesMs === undefined, frame.isCut("n2", to), to);
+  return [...new Set(flights.flatMap(({ to, arrivesMs }) => (arrivesMs === undefined ? [] : [to])))].toSorted();
 }
 
 test("a node that is reconnected reaches all nodes that are not isolated themselves", () => {
@@ -39,8 +33,7 @@ test("a node that is reconnected reaches all nodes that are not isolated themsel
 
 test("one link of an isolated node is repaired, and cut again", () => {
   const session = isolated();
-  const toggle = (): void =>
-    session.act(...toggling(session.frame.cuts, session.recording.nodes, "n2", "n3"));
+  const toggle = (): void => session.act(...toggling(session.frame.cuts, session.recording.nodes, "n2", "n3"));
   toggle();
   assert.deepEqual(reached(session), ["n3"]);
   toggle();

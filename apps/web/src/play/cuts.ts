@@ -21,9 +21,7 @@ export function cutsAfter(cuts: Cuts, action: Action): Cuts {
     case "heal":
       return [];
     case "calm": {
-      const way = ({ down: undefined, cut: "both", deaf: "out", mute: "in" } as const)[
-        action.outside
-      ];
+      const way = ({ down: undefined, cut: "both", deaf: "out", mute: "in" } as const)[action.outside];
       return way === undefined ? [] : [{ type: "partition", way, side: action.core }];
     }
     default:
@@ -51,12 +49,7 @@ export function reconnecting(cuts: Cuts, node: NodeId): readonly Action[] {
 }
 
 /** Returns the actions that cut the link between `a` and `b` in both directions, or repair it if it is already cut. */
-export function toggling(
-  cuts: Cuts,
-  nodes: readonly NodeId[],
-  a: NodeId,
-  b: NodeId,
-): readonly Action[] {
+export function toggling(cuts: Cuts, nodes: readonly NodeId[], a: NodeId, b: NodeId): readonly Action[] {
   const link = [
     { from: a, to: b },
     { from: b, to: a },

@@ -34,26 +34,18 @@ for (const { name } of PROTOCOLS) {
     session.drop(flights[index]!);
     assert.ok(session.nowMs < flights[index]!.arrivesMs!, "time goes back to before the arrival");
     const after = traffic(session);
-    assert.deepEqual(
-      after,
-      before.slice(0, after.length).with(index, before[index]!.replace(/\d+$/, "lost")),
-    );
+    assert.deepEqual(after, before.slice(0, after.length).with(index, before[index]!.replace(/\d+$/, "lost")));
     session.seek(3_000);
     assert.deepEqual(traffic(await sessionAt(session.line)), traffic(session));
   });
 }
 
 test("messages that a cut link has blocked do not shift which message is dropped", async () => {
-  const session = await sessionAt(
-    "raft@1,seed=2,scenario=manual,until=900,do=250.sever.n1.n2~500.heal",
-  );
+  const session = await sessionAt("raft@1,seed=2,scenario=manual,until=900,do=250.sever.n1.n2~500.heal");
   const isOnLink = ({ from, to }: { from: string; to: string }) => from === "n1" && to === "n2";
   const flight = session.recording.flights.findLast(isOnLink)!;
   session.drop(flight);
-  assert.deepEqual(session.recording.flights.findLast(isOnLink), {
-    ...flight,
-    arrivesMs: undefined,
-  });
+  assert.deepEqual(session.recording.flights.findLast(isOnLink), { ...flight, arrivesMs: undefined });
 });
 
 test("an action keeps earlier drops, and discards later ones", async () => {

@@ -116,13 +116,11 @@ export class Frame<V = unknown> {
 
   get travelling(): readonly Travelling[] {
     const { atMs } = this;
-    return this.flights(atMs - Math.max(LOST_MS, this.recording.longestFlightMs)).flatMap(
-      (flight) => {
-        const duration = (flight.arrivesMs ?? flight.sentMs + LOST_MS) - flight.sentMs;
-        const part = (atMs - flight.sentMs) / Math.max(1, duration);
-        return part < 1 ? [{ flight, part }] : [];
-      },
-    );
+    return this.flights(atMs - Math.max(LOST_MS, this.recording.longestFlightMs)).flatMap((flight) => {
+      const duration = (flight.arrivesMs ?? flight.sentMs + LOST_MS) - flight.sentMs;
+      const part = (atMs - flight.sentMs) / Math.max(1, duration);
+      return part < 1 ? [{ flight, part }] : [];
+    });
   }
 
   /** Returns the messages that were sent after `sinceMs`, up to this moment. */

@@ -67,9 +67,7 @@ export interface Operated {
   readonly atMs: number;
   readonly node: NodeId;
   readonly text: string;
-  response:
-    | { readonly atMs: number; readonly text: string; readonly isServed: boolean }
-    | undefined;
+  response: { readonly atMs: number; readonly text: string; readonly isServed: boolean } | undefined;
 }
 
 /** When nothing happens in the simulation, `nextAfter` skips ahead by at most this much time. */
@@ -119,8 +117,7 @@ export class Recording<V = unknown> implements Spectator {
    * Each node's disk records that are not durable yet: the record's position on disk, and the first log index that it
    * changes.
    */
-  private readonly unsynced: Map<NodeId, { readonly position: number; readonly index: number }[]> =
-    new Map();
+  private readonly unsynced: Map<NodeId, { readonly position: number; readonly index: number }[]> = new Map();
 
   constructor(display: Recordable<V>, run: Run) {
     this.display = display;
@@ -128,9 +125,7 @@ export class Recording<V = unknown> implements Spectator {
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));
-    this.chronicle = display.chronicle?.(({ text, isMajor }) =>
-      this.tell(undefined, text, isMajor),
-    );
+    this.chronicle = display.chronicle?.(({ text, isMajor }) => this.tell(undefined, text, isMajor));
     const spectator = this.chronicle === undefined ? this : both(this, this.chronicle);
     const budget = this.nodes.length * STEPS_EACH;
     this.play = new Play(display.subject, run, { spectator, ...(budget > BUDGET && { budget }) });
@@ -224,10 +219,7 @@ export class Recording<V = unknown> implements Spectator {
     );
   }
 
-  private wrote(
-    node: NodeId,
-    unsynced: { readonly position: number; readonly index: number }[],
-  ): void {
+  private wrote(node: NodeId, unsynced: { readonly position: number; readonly index: number }[]): void {
     this.unsynced.set(node, unsynced);
     this.change(node, { unsyncedFrom: Math.min(...unsynced.map(({ index }) => index)) });
   }
@@ -238,13 +230,7 @@ export class Recording<V = unknown> implements Spectator {
     this.timers.get(node)!.set(this.now, armed);
   }
 
-  sent(
-    from: NodeId,
-    to: NodeId,
-    message: unknown,
-    _eager: boolean,
-    delays: readonly number[],
-  ): void {
+  sent(from: NodeId, to: NodeId, message: unknown, _eager: boolean, delays: readonly number[]): void {
     if (from === to) return; // A node's message to itself never crosses the network.
     const sentMs = this.now;
     const [delay] = delays;

@@ -108,8 +108,7 @@ export class Session {
     this.run = { ...this.run, interventions: [...earlier, ...added] };
     this.nowMs = atMs;
     this.furthestMs = atMs;
-    if (this.recording.untilMs < atMs && keepsChoices)
-      this.recording.revise(this.run.interventions);
+    if (this.recording.untilMs < atMs && keepsChoices) this.recording.revise(this.run.interventions);
     else this.restart();
     this.recording.extend(atMs);
   }
@@ -135,9 +134,7 @@ export class Session {
    */
   private decisionsBefore(atMs: number): readonly Intervention[] {
     const { interventions, scenario } = this.run;
-    const lost = this.recording.flights.filter(
-      (each) => each.arrivesMs === undefined && each.sentMs < atMs,
-    );
+    const lost = this.recording.flights.filter((each) => each.arrivesMs === undefined && each.sentMs < atMs);
     const dropped = new Set(lost.flatMap((flight) => dropOf(flight) ?? []).map(token));
     return interventions.filter((each) => {
       if (each.type === "action") return each.at < atMs;
@@ -188,16 +185,18 @@ export class Session {
    */
   private operationFor(operation: Operation, node: NodeId): number {
     const { subject } = this.display;
-    const workload = subject.open(this.run.settings, undefined).workload({
-      now: 0,
-      after: () => () => {},
-      settle: () => {},
-      wantsHistory: false,
-      isRestored: () => false,
-      process: () => undefined,
-      request: () => {},
-      mark: () => {},
-    });
+    const workload = subject
+      .open(this.run.settings, undefined)
+      .workload({
+        now: 0,
+        after: () => () => {},
+        settle: () => {},
+        wantsHistory: false,
+        isRestored: () => false,
+        process: () => undefined,
+        request: () => {},
+        mark: () => {},
+      });
     let op = this.nextOp;
     const { seed } = this.run;
     const { nodes } = this.recording;

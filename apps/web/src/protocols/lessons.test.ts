@@ -77,8 +77,7 @@ for (const protocol of PROTOCOLS) {
     display.opening?.(session);
     const openedMs = session.nowMs;
     const hasMoved = (): boolean => session.frame.flights(openedMs - 1).length > 0;
-    for (let ms = 0; ms < 3_000 && !hasMoved(); ms += 100)
-      session.seek(openedMs + ms * (display.speed ?? 0.1));
+    for (let ms = 0; ms < 3_000 && !hasMoved(); ms += 100) session.seek(openedMs + ms * (display.speed ?? 0.1));
     assert.ok(hasMoved(), "no message within three seconds on the screen");
   });
 }

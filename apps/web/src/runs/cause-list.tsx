@@ -26,13 +26,7 @@ const COLUMN = 30;
 const WIDEST = 210;
 const DOT = 5;
 
-export function CauseList({
-  events,
-  nodes,
-  differsFrom = 0,
-  selected,
-  onSelect,
-}: CauseListProps): ComponentChildren {
+export function CauseList({ events, nodes, differsFrom = 0, selected, onSelect }: CauseListProps): ComponentChildren {
   const width = Math.min(WIDEST, nodes.length * COLUMN);
   const column = width / nodes.length;
   const height = events.length * ROW;
@@ -54,13 +48,7 @@ export function CauseList({
             <line key={node} class="lane" x1={x(node)} x2={x(node)} y1={0} y2={height} />
           ))}
           {events.map((event) => (
-            <Arrow
-              key={event.step}
-              event={event}
-              from={rows.get(event.cause ?? -1)}
-              to={rows}
-              x={x}
-            />
+            <Arrow key={event.step} event={event} from={rows.get(event.cause ?? -1)} to={rows} x={x} />
           ))}
           {events.map((event, i) => (
             <circle
@@ -111,11 +99,7 @@ function Arrow({ event, from, to, x }: ArrowProps): ComponentChildren {
   return (
     <g class="data">
       <line class="arrow" x1={x1} y1={from} x2={tipX} y2={tipY} />
-      <path
-        class="tip"
-        d="M0 0L-8 -4V4Z"
-        transform={`translate(${tipX} ${tipY}) rotate(${angle})`}
-      />
+      <path class="tip" d="M0 0L-8 -4V4Z" transform={`translate(${tipX} ${tipY}) rotate(${angle})`} />
     </g>
   );
 }

@@ -19,9 +19,7 @@ export function Verdict({ finding, sentence }: Explanation): ComponentChildren {
       <h1>{finding === undefined ? "Every invariant held" : `${finding.invariant} is violated`}</h1>
       <p>
         {sentence !== undefined && `The rule: ${sentence}. `}
-        {finding !== undefined && (
-          <span class="broken">{`At ${finding.atMs} ms: ${finding.text}.`}</span>
-        )}
+        {finding !== undefined && <span class="broken">{`At ${finding.atMs} ms: ${finding.text}.`}</span>}
       </p>
     </div>
   );
@@ -48,12 +46,7 @@ export function Causes(props: CausesProps): ComponentChildren {
       <div class="buttons">
         {correct !== undefined &&
           [false, true].map((each) => (
-            <button
-              key={each}
-              type="button"
-              aria-pressed={each === isWithoutBug}
-              onClick={() => onWithoutBug(each)}
-            >
+            <button key={each} type="button" aria-pressed={each === isWithoutBug} onClick={() => onWithoutBug(each)}>
               {each ? "Without the bug" : "With the bug"}
             </button>
           ))}
@@ -80,8 +73,8 @@ export function Causes(props: CausesProps): ComponentChildren {
           <Step title="The first step that the bug changes" event={different} />
         )}
         <p class="hint">
-          Select a step to see its moment and its effects. A message after <code>-&gt;</code> waits
-          for the disk, one after <code>~&gt;</code> does not.
+          Select a step to see its moment and its effects. A message after <code>-&gt;</code> waits for the disk, one
+          after <code>~&gt;</code> does not.
           {correct !== undefined && " Hollow steps are in both runs."}
         </p>
       </div>

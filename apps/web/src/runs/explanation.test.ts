@@ -25,9 +25,5 @@ test("a run of too many steps is refused", () => {
 
 test("a run that is too long to be traced keeps its violation, without the causes", () => {
   assert.ok(whole.finding !== undefined && whole.causes.length > 0);
-  assert.deepEqual(explain(display.subject, run, { traced: 10 }), {
-    ...whole,
-    causes: [],
-    correct: undefined,
-  });
+  assert.deepEqual(explain(display.subject, run, { traced: 10 }), { ...whole, causes: [], correct: undefined });
 });

@@ -1,15 +1,6 @@
 /** Why an invariant was violated: the steps that led to it, and the same run without the planted bug. */
 
-import {
-  causesOf,
-  type Finding,
-  play,
-  type Run,
-  RunError,
-  type Subject,
-  type TraceEvent,
-  Tracer,
-} from "@quorate/lab";
+import { causesOf, type Finding, play, type Run, RunError, type Subject, type TraceEvent, Tracer } from "@quorate/lab";
 
 import { LONGEST_MS } from "../play/session.ts";
 
@@ -62,9 +53,7 @@ interface CorrectRun {
 export function explain(subject: Subject, run: Run, limits: Limits = {}): Explanation {
   const { finding, steps, atMs: endMs } = play(subject, run);
   if (endMs > LONGEST_MS || steps > (limits.steps ?? MOST_STEPS)) {
-    throw new RunError(
-      `it has ${steps} steps in ${endMs} ms; quorate replay --shrink makes it shorter`,
-    );
+    throw new RunError(`it has ${steps} steps in ${endMs} ms; quorate replay --shrink makes it shorter`);
   }
   const { events } = traced(subject, run, limits.traced);
   const invariant = subject.invariants().find(({ name }) => name === finding?.invariant);
@@ -74,8 +63,7 @@ export function explain(subject: Subject, run: Run, limits: Limits = {}): Explan
     steps,
     endMs,
     causes: causesOf(events),
-    correct:
-      run.bug === undefined || events.length === 0 ? undefined : correctRun(subject, run, events),
+    correct: run.bug === undefined || events.length === 0 ? undefined : correctRun(subject, run, events),
   };
 }
 
@@ -99,11 +87,7 @@ function traced(
  * Replays the run without its planted bug, and finds where the two diverge. They have the same seed, so their steps are
  * identical until the bug has an effect.
  */
-function correctRun(
-  subject: Subject,
-  run: Run,
-  events: readonly TraceEvent[],
-): CorrectRun | undefined {
+function correctRun(subject: Subject, run: Run, events: readonly TraceEvent[]): CorrectRun | undefined {
   const last = events.findLast(({ kind }) => kind !== "action");
   const until = last?.atMs ?? 0;
   const { events: correct, finding } = traced(subject, { ...run, bug: undefined, until });

@@ -30,12 +30,7 @@ export function Lanes({ frame, display, roles, spanMs }: LanesProps): ComponentC
   const rows = new Map(nodes.map(({ id }, i) => [id, TOP + i * ROW]));
   const height = TOP * 2 + (nodes.length - 1) * ROW;
   return (
-    <svg
-      class="lanes"
-      viewBox={`0 0 ${WIDTH} ${height}`}
-      role="img"
-      aria-label="Messages over time"
-    >
+    <svg class="lanes" viewBox={`0 0 ${WIDTH} ${height}`} role="img" aria-label="Messages over time">
       {nodes.map(({ id }, i) => (
         <g key={id}>
           <text x={4} y={rows.get(id)! + 4}>

@@ -17,13 +17,7 @@ interface MessagesProps extends Pick<StageProps, "frame" | "display" | "onOpen">
 const CHARACTER = 6.2;
 const HEIGHT = 16;
 
-export function Messages({
-  frame,
-  display,
-  onOpen,
-  placeOf,
-  width,
-}: MessagesProps): ComponentChildren {
+export function Messages({ frame, display, onOpen, placeOf, width }: MessagesProps): ComponentChildren {
   const labels: (Point & { readonly half: number })[] = [];
   const drawn = frame.travelling.map((travelling, i) => {
     const { flight, part } = travelling;

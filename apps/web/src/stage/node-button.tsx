@@ -16,9 +16,7 @@ export function NodeButton(props: NodeButtonProps): ComponentChildren {
   const { id, selected, onSelect, children } = props;
   const shared = { class: props.class, "data-node": id, children };
   if (onSelect === undefined) return <span {...shared} />;
-  return (
-    <button type="button" aria-pressed={id === selected} onClick={() => onSelect(id)} {...shared} />
-  );
+  return <button type="button" aria-pressed={id === selected} onClick={() => onSelect(id)} {...shared} />;
 }
 
 interface NodeLabelProps extends Pick<StageProps, "frame" | "selected" | "onSelect"> {
@@ -46,11 +44,7 @@ interface Button {
 }
 
 /** The attributes that make a node in an SVG a button. */
-export function buttonOf(
-  node: NodeId,
-  isSelected: boolean,
-  onSelect: (node: NodeId) => void,
-): Button {
+export function buttonOf(node: NodeId, isSelected: boolean, onSelect: (node: NodeId) => void): Button {
   return {
     role: "button",
     tabIndex: 0,

@@ -23,16 +23,7 @@ function Shape({ kind, isReply, at: { x, y }, size }: ShapeProps): ComponentChil
   if (kind === "heartbeat") return <circle class={name} cx={x} cy={y} r={size * 0.7} />;
   if (kind === "data") {
     const side = size * 1.7;
-    return (
-      <rect
-        class={name}
-        x={x - side / 2}
-        y={y - side / 2}
-        width={side}
-        height={side}
-        rx={size / 4}
-      />
-    );
+    return <rect class={name} x={x - side / 2} y={y - side / 2} width={side} height={side} rx={size / 4} />;
   }
   const high = size * 1.25;
   const path =

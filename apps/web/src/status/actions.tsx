@@ -114,11 +114,7 @@ function ActionRow({ action, name, isEnabled, onRun }: ActionRowProps): Componen
   );
 }
 
-function actionsOn(
-  name: string,
-  members: readonly Member[],
-  trial: Refusal | undefined,
-): readonly Action[] {
+function actionsOn(name: string, members: readonly Member[], trial: Refusal | undefined): readonly Action[] {
   const groups = groupsOf(members);
   const leads = groups.some(({ leader }) => leader === name);
   const learns = groups.some(({ learners }) => learners.includes(name));

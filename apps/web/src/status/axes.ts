@@ -13,10 +13,8 @@ export function valueTicks(top: number): readonly number[] {
 
 /** Returns two to four ticks on whole minutes, for a time span of up to twenty minutes. */
 export function timeTicks(fromMs: number, toMs: number): readonly number[] {
-  const stepMs =
-    ([1, 2].find((minutes) => toMs - fromMs < 4 * minutes * MINUTE_MS) ?? 5) * MINUTE_MS;
+  const stepMs = ([1, 2].find((minutes) => toMs - fromMs < 4 * minutes * MINUTE_MS) ?? 5) * MINUTE_MS;
   const ticks: number[] = [];
-  for (let atMs = Math.ceil(fromMs / stepMs) * stepMs; atMs <= toMs; atMs += stepMs)
-    ticks.push(atMs);
+  for (let atMs = Math.ceil(fromMs / stepMs) * stepMs; atMs <= toMs; atMs += stepMs) ticks.push(atMs);
   return ticks;
 }

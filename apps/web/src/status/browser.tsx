@@ -36,10 +36,7 @@ export function Browser({ place }: { readonly place: StatusRoute }): ComponentCh
         <div class="row tools">
           <PathForm group={group} path={path} label={isTree ? "Path" : "Prefix"} />
           <span class="hint" id="total">
-            {listing &&
-              (isTree
-                ? counted(listing.total, "child", "children")
-                : counted(listing.total, "key"))}
+            {listing && (isTree ? counted(listing.total, "child", "children") : counted(listing.total, "key"))}
             {listing?.isSorted === false && ", not sorted"}
           </span>
           <Pager pages={pages} next={listing?.next} />
@@ -93,11 +90,7 @@ function Crumbs({ group, path, isTree }: CrumbsProps): ComponentChildren {
   );
 }
 
-function PathForm({
-  group,
-  path,
-  label,
-}: Record<"group" | "path" | "label", string>): ComponentChildren {
+function PathForm({ group, path, label }: Record<"group" | "path" | "label", string>): ComponentChildren {
   const [typed, setTyped] = useState(path);
   useEffect(() => setTyped(path), [path]);
   const onSubmit = (event: Event): void => {
@@ -120,13 +113,7 @@ function PathForm({
   );
 }
 
-function Row({
-  entry,
-  place,
-}: {
-  readonly entry: Entry;
-  readonly place: StatusRoute;
-}): ComponentChildren {
+function Row({ entry, place }: { readonly entry: Entry; readonly place: StatusRoute }): ComponentChildren {
   const { path, value, revision, owner, children = 0 } = entry;
   const { tab } = place;
   // Names are displayed without the listed prefix. An etcd prefix may end in the middle of a path segment, so strip it
@@ -142,9 +129,7 @@ function Row({
           {name}
         </a>
         {children > 0 && (
-          <span class="tag">
-            {isEtcd(tab) ? counted(children, "key") : counted(children, "child", "children")}
-          </span>
+          <span class="tag">{isEtcd(tab) ? counted(children, "key") : counted(children, "child", "children")}</span>
         )}
         {owner !== undefined && (
           <span class="tag" title={owner}>

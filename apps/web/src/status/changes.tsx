@@ -65,19 +65,14 @@ export function Watch({ group, path, isOffered }: WatchProps): ComponentChildren
       </p>
       {lines.length === 0 && (
         <p class="hint">
-          Press Watch to see changes {path === "" ? "to any key" : `at or below ${path}`} as they
-          happen, newest first.
+          Press Watch to see changes {path === "" ? "to any key" : `at or below ${path}`} as they happen, newest first.
         </p>
       )}
       {lines.length > 0 && (
         <ol id="changes" tabIndex={0} aria-label="Changes">
           {lines.map(({ id, content }) => (
             <li key={id}>
-              {typeof content === "string" ? (
-                <i class="hint">{content}</i>
-              ) : (
-                described(content, group, path)
-              )}
+              {typeof content === "string" ? <i class="hint">{content}</i> : described(content, group, path)}
             </li>
           ))}
         </ol>
@@ -86,15 +81,11 @@ export function Watch({ group, path, isOffered }: WatchProps): ComponentChildren
   );
 }
 
-function described(
-  { type, path: chosen, revision, value }: Change,
-  tab: string,
-  path: string,
-): ComponentChildren {
+function described({ type, path: chosen, revision, value }: Change, tab: string, path: string): ComponentChildren {
   return (
     <>
-      <span class={`hint ${type}`}>{type}</span>{" "}
-      <a href={linkTo({ tab, path, chosen })}>{chosen}</a> <span class="hint">{revision}</span>
+      <span class={`hint ${type}`}>{type}</span> <a href={linkTo({ tab, path, chosen })}>{chosen}</a>{" "}
+      <span class="hint">{revision}</span>
       {value !== undefined && value.bytes > 0 && (
         <div>
           <Previewed value={value} />

@@ -47,11 +47,7 @@ export function Chart({ title, format, lines, span }: ChartProps): ComponentChil
         <Axes ticks={ticks} format={format} span={span} />
         <svg viewBox={`0 0 ${seconds} 100`} preserveAspectRatio="none">
           {lines.map((line, i) => (
-            <path
-              key={line.name}
-              class={`line${i % STYLES}`}
-              d={outline(line, ticks.at(-1)!, span)}
-            />
+            <path key={line.name} class={`line${i % STYLES}`} d={outline(line, ticks.at(-1)!, span)} />
           ))}
           {agoMs > 0 && <path d={`M${seconds - agoMs / 1000} 0V100`} />}
         </svg>

@@ -19,8 +19,9 @@ export type RequestHeaders = Readonly<Record<string, string>>;
 
 export const NO_CREDENTIALS: Credentials = { operatorToken: "", logins: {} };
 
-export const SignedIn: Context<readonly [Credentials, (changed: Credentials) => void]> =
-  createContext<readonly [Credentials, (changed: Credentials) => void]>([NO_CREDENTIALS, () => {}]);
+export const SignedIn: Context<readonly [Credentials, (changed: Credentials) => void]> = createContext<
+  readonly [Credentials, (changed: Credentials) => void]
+>([NO_CREDENTIALS, () => {}]);
 
 /** Returns the authentication headers for requests about a group. One group's login is never sent to another. */
 export function useHeaders(group: string): RequestHeaders {

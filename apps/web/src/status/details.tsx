@@ -14,11 +14,7 @@ import { shownValue } from "./value-text.ts";
 /** The page fetches and shows at most this many bytes from the start of a value. */
 const SHOWN_BYTES = 16_000;
 
-export function Previewed({
-  value: { bytes, text, hex },
-}: {
-  readonly value: Preview;
-}): ComponentChildren {
+export function Previewed({ value: { bytes, text, hex } }: { readonly value: Preview }): ComponentChildren {
   if (text !== undefined) return <samp>{text}</samp>;
   if (hex === undefined) return <i class="hint">{size(bytes)}, open to read</i>;
   return (
@@ -42,8 +38,7 @@ export function Chosen({ place, path }: ChosenProps): ComponentChildren {
     post(`/views/${group}/value`, { path, bytes }, headers, (response) => response.arrayBuffer());
   useEffect(() => {
     let isCurrent = true;
-    if (details !== undefined)
-      void read(SHOWN_BYTES).then((answer) => isCurrent && setStart(answer));
+    if (details !== undefined) void read(SHOWN_BYTES).then((answer) => isCurrent && setStart(answer));
     return () => void (isCurrent = false);
   }, [details?.revision]);
   const download = async (): Promise<void> => {
@@ -56,9 +51,7 @@ export function Chosen({ place, path }: ChosenProps): ComponentChildren {
   return (
     <section class="card titled" id="chosen">
       <h2 class="path">{path}</h2>
-      <p class="control">
-        {place.chosen !== undefined && <a href={linkTo({ ...place, chosen: undefined })}>Close</a>}
-      </p>
+      <p class="control">{place.chosen !== undefined && <a href={linkTo({ ...place, chosen: undefined })}>Close</a>}</p>
       <Refused refusal={refusal ?? start?.refusal} />
       {bytes > 0 && shown !== undefined && (
         <>
@@ -75,14 +68,12 @@ export function Chosen({ place, path }: ChosenProps): ComponentChildren {
         </>
       )}
       <dl>
-        {Object.entries({ ...(details?.bytes === 0 && { Size: "0 B" }), ...details?.fields }).map(
-          ([label, text]) => (
-            <div key={label}>
-              <dt class="hint">{label}</dt>
-              <dd>{text}</dd>
-            </div>
-          ),
-        )}
+        {Object.entries({ ...(details?.bytes === 0 && { Size: "0 B" }), ...details?.fields }).map(([label, text]) => (
+          <div key={label}>
+            <dt class="hint">{label}</dt>
+            <dd>{text}</dd>
+          </div>
+        ))}
       </dl>
     </section>
   );

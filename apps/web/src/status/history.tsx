@@ -41,9 +41,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
             max={0}
             step={STEP_SECONDS}
             value={-agoMs / 1000}
-            onInput={({ currentTarget: { valueAsNumber: at } }) =>
-              choose(at === 0 ? undefined : nowMs + 1000 * at)
-            }
+            onInput={({ currentTarget: { valueAsNumber: at } }) => choose(at === 0 ? undefined : nowMs + 1000 * at)}
           />
           <output for="moment" aria-live="off">
             {agoMs === 0 ? "now" : `${timeOf(nowMs - agoMs, nowMs)}, ${duration(agoMs)} ago`}
@@ -59,9 +57,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
             </li>
           ))}
         </ol>
-        {events.length === 0 && (
-          <p class="hint">Nothing has happened yet. Elections and failures will appear here.</p>
-        )}
+        {events.length === 0 && <p class="hint">Nothing has happened yet. Elections and failures will appear here.</p>}
       </section>
     </>
   );
@@ -73,15 +69,10 @@ function chartsOf(histories: readonly MemberHistory[]) {
   const byNode = (measure: Measure): readonly Line[] =>
     histories.map(({ name, samples, memoryBytes }) => ({
       name,
-      points: samples.flatMap(({ atMs, [measure]: value }) =>
-        value === null ? [] : { atMs, value },
-      ),
+      points: samples.flatMap(({ atMs, [measure]: value }) => (value === null ? [] : { atMs, value })),
       limit: measure === "residentBytes" ? memoryBytes : undefined,
     }));
-  const latency = [
-    highest("median", byNode("medianMs")),
-    highest("99th percentile", byNode("p99Ms")),
-  ];
+  const latency = [highest("median", byNode("medianMs")), highest("99th percentile", byNode("p99Ms"))];
   return [
     { title: "Log entries applied", format: rate, lines: byNode("entries") },
     { title: "Write latency on the slowest member", format: ms, lines: latency },

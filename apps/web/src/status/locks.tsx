@@ -20,11 +20,7 @@ export function Locks({ groups }: { readonly groups: readonly string[] }): Compo
     <>
       <label class="row">
         Filter by name
-        <input
-          type="text"
-          autocapitalize="none"
-          onInput={(event) => setFilter(event.currentTarget.value)}
-        />
+        <input type="text" autocapitalize="none" onInput={(event) => setFilter(event.currentTarget.value)} />
       </label>
       {groups.map((group) => (
         <LocksOf key={group} group={group} filter={filter} />
@@ -40,8 +36,7 @@ export function FirstLocks({ group }: { readonly group: string }): ComponentChil
     <ul class="locks">
       {locks.slice(0, BRIEF).map(({ name, holders, waiters, more }) => (
         <li key={name}>
-          <code>{name}</code> held by{" "}
-          <b>{holders.map((each) => each.name || each.owner).join(", ")}</b>
+          <code>{name}</code> held by <b>{holders.map((each) => each.name || each.owner).join(", ")}</b>
           {waiters.length > 0 && `; ${count(waiters.length + more)} waiting`}
         </li>
       ))}

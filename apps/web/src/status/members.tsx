@@ -51,10 +51,9 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
       </table>
       {groups.length > 0 && (
         <p class="hint">
-          Each service orders its writes in a log. <b>Committed</b> counts the entries that are safe
-          on a majority of the members, <b>Applied</b> those that this member has executed, and{" "}
-          <b>Behind</b> those that it has yet to execute. The <b>Term</b> goes up with each
-          election.
+          Each service orders its writes in a log. <b>Committed</b> counts the entries that are safe on a majority of
+          the members, <b>Applied</b> those that this member has executed, and <b>Behind</b> those that it has yet to
+          execute. The <b>Term</b> goes up with each election.
         </p>
       )}
     </section>
@@ -64,8 +63,7 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
 /** Returns a member's rows, one for each of its groups. The cells about the node itself span all of these rows. */
 function rowsOf(member: Member, summaries: readonly Summary[]): readonly ComponentChildren[] {
   const ofNode = nodeCells(member);
-  const [first = {}, ...others] =
-    member.report?.groups.map((group) => groupCells(group, summaries)) ?? [];
+  const [first = {}, ...others] = member.report?.groups.map((group) => groupCells(group, summaries)) ?? [];
   const rows = others.length + 1;
   return [{ ...ofNode, ...first }, ...others].map((cells, row) => (
     <tr key={`${member.name} ${row}`} role="row" class={row === 0 ? "first" : undefined}>
@@ -75,13 +73,7 @@ function rowsOf(member: Member, summaries: readonly Summary[]): readonly Compone
         </th>
       )}
       {COLUMNS.filter((column) => row === 0 || column in cells).map((column) => (
-        <td
-          key={column}
-          role="cell"
-          data-label={column}
-          class={classOf(column)}
-          rowSpan={column in ofNode ? rows : 1}
-        >
+        <td key={column} role="cell" data-label={column} class={classOf(column)} rowSpan={column in ofNode ? rows : 1}>
           {cells[column]}
         </td>
       ))}
@@ -94,8 +86,7 @@ function nodeCells({ report, reason, http, services }: Member): Cells {
   const Addresses = <div class="addresses">{ports.join("\n")}</div>;
   if (report === undefined) return { Health: health("unreachable", reason), Addresses };
   const { residentBytes = 0, memoryBytes } = report.counters;
-  const memory =
-    memoryBytes === undefined ? "" : `uses ${size(residentBytes)} of ${size(memoryBytes)} memory`;
+  const memory = memoryBytes === undefined ? "" : `uses ${size(residentBytes)} of ${size(memoryBytes)} memory`;
   const failure = Object.entries(report.failures ?? {})[0]?.join(" has failed: ");
   return {
     Health: health(report.healthy ? (failure ?? alarmsOf(report.groups)) : report.reason, memory),

@@ -57,14 +57,9 @@ export class Monitor {
   /** The last events of all nodes and of this page, the newest first. */
   get events(): readonly PastEvent[] {
     const reported = this.histories.flatMap(({ name, events }) =>
-      events.map(({ atMs, group, text }) => ({
-        atMs,
-        text: `${name} ${text}${group && ` (${group})`}`,
-      })),
+      events.map(({ atMs, group, text }) => ({ atMs, text: `${name} ${text}${group && ` (${group})`}` })),
     );
-    return [...reported, ...this.observed]
-      .toSorted((a, b) => b.atMs - a.atMs)
-      .slice(0, MOST_EVENTS);
+    return [...reported, ...this.observed].toSorted((a, b) => b.atMs - a.atMs).slice(0, MOST_EVENTS);
   }
 
   /**
@@ -86,9 +81,7 @@ export class Monitor {
     const isStale = cluster === undefined && this.ageMs > STALE_MS;
     const node = this.cluster?.answeredBy;
     if (isStale !== this.isStale && node !== undefined) {
-      this.observe(
-        `${node}, which serves this page, ${isStale ? "does not answer" : "answers again"}`,
-      );
+      this.observe(`${node}, which serves this page, ${isStale ? "does not answer" : "answers again"}`);
     }
     this.isStale = isStale;
   }
@@ -104,8 +97,7 @@ export class Monitor {
     }
     for (const { name, report } of cluster.members) {
       const before = this.cluster?.members.find((member) => member.name === name);
-      if (before === undefined || (before.report === undefined) === (report === undefined))
-        continue;
+      if (before === undefined || (before.report === undefined) === (report === undefined)) continue;
       this.observe(`${name} ${report === undefined ? "does not answer" : "answers again"}`);
     }
     this.cluster = cluster;

@@ -23,10 +23,7 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   if (cluster === undefined) return <p>{isStale ? "This node does not answer." : "Loading…"}</p>;
   const { answeredBy, clusterId, version, members } = cluster;
   const { tone, text } = isStale
-    ? {
-        tone: "bad",
-        text: `Status unknown: ${answeredBy}, which serves this page, does not answer.`,
-      }
+    ? { tone: "bad", text: `Status unknown: ${answeredBy}, which serves this page, does not answer.` }
     : verdictOf(members);
   const tabs = tabsOf(groups.map(({ name }) => name));
   const wanted = currentRoute();
@@ -59,11 +56,7 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
         </div>
         <nav class="views" aria-label="Views">
           {Array.from(tabs, ([tab, title]) => (
-            <a
-              key={tab}
-              href={linkTo({ tab })}
-              aria-current={tab === place.tab ? "true" : undefined}
-            >
+            <a key={tab} href={linkTo({ tab })} aria-current={tab === place.tab ? "true" : undefined}>
               {title}
             </a>
           ))}
@@ -81,26 +74,18 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
 function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
   const tabs = new Map([["", "Overview"]]);
   for (const group of groups.filter(isStore)) {
-    tabs.set(
-      group,
-      isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " in ")}` : "Znodes",
-    );
+    tabs.set(group, isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " in ")}` : "Znodes");
   }
   if (groups.some(hasLocks)) tabs.set("locks", "Locks");
   if (groups.includes("transactions")) tabs.set("transactions", "Transactions");
   return tabs;
 }
 
-function contentOf(
-  place: StatusRoute,
-  monitor: Monitor,
-  cluster: ClusterStatus,
-): ComponentChildren {
+function contentOf(place: StatusRoute, monitor: Monitor, cluster: ClusterStatus): ComponentChildren {
   const { groups, nowMs } = monitor;
   const names = groups.map(({ name }) => name);
   if (place.tab === "locks") return <Locks groups={names.filter(hasLocks)} />;
-  if (place.tab === "transactions")
-    return <Transactions nowMs={nowMs} keyspaces={names.filter(isEtcd)} />;
+  if (place.tab === "transactions") return <Transactions nowMs={nowMs} keyspaces={names.filter(isEtcd)} />;
   if (place.tab !== "") return <Browser key={place.tab} place={place} />;
   return (
     <>

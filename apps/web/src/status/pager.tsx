@@ -41,19 +41,11 @@ export function Pager({ pages, next }: PagerProps): ComponentChildren {
   // loads.
   return (
     <span class="pager row">
-      <button
-        type="button"
-        aria-disabled={earlier.length === 0}
-        onClick={() => earlier.length > 0 && back()}
-      >
+      <button type="button" aria-disabled={earlier.length === 0} onClick={() => earlier.length > 0 && back()}>
         Previous
       </button>
       Page {earlier.length + 1}
-      <button
-        type="button"
-        aria-disabled={next === undefined}
-        onClick={() => next !== undefined && forward(next)}
-      >
+      <button type="button" aria-disabled={next === undefined} onClick={() => next !== undefined && forward(next)}>
         Next
       </button>
     </span>

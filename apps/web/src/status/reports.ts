@@ -51,9 +51,7 @@ export interface Group {
 export interface MemberHistory {
   readonly name: string;
   readonly memoryBytes: number;
-  readonly samples: readonly (Readonly<Record<Measure, number | null>> & {
-    readonly atMs: number;
-  })[];
+  readonly samples: readonly (Readonly<Record<Measure, number | null>> & { readonly atMs: number })[];
   readonly events: readonly (PastEvent & { readonly group: string })[];
 }
 

@@ -21,14 +21,7 @@ interface ServicesProps {
 }
 
 /** The metrics that each node counts only for itself. A card shows their sum over all nodes. */
-const LOCAL = new Set([
-  "watchers",
-  "pending",
-  "clients",
-  "connections",
-  "subscribers",
-  "hashesPerSecond",
-]);
+const LOCAL = new Set(["watchers", "pending", "clients", "connections", "subscribers", "hashesPerSecond"]);
 
 /** Labels for the metrics whose names do not explain themselves. All others are labelled with their names. */
 const LABELS: Readonly<Record<string, string>> = {
@@ -69,8 +62,7 @@ function withLog(group: Summary, members: readonly Member[], rate: number | unde
     ["log entries per second", rate === undefined ? "–" : decimal(rate)],
     ...Object.entries(stats).map(([stat, value]) => labelled(stat, value, all)),
   ]);
-  if (state !== undefined)
-    values.set("quota used", `${size(state.bytes)} of ${size(state.maxBytes)}`);
+  if (state !== undefined) values.set("quota used", `${size(state.bytes)} of ${size(state.maxBytes)}`);
   const led = leader === null ? "no leader" : `${leader} is the leader (term ${term})`;
   return { name, note: `on ${engine} · ${led}`, values };
 }

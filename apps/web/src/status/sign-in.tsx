@@ -45,11 +45,7 @@ export function Access({ group, refusal }: AccessProps): ComponentChildren {
           </button>
         )}
       </p>
-      {isAsked ? (
-        <p>Authentication is enabled. Sign in as a user of {group}.</p>
-      ) : (
-        <Refused refusal={refusal} />
-      )}
+      {isAsked ? <p>Authentication is enabled. Sign in as a user of {group}.</p> : <Refused refusal={refusal} />}
       {(isOpen || isDenied) && <LoginForm group={group} onLogin={use} />}
     </>
   );
@@ -63,8 +59,8 @@ export function Refused({ refusal }: Pick<AccessProps, "refusal">): ComponentChi
     <>
       <p>
         {operatorToken !== "" && "This token was refused. "}
-        Only operators may do this. Use an operator’s certificate, or enter the token. By default,
-        you find it on the node’s machine in <code>~/.config/quorate/operator-token</code>.
+        Only operators may do this. Use an operator’s certificate, or enter the token. By default, you find it on the
+        node’s machine in <code>~/.config/quorate/operator-token</code>.
       </p>
       <OperatorToken />
     </>
@@ -119,8 +115,7 @@ function LoginForm({ group, onLogin }: LoginFormProps): ComponentChildren {
       )}
       {group !== "chubby" && (
         <label>
-          User{" "}
-          <input name="user" type="text" autocomplete="username" autocapitalize="none" required />
+          User <input name="user" type="text" autocomplete="username" autocapitalize="none" required />
         </label>
       )}
       <label>
@@ -139,25 +134,16 @@ function LoginForm({ group, onLogin }: LoginFormProps): ComponentChildren {
  * Turns the form into a login. etcd exchanges the password for a token, while the other services check the credentials
  * with each request.
  */
-async function logIn(
-  group: string,
-  form: HTMLFormElement,
-  headers: RequestHeaders,
-): Promise<Answer<Login>> {
+async function logIn(group: string, form: HTMLFormElement, headers: RequestHeaders): Promise<Answer<Login>> {
   const [user, secret] = [fieldOf(form, "user"), fieldOf(form, "secret")];
   const label = `as ${user}`;
-  if (group === "chubby")
-    return { value: { label: "with a token", authorization: `Bearer ${secret.trim()}` } };
+  if (group === "chubby") return { value: { label: "with a token", authorization: `Bearer ${secret.trim()}` } };
   if (group === "zookeeper") {
     // A header value holds one byte per character, so encode the text as UTF-8 and pass the bytes as characters.
     const bytes = new TextEncoder().encode(`${fieldOf(form, "scheme")} ${user}:${secret}`);
     return { value: { label, authorization: String.fromCharCode(...bytes) } };
   }
-  const answer = await post<{ token: string }>(
-    `/views/${group}/login`,
-    { user, password: secret },
-    headers,
-  );
+  const answer = await post<{ token: string }>(`/views/${group}/login`, { user, password: secret }, headers);
   return answer.refusal ? answer : { value: { label, authorization: answer.value.token } };
 }
 

@@ -39,8 +39,7 @@ export function summariesOf(members: readonly Member[]): readonly Summary[] {
   const all = groupsOf(members);
   // Choose whose report to show for each group. Among the reports that name a leader, the highest term wins, and then
   // the leader's own report. A follower's report is used if the leader was too busy to answer in time.
-  const rank = ({ leader, term, role }: Group): number =>
-    leader === null ? -1 : 2 * term + Number(role === "leader");
+  const rank = ({ leader, term, role }: Group): number => (leader === null ? -1 : 2 * term + Number(role === "leader"));
   return Array.from(new Set(all.map(({ name }) => name)), (name) => {
     const views = all.filter((group) => group.name === name);
     const newest = views.toSorted((a, b) => rank(b) - rank(a))[0]!;
@@ -69,10 +68,7 @@ export function verdictOf(members: readonly Member[]): Verdict {
   const broken = summaries.find(({ spare }) => spare < 0);
   if (broken !== undefined) {
     const lack = broken.leader === null ? "leader" : "quorum";
-    return {
-      tone: "bad",
-      text: `Unavailable: ${up} Writes wait, because ${broken.name} has no ${lack}.`,
-    };
+    return { tone: "bad", text: `Unavailable: ${up} Writes wait, because ${broken.name} has no ${lack}.` };
   }
   const alarmed = groupsOf(members).filter(({ alarms = [] }) => alarms.length > 0);
   if (alarmed.length > 0) {
@@ -84,14 +80,10 @@ export function verdictOf(members: readonly Member[]): Verdict {
   const tone = isWhole ? "good" : "waiting";
   const state = isWhole ? "Healthy" : "Degraded";
   if (members.length === 1) {
-    return {
-      tone,
-      text: `${state}: the only member is up. There is no other to take over if it fails.`,
-    };
+    return { tone, text: `${state}: the only member is up. There is no other to take over if it fails.` };
   }
   // A member that answers may still be unable to serve, and "3 of 3 members are up" would hide that.
-  const counts =
-    healthy === answering ? up : `${healthy} of ${members.length} members are healthy.`;
+  const counts = healthy === answering ? up : `${healthy} of ${members.length} members are healthy.`;
   // Without a replicated log, the number of members that a service needs depends on the service, so promise nothing.
   if (summaries.length === 0) return { tone, text: `${state}: ${counts}` };
   const spare = Math.min(...summaries.map((each) => each.spare));
@@ -112,15 +104,11 @@ export function explanationOf(members: readonly Member[]): string {
     .filter(({ report }) => report === undefined)
     .map(({ name, reason }) => `${name} does not answer (${reason}).`);
   if (summariesOf(members).some(({ spare }) => spare < 0)) {
-    sentences.push(
-      "More than half of the voting members must be running and able to reach each other.",
-    );
+    sentences.push("More than half of the voting members must be running and able to reach each other.");
   }
   const alarms = groupsOf(members).flatMap((group) => group.alarms ?? []);
   if (alarms.includes("NOSPACE")) {
-    sentences.push(
-      "The store is full. Delete the keys that you do not need, then run “quorate kv compact”.",
-    );
+    sentences.push("The store is full. Delete the keys that you do not need, then run “quorate kv compact”.");
   }
   if (alarms.length > 0) {
     sentences.push("If a client has raised the alarm, clear it with “etcdctl alarm disarm”.");

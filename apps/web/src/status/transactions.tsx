@@ -35,8 +35,7 @@ export function Transactions({ nowMs, keyspaces }: TransactionsProps): Component
 }
 
 function OwnTransactions({ nowMs }: { readonly nowMs: number }): ComponentChildren {
-  const { value, refusal } =
-    usePolled<Listing>("/transactions/list", {}, useHeaders(""), PAUSE_MS) ?? {};
+  const { value, refusal } = usePolled<Listing>("/transactions/list", {}, useHeaders(""), PAUSE_MS) ?? {};
   const pages = usePages("");
   const all = value?.transactions.toSorted((a, b) => a.deadlineMs - b.deadlineMs) ?? [];
   const problems = Object.entries(value?.problems ?? {});
@@ -67,9 +66,8 @@ function OwnTransactions({ nowMs }: { readonly nowMs: number }): ComponentChildr
             <tbody>{all.slice(from, from + PAGE).map((tx) => rowOf(tx, nowMs))}</tbody>
           </table>
           <p class="hint">
-            These transactions have not finished in all of their databases. A branch is the part in
-            one database, and keeps its locks while it is prepared. To finish a transaction now, or
-            abort it if it is undecided, run{" "}
+            These transactions have not finished in all of their databases. A branch is the part in one database, and
+            keeps its locks while it is prepared. To finish a transaction now, or abort it if it is undecided, run{" "}
             <code>npx quorate tx resolve TRANSACTION --endpoints {ENDPOINTS}</code>
           </p>
         </>
@@ -78,10 +76,7 @@ function OwnTransactions({ nowMs }: { readonly nowMs: number }): ComponentChildr
   );
 }
 
-function rowOf(
-  { tx, state, decidedMs, deadlineMs, branches }: TxView,
-  nowMs: number,
-): ComponentChildren {
+function rowOf({ tx, state, decidedMs, deadlineMs, branches }: TxView, nowMs: number): ComponentChildren {
   const ago = (atMs: number): string => `${duration(Math.max(0, nowMs - atMs))} ago`;
   const deadline = deadlineMs > nowMs ? `in ${duration(deadlineMs - nowMs)}` : ago(deadlineMs);
   return (
@@ -89,9 +84,7 @@ function rowOf(
       <th scope="row">{tx}</th>
       <td data-label="Outcome">
         <b>{state}</b>{" "}
-        <span class="hint">
-          {decidedMs === null ? `deadline ${deadline}` : `decided ${ago(decidedMs)}`}
-        </span>
+        <span class="hint">{decidedMs === null ? `deadline ${deadline}` : `decided ${ago(decidedMs)}`}</span>
       </td>
       <td data-label="Branches">
         <ul>
@@ -109,8 +102,7 @@ function rowOf(
 
 function ForeignBranches({ keyspace }: { readonly keyspace: string }): ComponentChildren {
   const path = "/transactions/branch/in-doubt";
-  const { txs = [] } =
-    usePolled<{ txs: readonly string[] }>(path, { keyspace }, {}, PAUSE_MS)?.value ?? {};
+  const { txs = [] } = usePolled<{ txs: readonly string[] }>(path, { keyspace }, {}, PAUSE_MS)?.value ?? {};
   if (txs.length === 0) return undefined;
   return (
     <section class="card">

@@ -32,9 +32,7 @@ function indented(text: string): string | undefined {
   try {
     const parsed: unknown = JSON.parse(text);
     const isPreserved = JSON.stringify(parsed) === text.trim();
-    return parsed instanceof Object && isPreserved
-      ? JSON.stringify(parsed, undefined, 2)
-      : undefined;
+    return parsed instanceof Object && isPreserved ? JSON.stringify(parsed, undefined, 2) : undefined;
   } catch {
     return undefined;
   }

@@ -22,19 +22,14 @@ export function Arrows({ beat, frame, clockMs, boxes }: ArrowsProps): ComponentC
   // A scene without a cast shows many nodes as dots. They send so many messages that only the latest are drawn, without
   // labels.
   const isCrowd = beat.scene.cast === undefined;
-  const trips = beat.trips.filter(
-    ({ arrivesMs }) => !isCrowd || Math.abs(arrivesMs - frame.atMs) < CROWD_MS,
-  );
-  const partOf = ({ arrivesMs }: Trip): number =>
-    Math.min(1, 1 + (clockMs - arrivesMs) / TRAVEL_MS);
+  const trips = beat.trips.filter(({ arrivesMs }) => !isCrowd || Math.abs(arrivesMs - frame.atMs) < CROWD_MS);
+  const partOf = ({ arrivesMs }: Trip): number => Math.min(1, 1 + (clockMs - arrivesMs) / TRAVEL_MS);
   const arrows = arrowsOf(trips, boxes).filter(({ trip }) => partOf(trip) > 0);
   const nodes = frame.nodes.map(({ id }) => id).filter((id) => boxes.has(id));
   const cuts = nodes
     .flatMap((a, i) => nodes.slice(i + 1).map((b) => [a, b] as const))
     .filter((pair) => !frame.isLinked(...pair))
-    .filter(
-      (pair) => !arrows.some(({ trip }) => pair.includes(trip.from) && pair.includes(trip.to)),
-    );
+    .filter((pair) => !arrows.some(({ trip }) => pair.includes(trip.from) && pair.includes(trip.to)));
   return (
     <>
       <svg class="arrows" aria-hidden="true">
@@ -55,11 +50,7 @@ export function Arrows({ beat, frame, clockMs, boxes }: ArrowsProps): ComponentC
         arrows.map(({ trip, start, label, text }, i) => {
           const { x, y } = between(start, label, Math.min(1, 2 * partOf(trip)));
           return (
-            <span
-              key={i}
-              class={trip.isLost ? "label lost" : "label"}
-              style={{ left: `${x}px`, top: `${y}px` }}
-            >
+            <span key={i} class={trip.isLost ? "label lost" : "label"} style={{ left: `${x}px`, top: `${y}px` }}>
               {text}
             </span>
           );

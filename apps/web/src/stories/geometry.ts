@@ -33,10 +33,7 @@ const PLACES = [0, -15, 15, -30, 30, -45, 45, -60, 60, -75, 75].flatMap((dy) => 
 });
 
 /** Returns an arrow for each message between two visible cards. A message that is repeated gets only one. */
-export function arrowsOf(
-  trips: readonly Trip[],
-  cards: ReadonlyMap<string, Box>,
-): readonly Arrow[] {
+export function arrowsOf(trips: readonly Trip[], cards: ReadonlyMap<string, Box>): readonly Arrow[] {
   const arrows: Arrow[] = [];
   const taken = [...cards.values()];
   for (const trip of trips) {
@@ -63,9 +60,7 @@ export function arrowsOf(
 }
 
 function overlap(a: Box, b: Box): boolean {
-  return (
-    2 * Math.abs(a.x - b.x) < a.width + b.width && 2 * Math.abs(a.y - b.y) < a.height + b.height
-  );
+  return 2 * Math.abs(a.x - b.x) < a.width + b.width && 2 * Math.abs(a.y - b.y) < a.height + b.height;
 }
 
 function wayOf(start: Point, end: Point): string {

@@ -23,10 +23,7 @@ export class Pace {
 
   constructor({ fromMs, toMs, trips }: Beat) {
     // An arrow may begin a little before the step and end a little after it. The cards stand still during that time.
-    this.firstMs = Math.max(
-      fromMs - TRAVEL_MS,
-      Math.min(fromMs, ...trips.map(({ sentMs }) => sentMs)),
-    );
+    this.firstMs = Math.max(fromMs - TRAVEL_MS, Math.min(fromMs, ...trips.map(({ sentMs }) => sentMs)));
     const lastMs = Math.max(toMs, ...trips.map(({ arrivesMs }) => arrivesMs));
     const isBusy = Array.from({ length: lastMs - this.firstMs }, (_, i) => {
       const ms = this.firstMs + i;

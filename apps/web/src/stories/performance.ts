@@ -45,8 +45,7 @@ export async function perform({ scenes }: Pick<Story, "scenes">): Promise<readon
       const fromMs = session.nowMs;
       const drawn = performStep(session, scene, step, trips);
       const hidden = new Set([...revealedBy(scene.steps.slice(i + 1)), ...revealedLater]);
-      const title =
-        scene.steps.slice(0, i + 1).findLast((each) => each.title)?.title ?? scene.title;
+      const title = scene.steps.slice(0, i + 1).findLast((each) => each.title)?.title ?? scene.title;
       return { scene, step, title, session, fromMs, toMs: session.nowMs, trips: drawn, hidden };
     });
   });
@@ -59,8 +58,7 @@ function revealedBy(steps: readonly Step[]): readonly string[] {
 function performStep(session: Session, scene: Scene, step: Step, trips: Trips): readonly Trip[] {
   const { messages = [], state = {}, lastsMs = 0 } = step;
   const lastMs = session.nowMs + PATIENCE_MS;
-  const fail = (why: string): Error =>
-    new Error(`"${step.text}" is not true in ${session.line}: ${why}`);
+  const fail = (why: string): Error => new Error(`"${step.text}" is not true in ${session.line}: ${why}`);
   const advance = (): void => {
     session.seek(session.nowMs + 1);
     const { finding } = session.recording;
@@ -101,11 +99,7 @@ function act(session: Session, trips: Trips, action: string | Request): void {
 }
 
 /** Describes a card that contradicts the claimed state, if there is one. */
-function contradiction(
-  frame: Frame,
-  scene: Scene,
-  state: NonNullable<Step["state"]>,
-): string | undefined {
+function contradiction(frame: Frame, scene: Scene, state: NonNullable<Step["state"]>): string | undefined {
   for (const [who, pattern] of Object.entries(state)) {
     for (const id of who === "*" ? frame.nodes.map((node) => node.id) : [who]) {
       const text = cardText(cardOf(frame, scene, id));
@@ -122,24 +116,16 @@ function cardOf(frame: Frame, scene: Scene, id: string): Card {
   if (node.view !== undefined) {
     return { ...scene.card(frame, id), ...(node.isPaused && { role: "frozen", tone: "bad" }) };
   }
-  const crash = frame
-    .statesOf(id, 0)
-    .findLast((_, i, all) => all[i - 1]?.value.view !== undefined)!;
+  const crash = frame.statesOf(id, 0).findLast((_, i, all) => all[i - 1]?.value.view !== undefined)!;
   const { rows = [] } = scene.card(frame.at(crash.atMs - 1), id);
   return { role: "crashed", tone: "bad", rows: rows.filter(({ items }) => items !== undefined) };
 }
 
 /** Returns the cards that the reader sees at a moment of a step, without what the story has not introduced yet. */
-export function visibleCards(
-  { scene, session, hidden }: Beat,
-  atMs: number,
-): ReadonlyMap<string, Card> {
+export function visibleCards({ scene, session, hidden }: Beat, atMs: number): ReadonlyMap<string, Card> {
   const frame = session.frame.at(atMs);
   const nodes = frame.nodes.map(({ id }) => id);
-  const ids =
-    scene.cast === undefined
-      ? nodes.slice(0, hidden.has("crowd") ? 1 : undefined)
-      : Object.keys(scene.cast);
+  const ids = scene.cast === undefined ? nodes.slice(0, hidden.has("crowd") ? 1 : undefined) : Object.keys(scene.cast);
   return new Map(
     ids
       .filter((id) => !hidden.has(id))

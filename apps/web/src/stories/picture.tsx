@@ -94,23 +94,13 @@ function Face({ name, card, before }: FaceProps): ComponentChildren {
         <b>{name}</b> <span>{card.role}</span>
       </p>
       {card.rows?.map((row) => (
-        <Line
-          key={row.label}
-          row={row}
-          before={before?.rows?.find(({ label }) => label === row.label)}
-        />
+        <Line key={row.label} row={row} before={before?.rows?.find(({ label }) => label === row.label)} />
       ))}
     </>
   );
 }
 
-function Line({
-  row,
-  before,
-}: {
-  readonly row: Row;
-  readonly before: Row | undefined;
-}): ComponentChildren {
+function Line({ row, before }: { readonly row: Row; readonly before: Row | undefined }): ComponentChildren {
   const { label, items, left = 0 } = row;
   return (
     <p class="line">

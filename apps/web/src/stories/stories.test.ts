@@ -11,9 +11,7 @@ import { cardText, type Step } from "./story.ts";
 
 /** Everything that the reader can read in a step's picture, at its beginning and at its end. */
 function pictureText(beat: Beat): string {
-  const cards = [beat.fromMs, beat.toMs].flatMap((ms) =>
-    Array.from(visibleCards(beat, ms).values()),
-  );
+  const cards = [beat.fromMs, beat.toMs].flatMap((ms) => Array.from(visibleCards(beat, ms).values()));
   const labels = cards.flatMap(({ rows = [] }) => rows.map(({ label }) => label));
   return [...cards.map(cardText), ...labels, ...beat.trips.map(({ label }) => label)].join(" | ");
 }

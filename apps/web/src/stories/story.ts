@@ -119,9 +119,7 @@ export function timerRow(label: string, { atMs }: Frame, fromMs: number, endMs: 
 /** Returns a card as text, for `Step.state` and for screen readers, as in `leader; term: 1; log: pizza ✓, sushi`. */
 export function cardText({ role, rows = [] }: Card): string {
   const lines = rows.flatMap(({ label, items }) => {
-    return items === undefined
-      ? []
-      : [`${label}: ${items.map(({ text }) => text).join(", ") || "empty"}`];
+    return items === undefined ? [] : [`${label}: ${items.map(({ text }) => text).join(", ") || "empty"}`];
   });
   return [...(role === undefined ? [] : [role]), ...lines].join("; ");
 }

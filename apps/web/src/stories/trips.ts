@@ -59,19 +59,13 @@ export class Trips {
   matching(patterns: readonly string[]): readonly Trip[] | undefined {
     this.update();
     const found = patterns.flatMap((pattern) => {
-      const [, senders = "", receivers = "", label = "", cross] = /^(\S+)>(\S+) (.*?)( ✕)?$/.exec(
-        pattern,
-      )!;
+      const [, senders = "", receivers = "", label = "", cross] = /^(\S+)>(\S+) (.*?)( ✕)?$/.exec(pattern)!;
       const fitting = this.arrived.filter((trip) => {
         return trip.label.startsWith(label) && trip.isLost === (cross !== undefined);
       });
-      const pairs = senders
-        .split(",")
-        .flatMap((from) => receivers.split(",").map((to) => [from, to]));
+      const pairs = senders.split(",").flatMap((from) => receivers.split(",").map((to) => [from, to]));
       return pairs.map(([from, to]) => {
-        const trips = fitting.filter(
-          (trip) => [trip.from, "*"].includes(from!) && [trip.to, "*"].includes(to!),
-        );
+        const trips = fitting.filter((trip) => [trip.from, "*"].includes(from!) && [trip.to, "*"].includes(to!));
         return from === "*" || to === "*" ? trips : trips.slice(0, 1);
       });
     });
@@ -80,20 +74,10 @@ export class Trips {
 
   private update(): void {
     const { recording, display, frame } = this.session;
-    for (const { from, to, sentMs, arrivesMs, message } of recording.flights.slice(
-      this.flightsSeen,
-    )) {
+    for (const { from, to, sentMs, arrivesMs, message } of recording.flights.slice(this.flightsSeen)) {
       const dueMs = arrivesMs ?? sentMs + TRAVEL_MS;
       const [label] = display.explain(message);
-      this.add({
-        from,
-        to,
-        label,
-        sentMs,
-        arrivesMs: dueMs,
-        dueMs,
-        isLost: arrivesMs === undefined,
-      });
+      this.add({ from, to, label, sentMs, arrivesMs: dueMs, dueMs, isLost: arrivesMs === undefined });
     }
     this.flightsSeen = recording.flights.length;
     const outside = this.scene.outside?.(frame) ?? [];
@@ -113,15 +97,7 @@ export class Trips {
       if (response === undefined) continue;
       const { text: label, atMs } = response;
       this.clients.delete(index);
-      this.add({
-        from,
-        to,
-        label,
-        sentMs: atMs,
-        arrivesMs: atMs + TRAVEL_MS,
-        dueMs: atMs,
-        isLost: false,
-      });
+      this.add({ from, to, label, sentMs: atMs, arrivesMs: atMs + TRAVEL_MS, dueMs: atMs, isLost: false });
     }
   }
 
@@ -131,8 +107,6 @@ export class Trips {
 
   private add(trip: Trip): void {
     const wording = this.scene.wording?.find(([pattern]) => pattern.test(trip.label));
-    this.travelling.push(
-      wording === undefined ? trip : { ...trip, label: trip.label.replace(...wording) },
-    );
+    this.travelling.push(wording === undefined ? trip : { ...trip, label: trip.label.replace(...wording) });
   }
 }

@@ -24,10 +24,7 @@ interface SequenceProps {
 
 export function Sequence(props: SequenceProps): ComponentChildren {
   const { nodes, events, conditions, selected, onSelect } = props;
-  const lane = Math.max(
-    nodes.length > 6 ? 32 : 56,
-    ...nodes.map((id) => id.length * CHARACTER + 8),
-  );
+  const lane = Math.max(nodes.length > 6 ? 32 : 56, ...nodes.map((id) => id.length * CHARACTER + 8));
   const width = nodes.length * lane;
   const x = (node: NodeId): number => (nodes.indexOf(node) + 0.5) * lane;
   return (
@@ -40,15 +37,7 @@ export function Sequence(props: SequenceProps): ComponentChildren {
         ))}
       </svg>
       <svg class="trace-lanes" width={width} height={events.length * ROW} aria-hidden="true">
-        <marker
-          id="trace-head"
-          viewBox="0 0 10 10"
-          refX="16"
-          refY="5"
-          markerWidth="6"
-          markerHeight="6"
-          orient="auto"
-        >
+        <marker id="trace-head" viewBox="0 0 10 10" refX="16" refY="5" markerWidth="6" markerHeight="6" orient="auto">
           <path d="M0 0 L10 5 L0 10 z" />
         </marker>
         {events.flatMap((event, row) =>
@@ -134,9 +123,7 @@ interface MarkProps {
 
 function Mark({ event: { kind }, x, row, width }: MarkProps): ComponentChildren {
   if (x === undefined) return <path class="across" d={`M4 ${y(row)} H${width - 4}`} />;
-  if (kind === "stop")
-    return <path class="crash" d={`M${x - 5} ${y(row) - 5} l10 10 m0 -10 l-10 10`} />;
-  if (kind === "action")
-    return <path class="fault" d={`M${x} ${y(row) - 6} l6 6 l-6 6 l-6 -6 z`} />;
+  if (kind === "stop") return <path class="crash" d={`M${x - 5} ${y(row) - 5} l10 10 m0 -10 l-10 10`} />;
+  if (kind === "action") return <path class="fault" d={`M${x} ${y(row) - 6} l6 6 l-6 6 l-6 -6 z`} />;
   return <circle class={`is-${kind}`} cx={x} cy={y(row)} r={4} />;
 }

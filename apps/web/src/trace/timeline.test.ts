@@ -11,13 +11,7 @@ test("a trace with a cluster shows the application's steps and the faults, but n
     { ...at, node: "n1", kind: "message", text: "heartbeat", effects: [] },
     { ...at, node: "n1", kind: "stop", text: "crash", effects: [] },
     { ...at, node: "shop", kind: "timer", text: "silent", effects: [] },
-    {
-      ...at,
-      node: "shop",
-      kind: "timer",
-      text: "asks",
-      effects: [{ type: "note", text: "asks n1" }],
-    },
+    { ...at, node: "shop", kind: "timer", text: "asks", effects: [{ type: "note", text: "asks n1" }] },
     { ...at, node: "shop", kind: "message", text: "order", effects: [] },
   ];
   const trace: TraceFile = { format: "quorate-trace-1", title: "", nodes: ["n1", "shop"], events };

@@ -14,12 +14,8 @@ export type Conditions = ReadonlyMap<NodeId, NodeCondition>;
 /** Returns the condition of all nodes after each event. Events that change nothing share one map. */
 export function conditionsOf({ nodes, events }: TraceFile): ReadonlyMap<TraceEvent, Conditions> {
   // A node without a start in the trace was running before the trace began.
-  const starting = new Set(
-    nodes.filter((id) => events.find(({ node }) => node === id)?.kind === "start"),
-  );
-  let current: Conditions = new Map(
-    nodes.map((id) => [id, { status: starting.has(id) ? "down" : "up", state: "" }]),
-  );
+  const starting = new Set(nodes.filter((id) => events.find(({ node }) => node === id)?.kind === "start"));
+  let current: Conditions = new Map(nodes.map((id) => [id, { status: starting.has(id) ? "down" : "up", state: "" }]));
   const result = new Map<TraceEvent, Conditions>();
   for (const event of events) {
     const before = current.get(event.node ?? "");
@@ -48,10 +44,7 @@ export function withoutInternals({ events, members = [] }: TraceFile): readonly 
   });
 }
 
-function statusAfter(
-  { kind, text }: TraceEvent,
-  before: NodeCondition["status"],
-): NodeCondition["status"] {
+function statusAfter({ kind, text }: TraceEvent, before: NodeCondition["status"]): NodeCondition["status"] {
   if (kind === "stop") return "down";
   if (kind === "log") return before;
   // A node that takes a step is running, even if the action that resumed it named no node.

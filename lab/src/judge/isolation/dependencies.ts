@@ -25,32 +25,18 @@ export interface Edge {
 }
 
 /** All edges between committed transactions. */
-export function dependencies(
-  transactions: readonly Transaction[],
-  { lists, committed }: Observed,
-): readonly Edge[] {
+export function dependencies(transactions: readonly Transaction[], { lists, committed }: Observed): readonly Edge[] {
   const edges: Edge[] = [];
-  const add = (
-    from: number | undefined,
-    to: number | undefined,
-    type: Dependency,
-    because: string,
-  ): void => {
+  const add = (from: number | undefined, to: number | undefined, type: Dependency, because: string): void => {
     if (from === undefined || to === undefined || from === to) return;
     if (committed.has(from) && committed.has(to)) edges.push({ from, to, type, because });
   };
   for (const list of lists.values()) listEdges(list, committed, add);
-  for (const [from, to] of realTime(transactions))
-    add(from, to, "rt", "had returned before it was called");
+  for (const [from, to] of realTime(transactions)) add(from, to, "rt", "had returned before it was called");
   return edges;
 }
 
-type Add = (
-  from: number | undefined,
-  to: number | undefined,
-  type: Dependency,
-  because: string,
-) => void;
+type Add = (from: number | undefined, to: number | undefined, type: Dependency, because: string) => void;
 
 function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
   const { key, order, appends, reads } = list;
@@ -80,11 +66,7 @@ function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
 }
 
 /** Given a read that saw `length` elements of a list, returns the appends that could have come next. */
-function nextAppends(
-  { order, appends }: List,
-  length: number,
-  unread: readonly Append[],
-): readonly Append[] {
+function nextAppends({ order, appends }: List, length: number, unread: readonly Append[]): readonly Append[] {
   if (length === order.length) return unread;
   const next = appends.get(nameOf(order[length]!));
   return next === undefined ? [] : [next];
@@ -95,8 +77,7 @@ function nextAppends(
  * only to the latest returns before it. The other pairs follow by transitivity.
  */
 function realTime(transactions: readonly Transaction[]): readonly (readonly [number, number])[] {
-  const moments: { readonly time: number; readonly isReturn: boolean; readonly index: number }[] =
-    [];
+  const moments: { readonly time: number; readonly isReturn: boolean; readonly index: number }[] = [];
   for (const [index, { call, ret, status }] of transactions.entries()) {
     if (status === "fail") continue;
     moments.push({ time: call, isReturn: false, index });

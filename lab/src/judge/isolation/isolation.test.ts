@@ -157,12 +157,7 @@ test("anomalies of single reads", () => {
   assert.deepEqual(anomalies(own), ["internal"]);
   const twice = together([["append", "x", 1]], [["r", "x", [1, 1]]]);
   assert.deepEqual(anomalies(twice), ["duplicate"]);
-  const split = together(
-    [["append", "x", 1]],
-    [["append", "x", 2]],
-    [["r", "x", [1, 2]]],
-    [["r", "x", [2]]],
-  );
+  const split = together([["append", "x", 1]], [["append", "x", 2]], [["r", "x", [1, 2]]], [["r", "x", [2]]]);
   assert.deepEqual(anomalies(split), ["incompatible-order"]);
 });
 
@@ -186,10 +181,7 @@ test("a transaction with an unknown outcome is committed if a read sees its effe
     { type: "txn", value: [["r", "x", []]], call: 2, ret: 3 },
   ];
   assert.deepEqual(anomalies(unseen), []);
-  const seen: Transaction[] = [
-    ...unseen,
-    { type: "txn", value: [["r", "x", [1]]], call: 4, ret: 5 },
-  ];
+  const seen: Transaction[] = [...unseen, { type: "txn", value: [["r", "x", [1]]], call: 4, ret: 5 }];
   assert.deepEqual(anomalies(seen), []);
 });
 
@@ -199,9 +191,7 @@ test("the error for an invalid transaction contains its line and field", () => {
   assert.throws(
     () => judgeIsolation(text),
     (error) => {
-      return (
-        error instanceof HistoryError && /line 2: "value" must be a list of/.test(error.message)
-      );
+      return error instanceof HistoryError && /line 2: "value" must be a list of/.test(error.message);
     },
   );
 });
@@ -231,8 +221,7 @@ test("random serial histories have no anomalies, and a truncated read is found",
     }
     assert.deepEqual(judgeIsolation(history).anomalies, []);
     const at = history.findIndex(
-      ({ value }) =>
-        value.length === 1 && value[0]![0] === "r" && (value[0]![2] as number[]).length > 0,
+      ({ value }) => value.length === 1 && value[0]![0] === "r" && (value[0]![2] as number[]).length > 0,
     );
     if (at < 0) continue;
     const [, key, list] = history[at]!.value[0]! as ["r", string, number[]];

@@ -63,10 +63,7 @@ const LEVELS: readonly Level[] = [
  * const txn = { client: "a", type: "txn", value: [["append", "k", 1]], call: 0, ret: 1, status: "ok" };
  * const verdict = judgeIsolation(JSON.stringify(txn));
  */
-export function judgeIsolation(
-  history: string | readonly Transaction[],
-  limits?: Limits,
-): IsolationVerdict {
+export function judgeIsolation(history: string | readonly Transaction[], limits?: Limits): IsolationVerdict {
   const transactions = readTransactions(history, limits);
   const observed = observe(transactions);
   const anomalies: Anomaly[] = observed.findings.map(({ type, transactions, text, key }) => ({
@@ -80,9 +77,7 @@ export function judgeIsolation(
     const found = worst(data, knot, []);
     if (found !== undefined) anomalies.push(anomaly(found.type, found.edges));
   }
-  const cyclic = anomalies.some(
-    ({ type }) => type.startsWith("G") && type !== "G1a" && type !== "G1b",
-  );
+  const cyclic = anomalies.some(({ type }) => type.startsWith("G") && type !== "G1a" && type !== "G1b");
   if (!cyclic) {
     const timed = graphOf(edges);
     for (const knot of knots(timed)) {
@@ -103,9 +98,7 @@ function anomalyLines(
 ): readonly string[] {
   const described = involved.map((index) => {
     const parts = transactions[index]!.value.map(([action, key, value]) =>
-      action === "append"
-        ? `append ${JSON.stringify(value)} to ${key}`
-        : `read ${key} as ${JSON.stringify(value)}`,
+      action === "append" ? `append ${JSON.stringify(value)} to ${key}` : `read ${key} as ${JSON.stringify(value)}`,
     );
     return `    transaction ${index}: ${parts.join(", ")}`;
   });
@@ -119,13 +112,12 @@ function worst(
   also: readonly Dependency[],
 ): { readonly type: CycleAnomaly; readonly edges: readonly Edge[] } | undefined {
   const flow: readonly Dependency[] = ["ww", "wr", ...also];
-  const kinds: readonly (readonly [CycleAnomaly, readonly Dependency[], readonly Dependency[]])[] =
-    [
-      ["G0", ["ww"], ["ww", ...also]],
-      ["G1c", flow, flow],
-      ["G-single", ["rw"], flow],
-      ["G2", ["rw"], ["rw", ...flow]],
-    ];
+  const kinds: readonly (readonly [CycleAnomaly, readonly Dependency[], readonly Dependency[]])[] = [
+    ["G0", ["ww"], ["ww", ...also]],
+    ["G1c", flow, flow],
+    ["G-single", ["rw"], flow],
+    ["G2", ["rw"], ["rw", ...flow]],
+  ];
   for (const [type, first, then] of kinds) {
     const edges = cycle(graph, knot, first, then);
     if (edges !== undefined) return { type, edges };

@@ -5,14 +5,7 @@
  */
 
 import { HistoryError, type HistoryPosition } from "../errors.ts";
-import {
-  checkTiming,
-  type Limits,
-  LIMITS,
-  readEach,
-  type Status,
-  type Timing,
-} from "../history.ts";
+import { checkTiming, type Limits, LIMITS, readEach, type Status, type Timing } from "../history.ts";
 
 export type Element = string | number | boolean;
 export type ListKey = string | number;
@@ -21,9 +14,7 @@ export type ListKey = string | number;
  * One operation of a transaction: an append to a list, or a read of a list. If a read's result is unknown, it is given
  * as `null`.
  */
-export type MicroOperation =
-  | readonly ["append", ListKey, Element]
-  | readonly ["r", ListKey, readonly Element[] | null];
+export type MicroOperation = readonly ["append", ListKey, Element] | readonly ["r", ListKey, readonly Element[] | null];
 
 export interface Transaction extends Omit<Timing, "key"> {
   readonly type: "txn";

@@ -3,14 +3,7 @@
  * finds the anomalies that are visible in a single read (Adya 1999; Kingsbury & Alvaro, *Elle*, 2020, §4).
  */
 
-import {
-  type Element,
-  type ListKey,
-  type MicroOperation,
-  nameOf,
-  statusOf,
-  type Transaction,
-} from "./transactions.ts";
+import { type Element, type ListKey, type MicroOperation, nameOf, statusOf, type Transaction } from "./transactions.ts";
 
 export type ReadAnomaly =
   /** Aborted read: a transaction read an element that an aborted transaction appended. */
@@ -66,8 +59,7 @@ export function observe(transactions: readonly Transaction[]): Observed {
   const listOf = (key: ListKey): List => {
     const name = nameOf(key);
     let list = lists.get(name);
-    if (list === undefined)
-      lists.set(name, (list = { key, order: [], appends: new Map(), reads: [] }));
+    if (list === undefined) lists.set(name, (list = { key, order: [], appends: new Map(), reads: [] }));
     return list;
   };
   for (const [index, { value }] of transactions.entries()) noteAppends(value, index, listOf);
@@ -81,11 +73,7 @@ export function observe(transactions: readonly Transaction[]): Observed {
   return { lists, findings, committed: committedOf(transactions, lists) };
 }
 
-function noteAppends(
-  steps: readonly MicroOperation[],
-  transaction: number,
-  listOf: (key: ListKey) => List,
-): void {
+function noteAppends(steps: readonly MicroOperation[], transaction: number, listOf: (key: ListKey) => List): void {
   const last = new Map<string, number>();
   for (const [at, [type, key]] of steps.entries()) if (type === "append") last.set(nameOf(key), at);
   for (const [at, [type, key, element]] of steps.entries()) {
@@ -115,11 +103,7 @@ function take(
     const append = list.appends.get(nameOf(element));
     if (append === undefined) found("garbage", [], `${String(element)} was never appended`);
     else if (statusOf(transactions[append.transaction]!) === "fail") {
-      found(
-        "G1a",
-        [append.transaction],
-        `${String(element)} was appended by an aborted transaction`,
-      );
+      found("G1a", [append.transaction], `${String(element)} was appended by an aborted transaction`);
     }
   }
   const last = read.length === 0 ? undefined : list.appends.get(nameOf(read.at(-1)!));
@@ -158,8 +142,7 @@ function internal(steps: readonly MicroOperation[], reader: number): readonly Re
     const read = value ?? [];
     const wanted = before?.elements ?? [];
     const tail = read.slice(read.length - wanted.length);
-    const lengthFits =
-      before?.whole === true ? read.length === wanted.length : read.length >= wanted.length;
+    const lengthFits = before?.whole === true ? read.length === wanted.length : read.length >= wanted.length;
     if (!lengthFits || !wanted.every((element, i) => element === tail[i])) {
       const text = `it read ${JSON.stringify(read)}, but should have read ${JSON.stringify(wanted)}`;
       findings.push({ type: "internal", transactions: [reader], key, text });
@@ -169,13 +152,9 @@ function internal(steps: readonly MicroOperation[], reader: number): readonly Re
   return findings;
 }
 
-function committedOf(
-  transactions: readonly Transaction[],
-  lists: ReadonlyMap<string, List>,
-): ReadonlySet<number> {
+function committedOf(transactions: readonly Transaction[], lists: ReadonlyMap<string, List>): ReadonlySet<number> {
   const committed = new Set<number>();
-  for (const [index, one] of transactions.entries())
-    if (statusOf(one) === "ok") committed.add(index);
+  for (const [index, one] of transactions.entries()) if (statusOf(one) === "ok") committed.add(index);
   for (const { order, appends } of lists.values()) {
     for (const element of order) {
       const append = appends.get(nameOf(element));

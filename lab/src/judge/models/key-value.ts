@@ -115,12 +115,7 @@ function append(state: Content, text: string): Content {
 function casTraits(from: string, to: string, swapped: boolean | undefined): Traits {
   if (swapped === false) return { effect: `not ${from}`, readOnly: true, avoids: from };
   // The name joins two values. It includes the length of `from`, so that different pairs cannot give the same name.
-  return {
-    effect: `cas ${from.length} ${from} ${to}`,
-    readOnly: from === to,
-    needs: from,
-    leaves: to,
-  };
+  return { effect: `cas ${from.length} ${from} ${to}`, readOnly: from === to, needs: from, leaves: to };
 }
 
 function same(a: Content, b: Content): boolean {

@@ -13,11 +13,7 @@ import { queue, type QueueOp } from "./queue.ts";
 import { register, type RegisterOp } from "./register.ts";
 
 /** Whether some order explains the results. Operations without a return may be omitted. */
-function explainable<State, Op>(
-  model: Model<State, Op>,
-  state: State,
-  left: readonly Call<Op>[],
-): boolean {
+function explainable<State, Op>(model: Model<State, Op>, state: State, left: readonly Call<Op>[]): boolean {
   const deadline = Math.min(Infinity, ...left.map(({ ret = Infinity }) => ret));
   if (deadline === Infinity) return true;
   return left.some((call) => {
@@ -61,8 +57,7 @@ test("a register returns the last written value", () => {
   const write = (random: Random): RegisterOp => ({ type: "write", value: pick(random, "a", "b") });
   agrees<string | null, RegisterOp>(
     register,
-    (random) =>
-      random.chance(1, 2) ? write(random) : { type: "read", value: pick(random, "a", "b", null) },
+    (random) => (random.chance(1, 2) ? write(random) : { type: "read", value: pick(random, "a", "b", null) }),
     write,
   );
 });
@@ -71,10 +66,7 @@ test("a queue returns values in their original order", () => {
   const enqueue = (random: Random): QueueOp => ({ type: "enqueue", value: pick(random, "a", "b") });
   agrees<readonly string[], QueueOp>(
     queue,
-    (random) =>
-      random.chance(1, 2)
-        ? enqueue(random)
-        : { type: "dequeue", value: pick(random, "a", "b", null) },
+    (random) => (random.chance(1, 2) ? enqueue(random) : { type: "dequeue", value: pick(random, "a", "b", null) }),
     (random) => (random.chance(1, 2) ? enqueue(random) : { type: "dequeue", value: undefined }),
   );
 });

@@ -33,9 +33,7 @@ export function patchAbortSignals(patches: Patches): void {
     if (typeof delayMs !== "number" || delayMs !== delayMs >>> 0) return original();
     const controller = new mainGlobal.AbortController();
     const abort = (): void =>
-      controller.abort(
-        new mainGlobal.DOMException("The operation was aborted due to timeout", "TimeoutError"),
-      );
+      controller.abort(new mainGlobal.DOMException("The operation was aborted due to timeout", "TimeoutError"));
     realSetTimeout(abort, delayMs).unref();
     return controller.signal;
   });
@@ -47,8 +45,7 @@ export function patchAbortSignals(patches: Patches): void {
 export function releaseAbortSignals(world: World): void {
   for (const signal of combined.get(world) ?? []) {
     for (const listener of getEventListeners(signal, "abort") as (() => void)[]) {
-      for (const capture of [false, true])
-        signal.removeEventListener("abort", listener, { capture });
+      for (const capture of [false, true]) signal.removeEventListener("abort", listener, { capture });
     }
   }
 }

@@ -34,9 +34,7 @@ export interface HostDefinition<Result> {
 
 export class AppHost<Result> implements WorldNode {
   readonly format: AnyFormat = FORMAT;
-  readonly observer: { stopped(): void } = {
-    stopped: () => this.stop(),
-  };
+  readonly observer: { stopped(): void } = { stopped: () => this.stop() };
   readonly handle: Host<Result>;
   /** Whether the function has returned since the host's last start. */
   hasReturned = false;

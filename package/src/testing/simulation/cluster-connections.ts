@@ -35,9 +35,7 @@ export class ClusterConnections {
   connect(host: AppProcess, member: NodeId, handler: LinkHandler<Frame>): Link<Frame> {
     const { world } = this;
     const connection = ++this.count;
-    const log = world.isTraced
-      ? new CallLog(member, (text) => world.note(host.name, text))
-      : undefined;
+    const log = world.isTraced ? new CallLog(member, (text) => world.note(host.name, text)) : undefined;
     let isOpen = true;
     const receive = (packet: Packet): void => {
       if (packet.type === "data") {

@@ -180,8 +180,7 @@ export class SimulatedCluster {
       const { role, term } = this.logOf(node);
       if (role !== "leader") return false;
       const reached = awake.filter(
-        (other) =>
-          Math.max(simulation.opensAt(node, other), simulation.opensAt(other, node)) < Infinity,
+        (other) => Math.max(simulation.opensAt(node, other), simulation.opensAt(other, node)) < Infinity,
       );
       const isDeposed = reached.some((other) => this.logOf(other).term > term);
       return !isDeposed && reached.length > this.nodes.length / 2;

@@ -18,8 +18,7 @@ export class EscapeError extends Error {
 }
 
 const ADVICE = {
-  "a socket":
-    "Use cluster.connect() or messages between hosts instead, or pass your code a fake of the service.",
+  "a socket": "Use cluster.connect() or messages between hosts instead, or pass your code a fake of the service.",
   "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
   "a child process": "Run that code on a simulated host instead.",
   "another thread": "Use the synchronous form of the call, or pass your code a fake.",
@@ -54,8 +53,7 @@ export function patchEscapes(patches: Patches): void {
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
   for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
   // After `process.exit(0)`, the test runner would report a pass, although the remaining seeds and checks never ran.
-  for (const name of ["exit", "abort", "kill"])
-    forbid(globalThis.process, name, "the real process", `process.${name}`);
+  for (const name of ["exit", "abort", "kill"]) forbid(globalThis.process, name, "the real process", `process.${name}`);
   for (const name of functionsOf(fs.promises)) forbid(fs.promises, name, "a file", name);
   for (const name of functionsOf(fs)) {
     patches.divert(fs, name, (process, _, original) => {
@@ -65,8 +63,7 @@ export function patchEscapes(patches: Patches): void {
   }
   // These calls finish on Node's thread pool, at a moment that the seed does not decide.
   for (const owner of [crypto, zlib]) {
-    for (const name of functionsOf(owner))
-      if (`${name}Sync` in owner) forbid(owner, name, "another thread", name);
+    for (const name of functionsOf(owner)) if (`${name}Sync` in owner) forbid(owner, name, "another thread", name);
   }
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
   for (const name of functionsOf(subtle)) forbid(subtle, name, "another thread", `subtle.${name}`);

@@ -99,8 +99,7 @@ export class Faults {
     let steps = intensity * pick(random, [2, 4, 16]);
     this.afterStep = (host) => {
       if (!random.chance(intensity, steps++)) return;
-      const isPossible = (kind: FaultKind): boolean =>
-        kind !== "kill-leader" || world.leader() !== undefined;
+      const isPossible = (kind: FaultKind): boolean => kind !== "kill-leader" || world.leader() !== undefined;
       const kinds = (preferred.some(isPossible) ? preferred : allowed).filter(isPossible);
       const others = world.simulation.nodes.filter((node) => node !== TEST);
       if (kinds.length === 0 || others.length === 0) return;
@@ -167,11 +166,7 @@ export class Faults {
       onDelayed: (from, to) => {
         const text = `a message from ${nodes[from]} to ${nodes[to]} is delayed by ${fault.forMs} ms`;
         this.record(listed, text);
-        world.note(
-          nodes[from]!,
-          `its message to ${nodes[to]} is delayed by ${fault.forMs} ms`,
-          "fault",
-        );
+        world.note(nodes[from]!, `its message to ${nodes[to]} is delayed by ${fault.forMs} ms`, "fault");
       },
     });
   }
@@ -209,14 +204,11 @@ export class Faults {
     const { nodes, simulation } = this.world;
     const node = nodes.get(name);
     if (node === undefined || !simulation.isUp(name) || simulation.isPaused(name)) return false;
-    if (node.tolerates !== undefined)
-      return kind === "cut" || node.tolerates(kind === "pause" ? "pause" : "crash");
+    if (node.tolerates !== undefined) return kind === "cut" || node.tolerates(kind === "pause" ? "pause" : "crash");
     // Faults hit only a minority of the cluster at a time, so that the application can make progress.
     const members = simulation.nodes.filter((each) => nodes.get(each)!.tolerates === undefined);
     const isolated = new Set([...this.cuts.keys()].map((fault) => fault.node));
-    const hit = members.filter(
-      (each) => !simulation.isUp(each) || simulation.isPaused(each) || isolated.has(each),
-    );
+    const hit = members.filter((each) => !simulation.isUp(each) || simulation.isPaused(each) || isolated.has(each));
     return hit.length < Math.max(1, (members.length - 1) >> 1);
   }
 
@@ -234,12 +226,7 @@ export class Faults {
     };
   }
 
-  private hold(
-    fault: Fault,
-    node: NodeId,
-    begin: "pause" | "crash",
-    end: "resume" | "start",
-  ): () => void {
+  private hold(fault: Fault, node: NodeId, begin: "pause" | "crash", end: "resume" | "start"): () => void {
     this.held.set(node, fault);
     this.world.perform({ type: begin, node });
     return () => {

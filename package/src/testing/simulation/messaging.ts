@@ -54,8 +54,7 @@ export class Messaging {
 
   private listen(handler: Handler): void {
     this.handler = handler;
-    for (const [from, envelope] of this.early.splice(0))
-      this.process.after(0, () => this.receive(from, envelope));
+    for (const [from, envelope] of this.early.splice(0)) this.process.after(0, () => this.receive(from, envelope));
   }
 
   private call(to: string, message: unknown, options: { timeoutMs?: number }): Promise<unknown> {
@@ -71,8 +70,7 @@ export class Messaging {
       this.post(to, { type: "call", body: copy(message), call: { caller: process, settle } });
       const text = `${to} did not reply within ${timeoutMs} ms`;
       const giveUp = (): void => reject(Object.assign(new Error(text), { name: "TimeoutError" }));
-      const cancel =
-        timeoutMs === Infinity ? () => {} : process.after(timeoutMs, giveUp, `times out: ${text}`);
+      const cancel = timeoutMs === Infinity ? () => {} : process.after(timeoutMs, giveUp, `times out: ${text}`);
     });
   }
 

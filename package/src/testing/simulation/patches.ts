@@ -10,12 +10,7 @@ export const mainGlobal = vm.runInThisContext("globalThis") as typeof globalThis
 type Callable = (...args: unknown[]) => unknown;
 
 /** What a function does on a simulated host. `original` calls the real one with the same receiver and arguments. */
-type Simulated = (
-  process: AppProcess,
-  args: unknown[],
-  original: () => unknown,
-  receiver: unknown,
-) => unknown;
+type Simulated = (process: AppProcess, args: unknown[], original: () => unknown, receiver: unknown) => unknown;
 
 export class Patches {
   private readonly undos: (() => void)[] = [];

@@ -20,9 +20,7 @@ let users = 0;
 
 export async function inSandbox<Result>(task: () => Promise<Result>): Promise<Result> {
   if ("bun" in process.versions || "deno" in process.versions)
-    throw new Error(
-      "simulate needs Node's async hooks, which Bun and Deno lack; run this test with Node",
-    );
+    throw new Error("simulate needs Node's async hooks, which Bun and Deno lack; run this test with Node");
   try {
     if (users++ === 0) install();
     return await task();

@@ -38,8 +38,7 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
   };
   for (let size = best.length; size >= 1;) {
     const before = best.length;
-    for (let start = 0; start < best.length;)
-      if (!(await attempt(best.toSpliced(start, size)))) start += size;
+    for (let start = 0; start < best.length;) if (!(await attempt(best.toSpliced(start, size)))) start += size;
     // Removing one fault can make another unnecessary, so we keep trying to remove single faults until a whole pass
     // removes none.
     if (size > 1 || best.length === before) size >>= 1;

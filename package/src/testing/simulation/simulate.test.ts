@@ -93,10 +93,7 @@ test("timers can be cleared and refreshed, and run after promises and immediates
     await sleep(20);
     refreshed.refresh();
     await sleep(20);
-    assert.equal(
-      order.join(" "),
-      "microtask@0 immediate@0 timeout@1 interval@4 interval@8 refreshed@19 refreshed@39",
-    );
+    assert.equal(order.join(" "), "microtask@0 immediate@0 timeout@1 interval@4 interval@8 refreshed@19 refreshed@39");
   }));
 
 test("a timer's callback keeps the application's own AsyncLocalStorage", () =>
@@ -303,9 +300,7 @@ test("a run that cannot end says why", async () => {
     [/did not end within 1000 ms/, () => sleep(2000)],
   ];
   for (const [reason, main] of reasons) {
-    const { error } = await failureOf({ ...CALM, timeLimitMs: 1000 }, ({ hosts }) =>
-      hosts(1, main),
-    );
+    const { error } = await failureOf({ ...CALM, timeLimitMs: 1000 }, ({ hosts }) => hosts(1, main));
     assert.match(error.message, reason);
   }
 });

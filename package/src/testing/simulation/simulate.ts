@@ -52,10 +52,7 @@ const REPEAT_EVERY = 100;
  *   assert.equal(new Set(issued).size, issued.length);
  * });
  */
-export async function simulate(
-  options: SimulateOptions,
-  test: (context: TestContext) => unknown,
-): Promise<void> {
+export async function simulate(options: SimulateOptions, test: (context: TestContext) => unknown): Promise<void> {
   checkOptionNames(options, OPTIONS);
   if (typeof test !== "function") throw new TypeError("simulate needs options and a function");
   if (currentProcess() !== undefined) throw new Error("simulate cannot run inside a simulation");
@@ -97,8 +94,7 @@ function seedsOf({ seed, seeds }: SimulateOptions): { first: number; count: numb
 }
 
 function kindsOf({ faults = FAULT_KINDS }: SimulateOptions): readonly FaultKind[] {
-  const isValid =
-    Array.isArray(faults) && faults.every((kind: FaultKind) => FAULT_KINDS.includes(kind));
+  const isValid = Array.isArray(faults) && faults.every((kind: FaultKind) => FAULT_KINDS.includes(kind));
   if (isValid) return FAULT_KINDS.filter((kind) => faults.includes(kind));
   throw new TypeError(`faults must be an array with any of: ${FAULT_KINDS.join(", ")}`);
 }

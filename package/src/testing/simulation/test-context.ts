@@ -44,12 +44,7 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   readonly calm: () => void;
 }
 
-export function createContext(
-  world: World,
-  faults: Faults,
-  self: Self,
-  nodes: number,
-): TestContext {
+export function createContext(world: World, faults: Faults, self: Self, nodes: number): TestContext {
   let cluster: SimulatedCluster | undefined;
   let numbered = 0;
   function start<Result>(
@@ -76,9 +71,7 @@ export function createContext(
     hosts(count, main, options) {
       if (!Number.isSafeInteger(count) || count < 0)
         throw new RangeError(`the number of hosts must be a whole number, but is ${count}`);
-      const started = Array.from({ length: count }, (_, index) =>
-        start(`host${++numbered}`, index, main, options),
-      );
+      const started = Array.from({ length: count }, (_, index) => start(`host${++numbered}`, index, main, options));
       return Promise.all(started.map(({ done }) => done));
     },
     calm: () => outside(() => faults.calm()),

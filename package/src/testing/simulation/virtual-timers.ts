@@ -48,23 +48,14 @@ const clearedImmediates = new WeakSet<object>();
 
 /** Lets simulated hosts use Node's timers, even if the test runner has replaced the global functions with fakes. */
 export function patchTimers(patches: Patches): void {
-  const names = [
-    "setTimeout",
-    "setInterval",
-    "setImmediate",
-    "clearTimeout",
-    "clearInterval",
-  ] as const;
-  for (const name of names)
-    patches.divert(globalThis, name, (_, args) => Reflect.apply(real[name], undefined, args));
+  const names = ["setTimeout", "setInterval", "setImmediate", "clearTimeout", "clearInterval"] as const;
+  for (const name of names) patches.divert(globalThis, name, (_, args) => Reflect.apply(real[name], undefined, args));
   patches.divert(globalThis, "clearImmediate", (_, [immediate]) => {
     if (typeof immediate === "object" && immediate !== null) clearedImmediates.add(immediate);
   });
   // Jest's fake timers also replace `nextTick`, on their own copy of `process`.
   if (process !== mainGlobal.process)
-    patches.divert(process, "nextTick", (_, [task, ...args]) =>
-      mainGlobal.process.nextTick(task as Callback, ...args),
-    );
+    patches.divert(process, "nextTick", (_, [task, ...args]) => mainGlobal.process.nextTick(task as Callback, ...args));
   patches.divert(globalThis, "queueMicrotask", (_, [task]) => {
     void Promise.resolve().then(task as () => void);
   });
@@ -101,8 +92,7 @@ export function adoptImmediate(process: AppProcess, resource: object): void {
   const [callback, args = []] = [immediate._onImmediate!, immediate._argv];
   let hasPlaceholderRun = false;
   immediate._onImmediate = () => (hasPlaceholderRun = true);
-  const isCleared = (): boolean =>
-    clearedImmediates.has(immediate) || (immediate._destroyed && !hasPlaceholderRun);
+  const isCleared = (): boolean => clearedImmediates.has(immediate) || (immediate._destroyed && !hasPlaceholderRun);
   const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   const fire = (): void => scope.runInAsyncScope(callback, immediate, ...args);
   process.after(0, fire, undefined, isCleared);

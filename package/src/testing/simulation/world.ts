@@ -126,8 +126,7 @@ export class World {
     let random = this.streams.get(concern);
     if (random === undefined) {
       let hash = 0;
-      for (let i = 0; i < concern.length; i++)
-        hash = (Math.imul(hash, 31) + concern.charCodeAt(i)) | 0;
+      for (let i = 0; i < concern.length; i++) hash = (Math.imul(hash, 31) + concern.charCodeAt(i)) | 0;
       random = new Random(new Random(this.seed).next() * 2 ** 21 + (hash >>> 0));
       this.streams.set(concern, random);
     }
@@ -159,8 +158,7 @@ export class World {
   act(action: FaultAction): void {
     if ("node" in action) this.onTestAction(action.node);
     if (action.type === "heal") this.testCuts = [];
-    if (action.type === "sever" || action.type === "mend" || action.type === "partition")
-      this.testCuts.push(action);
+    if (action.type === "sever" || action.type === "mend" || action.type === "partition") this.testCuts.push(action);
     this.perform(action);
     if (action.type === "heal") this.setRandomCuts(this.randomCuts);
   }

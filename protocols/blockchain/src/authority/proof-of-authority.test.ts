@@ -22,15 +22,9 @@ function start(config: Partial<AuthorityConfig>) {
       return new ProofOfAuthority({ crypto, signer: fakeSigner(self), genesis, peers, ...config });
     },
     onOutput: (node, output) => {
-      if (output.type === "validate")
-        ask(node, { type: "verdict", hash: output.hash, isValid: true });
+      if (output.type === "validate") ask(node, { type: "verdict", hash: output.hash, isValid: true });
       if (output.type !== "build") return;
-      ask(node, {
-        type: "built",
-        parent: output.parent,
-        timestamp: output.timestamp,
-        payload: FIRST.payload,
-      });
+      ask(node, { type: "built", parent: output.parent, timestamp: output.timestamp, payload: FIRST.payload });
     },
   });
   for (const node of NODES) ask(node, { type: "clock", unixMs: 0 });

@@ -34,13 +34,8 @@ export interface AuthorityConfig extends ChainConfig {
   readonly epochBlocks: number;
 }
 
-export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS &
-  Pick<AuthorityConfig, "periodS" | "wiggleMs" | "epochBlocks"> = {
-  ...CHAIN_DEFAULTS,
-  periodS: 1,
-  wiggleMs: 500,
-  epochBlocks: 30_000,
-};
+export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS & Pick<AuthorityConfig, "periodS" | "wiggleMs" | "epochBlocks"> =
+  { ...CHAIN_DEFAULTS, periodS: 1, wiggleMs: 500, epochBlocks: 30_000 };
 
 type Given = Pick<AuthorityConfig, "crypto" | "genesis" | "peers"> & Partial<AuthorityConfig>;
 type Built = Extract<EngineRequest, { readonly type: "built" }>;

@@ -39,12 +39,7 @@ function after(signers: string, blocks: string, epochBlocks = 30_000): string {
 
 for (const [name, signers, blocks, left] of [
   ["a single signer adds one, and the second needs two votes", "A", "A+B B A+C", "AB"],
-  [
-    "two signers add two, and the third needs three votes",
-    "AB",
-    "A+C B+C A+D B+D C A+E B+E",
-    "ABCD",
-  ],
+  ["two signers add two, and the third needs three votes", "AB", "A+C B+C A+D B+D C A+E B+E", "ABCD"],
   ["one of two signers cannot remove the other", "AB", "A-B", "AB"],
   ["two signers can remove one of them", "AB", "A-B B-B", "A"],
   ["the last signer cannot remove itself", "A", "A-A A", "A"],

@@ -75,11 +75,7 @@ export function maySign({ signers, recent }: AuthorityState, signer: Address): b
 }
 
 /** A signer's vote replaces its earlier one on the same candidate. */
-function withVote(
-  { signers, ballots }: AuthorityState,
-  voter: Address,
-  { vote }: AuthoritySeal,
-): readonly Ballot[] {
+function withVote({ signers, ballots }: AuthorityState, voter: Address, { vote }: AuthoritySeal): readonly Ballot[] {
   if (vote === undefined) return ballots;
   const { candidate, authorize } = vote;
   return withBallot(ballots, { voter, candidate, authorize }, isUseful(signers, vote));

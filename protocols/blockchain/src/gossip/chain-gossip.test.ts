@@ -38,8 +38,7 @@ function start(withholding = Infinity) {
       const { from, transactions } = output;
       for (const transaction of transactions) {
         received.push(node);
-        if (transaction[0] === VALID[0])
-          simulation.request(node, { type: "spread", transaction, from });
+        if (transaction[0] === VALID[0]) simulation.request(node, { type: "spread", transaction, from });
       }
     },
   });

@@ -45,11 +45,7 @@ type GossipOutput =
    * Transactions received from another node. Offer them to the local transaction pool. They are not gossiped further
    * until you send a `spread` request for them.
    */
-  | {
-      readonly type: "transactions";
-      readonly from: NodeId;
-      readonly transactions: readonly Uint8Array[];
-    };
+  | { readonly type: "transactions"; readonly from: NodeId; readonly transactions: readonly Uint8Array[] };
 
 export type GossipVocabulary = VocabularyOf<{
   Message: GossipMessage;

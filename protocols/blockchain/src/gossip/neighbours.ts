@@ -19,12 +19,7 @@ type ViewTimer = ViewVocabulary["Timer"];
  * HyParView's settings. With six neighbours, and a fifth of all nodes withholding data, only one node in 15,000 has no
  * honest neighbour.
  */
-const VIEW = Object.freeze({
-  ...VIEW_DEFAULTS,
-  activeMax: 6,
-  keepAliveMs: 4_000,
-  shuffleMs: 20_000,
-});
+const VIEW = Object.freeze({ ...VIEW_DEFAULTS, activeMax: 6, keepAliveMs: 4_000, shuffleMs: 20_000 });
 /**
  * A node with fewer neighbours than this marks its requests for new neighbours as urgent. The receiver accepts an
  * urgent request even if it must drop another neighbour.

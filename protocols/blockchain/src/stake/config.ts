@@ -44,10 +44,7 @@ export interface StakeConfig extends ChainConfig {
   readonly downtimeBlocks: number;
 }
 
-export const STAKE_DEFAULTS: Omit<
-  StakeConfig,
-  "crypto" | "signer" | "genesis" | "checkpoint" | "peers"
-> = {
+export const STAKE_DEFAULTS: Omit<StakeConfig, "crypto" | "signer" | "genesis" | "checkpoint" | "peers"> = {
   ...CHAIN_DEFAULTS,
   finalityDepth: 0,
   hasStakes: true,

@@ -11,17 +11,7 @@ import { type First, genesisBlock } from "../hashing.ts";
  * const validators = [{ address: "a", power: 10 }];
  * const genesis = stakeGenesis(fakeCrypto, validators, { timestamp: 0, payload: new Uint8Array() });
  */
-export function stakeGenesis(
-  crypto: Crypto,
-  validators: readonly Validator[],
-  first: First,
-): Block {
-  const seal = {
-    type: "stake",
-    updates: validators,
-    evidence: [],
-    absent: [],
-    vote: undefined,
-  } as const;
+export function stakeGenesis(crypto: Crypto, validators: readonly Validator[], first: First): Block {
+  const seal = { type: "stake", updates: validators, evidence: [], absent: [], vote: undefined } as const;
   return genesisBlock(crypto, seal, first);
 }

@@ -19,13 +19,7 @@
 import type { NodeId } from "@quorate/kernel";
 
 import { nextVote, withOwnVote } from "../ballots.ts";
-import {
-  ChainNode,
-  type Ctx,
-  type OwnRequest,
-  type OwnTimer,
-  type Verdict,
-} from "../chain-node.ts";
+import { ChainNode, type Ctx, type OwnRequest, type OwnTimer, type Verdict } from "../chain-node.ts";
 import { checkSettings } from "../config.ts";
 import type { EngineResponse } from "../engine.ts";
 import type { Block, Header } from "../block.ts";
@@ -304,10 +298,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (decision === undefined || this.proposals.isValid(decision.hash) !== true) return false;
     this.step = "decided";
     const { hash, round } = decision;
-    const signatures = this.votes.for(round, "precommit", hash).map(({ voter, signature }) => ({
-      signer: voter,
-      signature,
-    }));
+    const signatures = this.votes
+      .for(round, "precommit", hash)
+      .map(({ voter, signature }) => ({ signer: voter, signature }));
     this.insert(ctx, { ...this.proposals.block(hash)!, proof: { round, signatures } }, hash);
     return true;
   }
@@ -614,9 +607,6 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     for (const proposal of this.proposals.own) records.push({ type: "proposal", proposal });
     if (locked === undefined) return records;
     const block = this.proposals.block(locked.hash)!;
-    return [
-      ...records,
-      { type: "lock", block, votes: votes.for(locked.round, "prevote", locked.hash) },
-    ];
+    return [...records, { type: "lock", block, votes: votes.for(locked.round, "prevote", locked.hash) }];
   }
 }

@@ -147,10 +147,7 @@ test("without stakes, nothing but votes changes the validators", () => {
 test("a ballot ends when it is withdrawn, when its voter is removed, and with the epoch", () => {
   const [two, third] = [votes("ab", "e", true), votes("c", "e", true)];
   assert.equal(unstaked(...two, ...votes("a", "e", false), ...third), "a1 b1 c1 d1");
-  assert.equal(
-    unstaked(...votes("d", "e", true), ...votes("abc", "d", false), ...third),
-    "a1 b1 c1",
-  );
+  assert.equal(unstaked(...votes("d", "e", true), ...votes("abc", "d", false), ...third), "a1 b1 c1");
   const epoch = Array.from({ length: 100 }, (): Step => ["a", {}]);
   assert.equal(unstaked(...two, ...epoch, ...third), "a1 b1 c1 d1");
 });
@@ -161,11 +158,7 @@ test("ballots that become a majority when a validator leaves take effect in the 
 });
 
 test("the last validator cannot be removed", () => {
-  const alone = [
-    ...votes("abc", "d", false),
-    ...votes("ab", "c", false),
-    ...votes("ab", "b", false),
-  ];
+  const alone = [...votes("abc", "d", false), ...votes("ab", "c", false), ...votes("ab", "b", false)];
   assert.equal(unstaked(...alone, ...votes("a", "a", false)), "a1");
 });
 

@@ -67,9 +67,7 @@ export class StakeRules implements Rules<StakeState> {
     const removed = change?.authorize === false ? [change.candidate] : [];
     const leaving = [...removed, ...offenders];
     const admitted = [...before.admitted, ...added].filter((each) => !leaving.includes(each));
-    const updates = this.config.hasStakes
-      ? granted(counted, admitted, seal.updates)
-      : equalPower(added);
+    const updates = this.config.hasStakes ? granted(counted, admitted, seal.updates) : equalPower(added);
     const removals = [...jailed.map(({ address }) => address), ...leaving].map(removal);
     const after = updated(counted, [...updates, ...removals]);
     // Keep the old validators if the changes would remove all of them, because the chain could not continue.
@@ -104,11 +102,7 @@ export class StakeRules implements Rules<StakeState> {
     return vote === undefined ? before.ballots : withVote(before, proposer, vote);
   }
 
-  private faultOf(
-    before: StakeState,
-    height: number,
-    { absent, evidence, vote }: StakeSeal,
-  ): string | undefined {
+  private faultOf(before: StakeState, height: number, { absent, evidence, vote }: StakeSeal): string | undefined {
     const { crypto, chain, evidenceBlocks, hasStakes } = this.config;
     if ((vote?.candidate.length ?? 0) > LONGEST_CANDIDATE) {
       return "stake-R5: the candidate's address is too long";
@@ -123,12 +117,7 @@ export class StakeRules implements Rules<StakeState> {
     for (const each of evidence) {
       const { voter, height: at } = each.first;
       const isCurrent = at < height && at >= height - evidenceBlocks;
-      if (
-        !isCurrent ||
-        !isPunishable(before, voter) ||
-        offenders.has(voter) ||
-        !isEquivocation(crypto, chain, each)
-      ) {
+      if (!isCurrent || !isPunishable(before, voter) || offenders.has(voter) || !isEquivocation(crypto, chain, each)) {
         return `stake-R4: the evidence against ${voter} is wrong`;
       }
       offenders.add(voter);
@@ -175,10 +164,7 @@ export function offendersOf({ evidence }: StakeSeal): readonly Address[] {
  * Returns the validators that did not sign this block, for the next block to list as absent. Absence can get a
  * validator removed, so the list is limited: the validators that are not on it must still form a quorum.
  */
-export function absentFrom({
-  block,
-  state,
-}: Pick<Entry<StakeState>, "block" | "state">): readonly Address[] {
+export function absentFrom({ block, state }: Pick<Entry<StakeState>, "block" | "state">): readonly Address[] {
   // The first block has no votes.
   if (block.height === 0) return [];
   const { validators } = state;
@@ -196,8 +182,7 @@ export function absentFrom({
 
 export function isSameUpdates(a: readonly Validator[], b: readonly Validator[]): boolean {
   return (
-    a.length === b.length &&
-    a.every(({ address, power }, i) => b[i]!.address === address && b[i]!.power === power)
+    a.length === b.length && a.every(({ address, power }, i) => b[i]!.address === address && b[i]!.power === power)
   );
 }
 

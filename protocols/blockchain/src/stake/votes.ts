@@ -49,12 +49,7 @@ export function signProposal(
 }
 
 /** Whether a proposal is signed by the proposer of its round. */
-export function isProposal(
-  crypto: Crypto,
-  chain: Hash,
-  proposal: Proposal,
-  proposer: Address,
-): boolean {
+export function isProposal(crypto: Crypto, chain: Hash, proposal: Proposal, proposer: Address): boolean {
   return crypto.verify(proposer, proposedHash(crypto, chain, proposal), proposal.signature);
 }
 
@@ -66,11 +61,7 @@ export function isSigned(crypto: Crypto, chain: Hash, vote: Vote): boolean {
  * Whether the evidence proves an equivocation: one validator signed two different votes in the same step of the same
  * round.
  */
-export function isEquivocation(
-  crypto: Crypto,
-  chain: Hash,
-  { first, second }: Equivocation,
-): boolean {
+export function isEquivocation(crypto: Crypto, chain: Hash, { first, second }: Equivocation): boolean {
   return (
     first.voter === second.voter &&
     first.kind === second.kind &&

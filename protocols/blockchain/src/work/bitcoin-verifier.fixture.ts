@@ -27,16 +27,13 @@ export function verifyBitcoinHeaders(
     const bits = Number(numberAt(header, 72, 4));
     const hash = numberAt(sha256d(header), 0, 32);
     const next =
-      state === undefined
-        ? firstWorkState({ timestamp, bits })
-        : nextWorkState(state, { timestamp, bits }, BITCOIN);
+      state === undefined ? firstWorkState({ timestamp, bits }) : nextWorkState(state, { timestamp, bits }, BITCOIN);
     const height = state === undefined ? 0 : state.height + 1;
     if (typeof next === "string") throw new RangeError(`header ${height}: ${next}`);
     if (parent !== undefined && numberAt(header, 4, 32) !== parent) {
       throw new RangeError(`header ${height}: its parent is another one`);
     }
-    if (hash > targetOf(bits)!)
-      throw new RangeError(`header ${height}: its hash is above the target`);
+    if (hash > targetOf(bits)!) throw new RangeError(`header ${height}: its hash is above the target`);
     state = next;
     parent = hash;
   }

@@ -24,18 +24,14 @@ export interface WorkConfig extends ChainConfig {
   readonly difficulty: Difficulty;
 }
 
-export const WORK_DEFAULTS: Omit<
-  ChainConfig,
-  "crypto" | "signer" | "genesis" | "checkpoint" | "peers"
-> = {
+export const WORK_DEFAULTS: Omit<ChainConfig, "crypto" | "signer" | "genesis" | "checkpoint" | "peers"> = {
   ...CHAIN_DEFAULTS,
   finalityDepth: 100,
   // Allow timestamps up to two hours in the future, as Bitcoin does.
   maxAheadMs: 2 * 3_600_000,
 };
 
-type Given = Pick<WorkConfig, "crypto" | "genesis" | "peers" | "work" | "difficulty"> &
-  Partial<WorkConfig>;
+type Given = Pick<WorkConfig, "crypto" | "genesis" | "peers" | "work" | "difficulty"> & Partial<WorkConfig>;
 
 /** A block that is being mined, and the hash of its header with nonce 0. */
 interface Draft {

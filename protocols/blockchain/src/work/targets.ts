@@ -13,16 +13,14 @@ export function targetOf(bits: number): bigint | undefined {
   const exponent = Math.floor(bits / 0x1_00_00_00);
   const mantissa = BigInt(bits % 0x80_00_00);
   const isNegative = bits % 0x1_00_00_00 >= 0x80_00_00;
-  const target =
-    exponent <= 3 ? mantissa >> BigInt(8 * (3 - exponent)) : mantissa << BigInt(8 * (exponent - 3));
+  const target = exponent <= 3 ? mantissa >> BigInt(8 * (3 - exponent)) : mantissa << BigInt(8 * (exponent - 3));
   return isNegative || target === 0n || target >= 2n ** 256n ? undefined : target;
 }
 
 /** Converts a target to the compact form `bits`, rounding down. */
 export function bitsOf(target: bigint): number {
   let exponent = Math.ceil(target.toString(2).length / 8);
-  let mantissa =
-    exponent <= 3 ? target << BigInt(8 * (3 - exponent)) : target >> BigInt(8 * (exponent - 3));
+  let mantissa = exponent <= 3 ? target << BigInt(8 * (3 - exponent)) : target >> BigInt(8 * (exponent - 3));
   // The mantissa's highest bit is the sign bit, so shift the mantissa if that bit would be set.
   if (mantissa >= 0x80_00_00n) {
     mantissa >>= 8n;

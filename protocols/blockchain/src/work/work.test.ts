@@ -17,8 +17,7 @@ function sha256d(bytes: Uint8Array): Uint8Array {
   return createHash("sha256").update(once).digest();
 }
 
-const bytesOf = (headers: readonly string[]) =>
-  new Uint8Array(Buffer.from(headers.join(""), "hex"));
+const bytesOf = (headers: readonly string[]) => new Uint8Array(Buffer.from(headers.join(""), "hex"));
 
 test("compact targets have the value that Bitcoin gives them", () => {
   assert.equal(targetOf(0x1d00ffff), 0xffffn << 208n);

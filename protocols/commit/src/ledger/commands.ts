@@ -50,11 +50,7 @@ export const commandCodec: Codec<LedgerCommand> = union<LedgerCommand>({
     6,
     {
       branches: list(
-        struct<BranchReport>({
-          tx: text,
-          participant: text,
-          state: oneOf(["done", "contrary", "abandoned"]),
-        }),
+        struct<BranchReport>({ tx: text, participant: text, state: oneOf(["done", "contrary", "abandoned"]) }),
       ),
     },
   ],

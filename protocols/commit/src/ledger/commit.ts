@@ -214,8 +214,7 @@ export class Commit {
   private *decideAtLedger(): Task<Ending> {
     const { id: tx, key, branches, hasKeys, deadlineMs } = this.attempt;
     const { driver } = this;
-    if (branches.size === 0 && !hasKeys && key === "")
-      return { type: "committed", tx, pending: [] };
+    if (branches.size === 0 && !hasKeys && key === "") return { type: "committed", tx, pending: [] };
     let answer: DecidedAnswer | undefined;
     let cause: unknown;
     try {
@@ -231,9 +230,7 @@ export class Commit {
     if (answer?.outcome !== "aborted") return this.leaveToRecovery(tx);
     yield* this.settle("aborted");
     const { reason, by } = answer;
-    return reason === "repeated"
-      ? { type: reason, tx: by }
-      : { type: "aborted", tx, reason, by, cause };
+    return reason === "repeated" ? { type: reason, tx: by } : { type: "aborted", tx, reason, by, cause };
   }
 
   private *decideAt(decider: string): Task<Ending> {
@@ -242,9 +239,7 @@ export class Commit {
     const branch = yield* wait(this.branches.get(decider)!);
     // Along with its decision, the deciding database commits one row for each other participant, so that `quorate tx
     // show` can list them.
-    const markers = Array.from(this.prepares.keys(), (name) =>
-      branchId(branchId(id, name), decider),
-    );
+    const markers = Array.from(this.prepares.keys(), (name) => branchId(branchId(id, name), decider));
     let answer: "committed" | "unknown" = "unknown";
     try {
       const endMs = this.deadlineOf("commit");
@@ -278,10 +273,7 @@ export class Commit {
   /** Finds out the outcome after the deciding database's answer to the commit was lost. */
   protected resolve(tx: TxId): Task<Outcome | "forgotten" | "unknown"> {
     const { driver } = this;
-    return orElse(
-      resolveOutcome(driver, tx, driver.timers.wallMs(), this.deadlineOf("resolve")),
-      "unknown",
-    );
+    return orElse(resolveOutcome(driver, tx, driver.timers.wallMs(), this.deadlineOf("resolve")), "unknown");
   }
 
   private *finish(tx: TxId): Task<Ending> {
@@ -310,11 +302,7 @@ export class Commit {
   }
 
   /** Commits or rolls back one branch, and removes it from `open` if that succeeds. */
-  private *settleBranch(
-    name: string,
-    outcome: Outcome,
-    open: Map<string, Reply<ResourceBranch>>,
-  ): Task<void> {
+  private *settleBranch(name: string, outcome: Outcome, open: Map<string, Reply<ResourceBranch>>): Task<void> {
     const begun = open.get(name)!;
     try {
       const branch = yield* wait(begun);

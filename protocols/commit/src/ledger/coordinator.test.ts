@@ -12,17 +12,12 @@ const REPEATED = { outcome: "aborted", reason: "repeated", by: FIRST };
 
 /** Commits a transaction that has no participants, so the ledger counts it as finished at once. */
 function commit({ coordinator }: TestNode, tx: string): unknown {
-  return resultNow(
-    start(coordinator.commit({ tx, key: "invoice", participants: [], keyspaces: new Map() })),
-  );
+  return resultNow(start(coordinator.commit({ tx, key: "invoice", participants: [], keyspaces: new Map() })));
 }
 
 /** Commits the transaction `FIRST` directly in the ledger, as if another coordinator had sent it. */
 function commitFirst(node: TestNode): void {
-  node.apply(
-    { type: "commit", tx: FIRST, attempt: "1", key: "invoice", participants: [] },
-    START_MS,
-  );
+  node.apply({ type: "commit", tx: FIRST, attempt: "1", key: "invoice", participants: [] }, START_MS);
 }
 
 test("a commit with a key takes one command, and may be repeated", () => {

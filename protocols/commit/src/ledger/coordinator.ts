@@ -145,16 +145,12 @@ export class Coordinator<Work = unknown> {
     const names = [...keyspaces.keys()];
     const attempt = `${this.name}.${(this.attempts++).toString(36)}`;
     const isDecided = ledger.decision(tx) !== undefined;
-    const refusal =
-      this.checkKey(tx, key) ??
-      (isDecided ? undefined : yield* this.prepare(tx, attempt, keyspaces));
+    const refusal = this.checkKey(tx, key) ?? (isDecided ? undefined : yield* this.prepare(tx, attempt, keyspaces));
     const all = [...participants, ...names.map((name) => KEYSPACE + name)];
     // Even if this node wants to abort, it asks the replicated ledger before it rolls anything back. Another
     // coordinator may already have committed the transaction.
     const command: LedgerCommand =
-      refusal === undefined
-        ? { type: "commit", tx, attempt, key, participants: all }
-        : { type: "abort", tx };
+      refusal === undefined ? { type: "commit", tx, attempt, key, participants: all } : { type: "abort", tx };
     const result = yield* this.execute(command);
     // Answer the client without waiting for the key-value stores to apply the outcome. The client still sees its
     // writes, because a read of a prepared key blocks until the outcome is applied.
@@ -173,11 +169,7 @@ export class Coordinator<Work = unknown> {
   }
 
   /** Prepares the work in all key spaces. Returns the reason to abort, or undefined if all have prepared. */
-  protected *prepare(
-    tx: TxId,
-    attempt: string,
-    keyspaces: ReadonlyMap<string, Work>,
-  ): Task<CommitAnswer | undefined> {
+  protected *prepare(tx: TxId, attempt: string, keyspaces: ReadonlyMap<string, Work>): Task<CommitAnswer | undefined> {
     const missing = [...keyspaces.keys()].find((name) => !this.keyspaces.has(name));
     if (missing !== undefined) return aborted("unknownParticipant", missing);
     const votes = Array.from(keyspaces, ([by, work]) => {

@@ -15,11 +15,7 @@ const HOUR_MS = 3_600_000;
 /** Sets up a transaction whose outcome the database `orders` decides. */
 function decidedAt(orders: Partial<Resource>, timeoutMs: number) {
   const node = new TestNode();
-  return {
-    node,
-    participants: node.recover({ orders }),
-    tx: branchId(node.newTx("1", timeoutMs), "orders"),
-  };
+  return { node, participants: node.recover({ orders }), tx: branchId(node.newTx("1", timeoutMs), "orders") };
 }
 
 test("a missing row means an abort only for as long as the database keeps rows", () => {

@@ -45,17 +45,9 @@ export function* outcomeAt(
  * For administrators: aborts a transaction at its deciding database, unless it has committed. Returns the outcome.
  * @throws if the database does not answer, or cannot know the outcome
  */
-export function* abortAtDecider(
-  participants: Pick<Resources, "get">,
-  tx: TxId,
-  clock: LedgerClock,
-): Task<Outcome> {
+export function* abortAtDecider(participants: Pick<Resources, "get">, tx: TxId, clock: LedgerClock): Task<Outcome> {
   const { decider = "" } = parseTxId(tx)!;
-  const outcome = yield* answerFrom(
-    clock.timers,
-    decider,
-    outcomeAt(participants, tx, clock, true),
-  );
+  const outcome = yield* answerFrom(clock.timers, decider, outcomeAt(participants, tx, clock, true));
   if (outcome !== undefined) return outcome;
   throw new Error(
     mayBeForgotten(tx, clock.nowMs)
@@ -71,10 +63,7 @@ export function* abortAtDecider(
  * @throws Error if the database has not answered at `deadlineMs`
  */
 export function* resolveOutcome(
-  {
-    participants,
-    timers,
-  }: { readonly participants: Pick<Resources, "get">; readonly timers: Timers },
+  { participants, timers }: { readonly participants: Pick<Resources, "get">; readonly timers: Timers },
   tx: TxId,
   nowMs: number,
   deadlineMs: number,
@@ -88,9 +77,7 @@ export function* resolveOutcome(
       if (decider?.decide === undefined) throw new Error(`there is no database ${name}`);
       const outcome = yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
       // Check the transaction's age again, because the machine may have been suspended since the first check.
-      return outcome === "aborted" && mayBeForgotten(tx, timers.wallMs() + aheadMs)
-        ? "forgotten"
-        : outcome;
+      return outcome === "aborted" && mayBeForgotten(tx, timers.wallMs() + aheadMs) ? "forgotten" : outcome;
     } catch (error) {
       const reason = `the outcome of ${tx} is not known yet: ${messageOf(error)}`;
       if (timers.now() >= deadlineMs) throw new Error(reason, { cause: error });

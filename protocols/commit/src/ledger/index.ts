@@ -1,12 +1,5 @@
 export type { AbortReason, LedgerCommand, LedgerResult, TxState } from "./commands.ts";
-export {
-  type Attempt,
-  Commit,
-  type CommitDriver,
-  type DecidedAnswer,
-  type Ending,
-  nameAt,
-} from "./commit.ts";
+export { type Attempt, Commit, type CommitDriver, type DecidedAnswer, type Ending, nameAt } from "./commit.ts";
 export {
   type CommitAnswer,
   type CommitRequest,
@@ -38,12 +31,7 @@ export {
   type DatabaseRecoveryOptions,
   type ParticipantHealth,
 } from "./recovery/database-recovery.ts";
-export {
-  RECOVERY_DEFAULTS,
-  type RecoveryEvent,
-  type RecoveryOptions,
-  type RecoveryTimes,
-} from "./recovery/options.ts";
+export { RECOVERY_DEFAULTS, type RecoveryEvent, type RecoveryOptions, type RecoveryTimes } from "./recovery/options.ts";
 export { Recovery } from "./recovery/recovery.ts";
 export {
   ANSWER_MS,

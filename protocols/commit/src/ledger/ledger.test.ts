@@ -18,10 +18,7 @@ class TestLedger {
   constructor() {
     this.do({ type: "nameLedger", ledger: "home" });
     for (const name of ["a", "b"]) {
-      this.do({
-        type: "register",
-        registration: { name, type: "http", url: "", secret: "", identity: "" },
-      });
+      this.do({ type: "register", registration: { name, type: "http", url: "", secret: "", identity: "" } });
     }
   }
 
@@ -107,21 +104,14 @@ test("a repeated request gets the outcome of the first one, even if a new reques
   assert.deepEqual(home.commit(tx("1"), "", "2"), { type: "committed", attempt: "1" });
   const command = { type: "commit", tx: tx("2"), attempt: "1", key: "", participants: ["c"] };
   home.do({ ...command, type: "commit" });
-  home.do({
-    type: "register",
-    registration: { name: "c", type: "http", url: "", secret: "", identity: "" },
-  });
+  home.do({ type: "register", registration: { name: "c", type: "http", url: "", secret: "", identity: "" } });
   assert.equal(home.do({ ...command, type: "commit" }).type, "aborted");
 });
 
 test("at most one transaction commits with an idempotency key", () => {
   const home = new TestLedger();
   home.commit(tx("1"), "invoice");
-  assert.deepEqual(home.commit(tx("2"), "invoice"), {
-    type: "aborted",
-    reason: "repeated",
-    by: tx("1"),
-  });
+  assert.deepEqual(home.commit(tx("2"), "invoice"), { type: "aborted", reason: "repeated", by: tx("1") });
   assert.equal(home.commit(tx("2"), "invoice").type, "aborted");
   assert.equal(home.ledger.committedWith("invoice"), tx("1"));
 });
@@ -140,10 +130,7 @@ test("decisions are kept while branches are pending, and for a day afterwards", 
   home.commit(tx("2"));
   home.report(tx("1"), "done", "a", "b");
   home.wait(2 * DAY);
-  assert.deepEqual(
-    [home.ledger.state(tx("1")), home.ledger.state(tx("2"))],
-    ["forgotten", "committed"],
-  );
+  assert.deepEqual([home.ledger.state(tx("1")), home.ledger.state(tx("2"))], ["forgotten", "committed"]);
   assert.equal(home.ledger.committedWith("invoice"), undefined);
   assert.equal(home.do({ type: "abort", tx: tx("1") }).type, "forgotten");
 });

@@ -184,13 +184,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     const { name, participants, unfinished, finished, forgottenMs, timeMs } = this;
     const decisions = [...finished.values(), ...unfinished.values()];
     const { untilMs: retainedUntilMs } = this.retained;
-    const header = {
-      name,
-      forgottenMs,
-      timeMs,
-      retainedUntilMs,
-      participants: [...participants.values()],
-    };
+    const header = { name, forgottenMs, timeMs, retainedUntilMs, participants: [...participants.values()] };
     const retained = this.retained.list();
     return new RowSnapshotSource(new LedgerRows({ header, decisions, retained }));
   }
@@ -201,8 +195,7 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   install(state: SnapshotSink): void {
     // The cast is safe because `receive` created this sink.
-    const { header, decisions, retained }: LedgerSnapshot = (state as RowSnapshotSink<LedgerReader>)
-      .rows;
+    const { header, decisions, retained }: LedgerSnapshot = (state as RowSnapshotSink<LedgerReader>).rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
     this.confirmed.clear();
     this.latest.clear();
@@ -231,8 +224,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   private count(before: Decision | undefined, after: Decision | undefined): void {
-    this.checksum =
-      (this.checksum + checksumOf(decisionCodec, after) - checksumOf(decisionCodec, before)) >>> 0;
+    this.checksum = (this.checksum + checksumOf(decisionCodec, after) - checksumOf(decisionCodec, before)) >>> 0;
   }
 
   private execute(command: LedgerCommand): LedgerResult {
@@ -326,8 +318,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.record({ ...decision, branches: [...others, { participant, state }] });
     if (state !== "done" || participant.startsWith(KEYSPACE)) return;
     const txs = this.candidatesAt(participant).add(tx);
-    if (txs.size > 2 * CHECKED)
-      this.confirmed.set(participant, new Set(this.confirmedAt(participant)));
+    if (txs.size > 2 * CHECKED) this.confirmed.set(participant, new Set(this.confirmedAt(participant)));
   }
 
   private candidatesAt(name: string): Set<TxId> {
@@ -368,8 +359,7 @@ export class Ledger implements StateMachine<LedgerResult> {
    */
   private shared(branches: Decision["branches"]): Decision["branches"] {
     let name = "";
-    for (const { participant, state } of branches)
-      name += `${state}${participant.length}:${participant}`;
+    for (const { participant, state } of branches) name += `${state}${participant.length}:${participant}`;
     const known = this.branchLists.get(name);
     if (known === undefined) this.branchLists.set(name, branches);
     return known ?? branches;

@@ -45,8 +45,7 @@ export function parseTxId(tx: string): TxName | undefined {
   return { ledger: match[1]!, deadlineMs: Number.parseInt(match[2]!, 36), decider: match[3] };
 }
 
-const TX =
-  /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
+const TX = /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
 
 /** Whether `tx` belongs to `ledger`. With {@link DATABASE_LEDGERS} as the ledger, any database's ledger matches. */
 export function isOfLedger(tx: string, ledger: string): boolean {
@@ -78,14 +77,10 @@ export function mayBeForgotten(tx: TxId, nowMs: number): boolean {
 }
 
 /** The parts of a branch's name; undefined if `branch` is not one. */
-export function parseBranchId(
-  branch: string,
-): { readonly tx: TxId; readonly participant: string } | undefined {
+export function parseBranchId(branch: string): { readonly tx: TxId; readonly participant: string } | undefined {
   const at = branch.lastIndexOf(".");
   const [tx, participant] = [branch.slice(0, at), branch.slice(at + 1)];
-  return parseTxId(tx) !== undefined && PARTICIPANT_NAME.test(participant)
-    ? { tx, participant }
-    : undefined;
+  return parseTxId(tx) !== undefined && PARTICIPANT_NAME.test(participant) ? { tx, participant } : undefined;
 }
 
 /**

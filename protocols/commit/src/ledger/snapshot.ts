@@ -1,16 +1,7 @@
 /** Snapshots of a ledger: a header, and a row for each decision and each retained key. */
 
 import type { RowSink, RowSource } from "@quorate/consensus";
-import {
-  type Codec,
-  list,
-  MalformedInput,
-  type Reader,
-  struct,
-  text,
-  uint,
-  type Writer,
-} from "@quorate/kernel";
+import { type Codec, list, MalformedInput, type Reader, struct, text, uint, type Writer } from "@quorate/kernel";
 
 import { type Decision, decisionCodec, type Registration, registrationCodec } from "./records.ts";
 import { type RetainedKey, retainedKeyCodec } from "./retained-keys.ts";

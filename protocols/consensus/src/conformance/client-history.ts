@@ -32,13 +32,7 @@ export class ClientHistory {
 
   /** Records the call of a write. */
   begin(command: string): Write {
-    const write = {
-      command,
-      call: ++this.moments,
-      ret: Infinity,
-      line: undefined,
-      refused: false,
-    };
+    const write = { command, call: ++this.moments, ret: Infinity, line: undefined, refused: false };
     this.writes.push(write);
     return write;
   }
@@ -121,9 +115,7 @@ export class ClientHistory {
    * and at least as much as earlier reads.
    */
   private checkReads(): void {
-    const answers = this.writes
-      .filter(({ line }) => line !== undefined)
-      .toSorted((a, b) => a.ret - b.ret);
+    const answers = this.writes.filter(({ line }) => line !== undefined).toSorted((a, b) => a.ret - b.ret);
     for (const { call, ret, seen } of this.reads) {
       const before = answers.findLast((write) => write.ret < call && write.line! >= seen);
       expect(

@@ -64,35 +64,23 @@ export function comparedEngine<L extends LogVocabulary>(
   engine: Engine<L>,
   makeSimulation: MakeSimulation<L>,
 ): ComparedEngine {
-  return {
-    name: engine.name,
-    run: (work) => new Run(engine, makeSimulation, work).play(),
-  };
+  return { name: engine.name, run: (work) => new Run(engine, makeSimulation, work).play() };
 }
 
 /**
  * Runs the workload on each engine and compares the responses.
  * @throws Violation at the first difference.
  */
-export function compare(
-  engines: readonly ComparedEngine[],
-  work: Workload,
-): ReadonlyMap<string, RunResult> {
+export function compare(engines: readonly ComparedEngine[], work: Workload): ReadonlyMap<string, RunResult> {
   const results = new Map(engines.map((one) => [one.name, one.run(work)] as const));
   const [first, ...others] = results;
   expect(first !== undefined, "there are at least two engines");
   const [name, { answers }] = first;
   for (const [otherName, other] of others) {
-    expect(
-      other.answers.length === answers.length,
-      `${name} and ${otherName} give the same number of responses`,
-    );
+    expect(other.answers.length === answers.length, `${name} and ${otherName} give the same number of responses`);
     for (const [i, answer] of answers.entries()) {
       const same = answer === other.answers[i];
-      expect(
-        same,
-        `response ${i}: ${name} gives ${answer}, ${otherName} gives ${other.answers[i]}`,
-      );
+      expect(same, `response ${i}: ${name} gives ${answer}, ${otherName} gives ${other.answers[i]}`);
     }
   }
   return results;
@@ -109,12 +97,7 @@ class Run<L extends LogVocabulary> {
     this.work = work;
     const { seed, nodes } = work;
     const replica = { checkpointBytes: 300, keepBytes: 1 };
-    this.cluster = new TestCluster(engine, makeSimulation, {
-      seed,
-      nodes,
-      conditions: randomFaults(seed),
-      replica,
-    });
+    this.cluster = new TestCluster(engine, makeSimulation, { seed, nodes, conditions: randomFaults(seed), replica });
   }
 
   play(): RunResult {

@@ -60,18 +60,11 @@ export interface SimulatedCluster<L extends LogVocabulary> {
   /** Virtual time in milliseconds. */
   readonly now: number;
   /** The only random number generator, so that everything depends on the seed. */
-  readonly random: {
-    below(bound: number): number;
-    chance(numerator: number, denominator: number): boolean;
-  };
+  readonly random: { below(bound: number): number; chance(numerator: number, denominator: number): boolean };
   /** Returns a node's replica, or `undefined` while the node is down. */
   process(id: NodeId): Replica<L, number> | undefined;
   /** Sends a request to a running node. If the node crashes, there is no response. */
-  request(
-    id: NodeId,
-    request: ReplicaRequest,
-    onResponse: (response: ReplicaResponse<number>) => void,
-  ): void;
+  request(id: NodeId, request: ReplicaRequest, onResponse: (response: ReplicaResponse<number>) => void): void;
   crash(id: NodeId): void;
   start(id: NodeId): void;
   /** Blocks messages from one node to another. */
@@ -81,9 +74,7 @@ export interface SimulatedCluster<L extends LogVocabulary> {
   step(): boolean;
 }
 
-export type MakeSimulation<L extends LogVocabulary> = (
-  options: SimulationOptions<L>,
-) => SimulatedCluster<L>;
+export type MakeSimulation<L extends LogVocabulary> = (options: SimulationOptions<L>) => SimulatedCluster<L>;
 
 /** Thrown if a rule of the contract is violated. */
 export class Violation extends Error {

@@ -51,10 +51,7 @@ export function checkerOf<L extends LogVocabulary>(checker: {
   return { check: (nodes) => checker.check(nodes as readonly (readonly [NodeId, never])[]) };
 }
 
-export function raftEngine(
-  name: string,
-  settings: Partial<LeaderSettings> = {},
-): Engine<RaftVocabulary> {
+export function raftEngine(name: string, settings: Partial<LeaderSettings> = {}): Engine<RaftVocabulary> {
   return {
     name,
     create: (_id, founding) => new Raft({ ...leaderDefaults(founding), ...settings }),
@@ -64,10 +61,7 @@ export function raftEngine(
   };
 }
 
-export function paxosEngine(
-  name: string,
-  settings: Partial<MultiPaxosConfig> = {},
-): Engine<MultiPaxosVocabulary> {
+export function paxosEngine(name: string, settings: Partial<MultiPaxosConfig> = {}): Engine<MultiPaxosVocabulary> {
   return {
     name,
     create: (_id, founding) => new MultiPaxos({ ...multiPaxosDefaults(founding), ...settings }),
@@ -88,10 +82,7 @@ export function zabEngine(name: string, settings: Partial<ZabConfig> = {}): Engi
 }
 
 /** Runs every scenario of the suite on an engine, with the settings of each seed. */
-export function playSuite<L extends LogVocabulary>(
-  name: string,
-  engineOf: (seed: number) => Engine<L>,
-): void {
+export function playSuite<L extends LogVocabulary>(name: string, engineOf: (seed: number) => Engine<L>): void {
   for (const scenario of conformance) {
     for (let seed = 1; seed <= seedsOf(scenario.seeds); seed++) {
       test(`${name}: ${scenario.name} (seed ${seed})`, () => {

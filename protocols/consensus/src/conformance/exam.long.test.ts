@@ -65,11 +65,7 @@ class SendsNoSnapshots extends Raft {
 class VotesForAnyCandidate extends Raft {
   override onMessage(...[ctx, from, message]: Parameters<Raft["onMessage"]>): void {
     const asks = message.type === "requestVote";
-    super.onMessage(
-      ctx,
-      from,
-      asks ? { ...message, lastIndex: 2 ** 40, lastTerm: 2 ** 40 } : message,
-    );
+    super.onMessage(ctx, from, asks ? { ...message, lastIndex: 2 ** 40, lastTerm: 2 ** 40 } : message);
   }
 }
 
@@ -87,9 +83,7 @@ const PLANTED: readonly (readonly [Kind, scenario: string])[] = [
 ];
 
 const simulate: MakeSimulation<RaftVocabulary> = (options) =>
-  new Simulation<ReplicaVocabulary<RaftVocabulary, number>, Replica<RaftVocabulary, number>>(
-    options,
-  );
+  new Simulation<ReplicaVocabulary<RaftVocabulary, number>, Replica<RaftVocabulary, number>>(options);
 
 for (const [Planted, title] of PLANTED) {
   const { name } = Planted;

@@ -15,9 +15,7 @@ type Link = readonly [from: NodeId, to: NodeId];
 
 /** Returns the links between all pairs of nodes, in both directions. */
 function linksOf(nodes: readonly NodeId[]): readonly Link[] {
-  return nodes.flatMap((from) =>
-    nodes.filter((to) => to !== from).map((to) => [from, to] as const),
-  );
+  return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => [from, to] as const));
 }
 
 /** Tests one partial partition: starts a cluster, cuts the links in `broken`, and checks its progress. */

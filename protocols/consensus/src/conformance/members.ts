@@ -128,11 +128,7 @@ const replaced: Scenario = {
   name: "all voters are replaced at once",
   seeds: 4,
   play(engine, makeSimulation, seed) {
-    const cluster = new TestCluster(engine, makeSimulation, {
-      seed,
-      nodes: EVERYONE,
-      founders: FOUNDERS,
-    });
+    const cluster = new TestCluster(engine, makeSimulation, { seed, nodes: EVERYONE, founders: FOUNDERS });
     const newcomers = ["d", "e", "f"];
     const add = newcomers.map((node) => ({ type: "add", node, as: "learner" }) as const);
     const done = (response: { readonly type: string }) => {
@@ -219,11 +215,4 @@ function isAlreadySo(response: { readonly type: string; readonly problem?: strin
   return response.problem === "alreadyMember" || response.problem === "unknownMember";
 }
 
-export const memberScenarios: readonly Scenario[] = [
-  underLoad,
-  grown,
-  leaderLeaves,
-  replaced,
-  refusals,
-  preferred,
-];
+export const memberScenarios: readonly Scenario[] = [underLoad, grown, leaderLeaves, replaced, refusals, preferred];

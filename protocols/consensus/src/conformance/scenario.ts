@@ -9,9 +9,5 @@ export interface Scenario {
   /** Default number of seeds; scenarios without random events need one. */
   readonly seeds: number;
   /** @throws Violation if the engine violates a rule. */
-  play<L extends LogVocabulary>(
-    engine: Engine<L>,
-    makeSimulation: MakeSimulation<L>,
-    seed: number,
-  ): void;
+  play<L extends LogVocabulary>(engine: Engine<L>, makeSimulation: MakeSimulation<L>, seed: number): void;
 }

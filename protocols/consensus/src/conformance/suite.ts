@@ -5,8 +5,4 @@ import { memberScenarios } from "./members.ts";
 import type { Scenario } from "./scenario.ts";
 import { trafficScenarios } from "./traffic.ts";
 
-export const conformance: readonly Scenario[] = [
-  ...trafficScenarios,
-  ...memberScenarios,
-  ...graphScenarios,
-];
+export const conformance: readonly Scenario[] = [...trafficScenarios, ...memberScenarios, ...graphScenarios];

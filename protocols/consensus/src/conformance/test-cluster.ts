@@ -175,21 +175,14 @@ export class TestCluster<L extends LogVocabulary> {
   }
 
   /** Sends a request to the leader repeatedly until `accepted` returns true. */
-  requestUntil(
-    request: ReplicaRequest,
-    accepted: (response: ReplicaResponse<number>) => boolean,
-  ): void {
+  requestUntil(request: ReplicaRequest, accepted: (response: ReplicaResponse<number>) => boolean): void {
     let asked: PendingResponse | undefined;
     let retryAt = 0;
     this.until(`${request.type} succeeds`, 10 * this.recoveryMs, () => {
       if (asked?.response !== undefined && accepted(asked.response)) return true;
       if (this.simulation.now < retryAt || this.leader === undefined) return false;
       retryAt = this.simulation.now + 500;
-      if (
-        asked === undefined ||
-        asked.response !== undefined ||
-        this.simulation.random.chance(1, 4)
-      ) {
+      if (asked === undefined || asked.response !== undefined || this.simulation.random.chance(1, 4)) {
         asked = this.ask(this.leader, request);
       }
       return false;
@@ -241,16 +234,14 @@ export class TestCluster<L extends LogVocabulary> {
   /** Isolates `side` from all other nodes. */
   partition(side: readonly NodeId[]): void {
     for (const a of this.nodes) {
-      for (const b of this.nodes)
-        if (side.includes(a) !== side.includes(b)) this.simulation.sever(a, b);
+      for (const b of this.nodes) if (side.includes(a) !== side.includes(b)) this.simulation.sever(a, b);
     }
   }
 
   /** Ends all faults: all nodes run and are connected. */
   endFaults(): void {
     this.simulation.heal();
-    for (const id of this.nodes)
-      if (this.simulation.process(id) === undefined) this.simulation.start(id);
+    for (const id of this.nodes) if (this.simulation.process(id) === undefined) this.simulation.start(id);
   }
 
   // Final checks.

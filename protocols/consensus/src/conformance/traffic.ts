@@ -4,24 +4,14 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { LogVocabulary } from "../log/ordered-log.ts";
 import type { Scenario } from "./scenario.ts";
-import {
-  type PendingResponse,
-  NO_FAULTS,
-  encoded,
-  randomFaults,
-  TestCluster,
-} from "./test-cluster.ts";
+import { type PendingResponse, NO_FAULTS, encoded, randomFaults, TestCluster } from "./test-cluster.ts";
 import { expect } from "./engine.ts";
 
 const THREE: readonly NodeId[] = ["a", "b", "c"];
 const FIVE: readonly NodeId[] = ["a", "b", "c", "d", "e"];
 
 /** Writes and reads at random nodes, optionally with faults. */
-function traffic<L extends LogVocabulary>(
-  cluster: TestCluster<L>,
-  rounds: number,
-  faults: boolean,
-): void {
+function traffic<L extends LogVocabulary>(cluster: TestCluster<L>, rounds: number, faults: boolean): void {
   const { random } = cluster.simulation;
   for (let i = 0; i < rounds; i++) {
     const node = cluster.anyNode();
@@ -42,10 +32,7 @@ const calm: Scenario = {
     traffic(cluster, 150, false);
     cluster.checkFinalState();
     const { asked, acknowledged } = cluster.history;
-    expect(
-      acknowledged >= asked * 0.95,
-      `without faults, nearly all of ${asked} writes are answered`,
-    );
+    expect(acknowledged >= asked * 0.95, `without faults, nearly all of ${asked} writes are answered`);
     expect(cluster.history.readCount > 30, "without faults, nearly all reads are answered");
   },
 };
@@ -55,11 +42,7 @@ const storm: Scenario = {
   seeds: 12,
   play(engine, makeSimulation, seed) {
     const nodes = seed % 2 === 0 ? THREE : FIVE;
-    const cluster = new TestCluster(engine, makeSimulation, {
-      seed,
-      nodes,
-      conditions: randomFaults(seed),
-    });
+    const cluster = new TestCluster(engine, makeSimulation, { seed, nodes, conditions: randomFaults(seed) });
     traffic(cluster, 200, true);
     cluster.checkFinalState();
   },
@@ -138,12 +121,7 @@ class Persistent<L extends LogVocabulary> {
     const timeMs = this.cluster.simulation.now;
     if (session === undefined) return this.cluster.ask(node, { type: "open", timeMs });
     const command = encoded(`${this.name}${sequence}`);
-    return this.cluster.ask(node, {
-      type: "execute",
-      command,
-      timeMs,
-      once: { session, sequence },
-    });
+    return this.cluster.ask(node, { type: "execute", command, timeMs, once: { session, sequence } });
   }
 }
 
@@ -213,11 +191,4 @@ const sealing: Scenario = {
   },
 };
 
-export const trafficScenarios: readonly Scenario[] = [
-  calm,
-  storm,
-  snapshots,
-  slowDisks,
-  sessions,
-  sealing,
-];
+export const trafficScenarios: readonly Scenario[] = [calm, storm, snapshots, slowDisks, sessions, sealing];

@@ -44,9 +44,7 @@ export class CommitWatch {
    * The current period without progress: when it began, the value of `progress` then, and the extra time allowed for
    * sending the entries.
    */
-  private wait:
-    | { readonly since: number; readonly progress: Index; readonly transferMs: number }
-    | undefined;
+  private wait: { readonly since: number; readonly progress: Index; readonly transferMs: number } | undefined;
 
   /**
    * Called when the next commit waits for a member whose link is slow but still delivers data. That counts as progress,

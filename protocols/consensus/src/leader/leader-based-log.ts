@@ -5,14 +5,7 @@
  * The rules are on the protocols' pages: raft-R1… of Raft, paxos-M1… of Multi-Paxos, zab-B1… of Zab.
  */
 
-import {
-  encode,
-  invariant,
-  type NodeId,
-  type Position,
-  type RequestId,
-  unreachable,
-} from "@quorate/kernel";
+import { encode, invariant, type NodeId, type Position, type RequestId, unreachable } from "@quorate/kernel";
 
 import {
   type Configuration,
@@ -68,10 +61,7 @@ type Request<T extends LogRequest["type"]> = Extract<LogRequest, { readonly type
 export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected abstract readonly config: LeaderSettings;
   abstract readonly term: Term;
-  abstract readonly log: Pick<
-    Log,
-    "base" | "lastIndex" | "knownIndex" | "termAt" | "at" | "range" | "compact"
-  >;
+  abstract readonly log: Pick<Log, "base" | "lastIndex" | "knownIndex" | "termAt" | "at" | "range" | "compact">;
   /** Tracks the configuration entries in the log, and the seal entry that ends the log. */
   protected abstract readonly control: ControlEntries;
 
@@ -218,8 +208,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected onQuorumTimeout(ctx: LeaderContext): void {
     const { leadership } = this;
     if (leadership === undefined) return;
-    const isActive = (node: NodeId) =>
-      node === ctx.self || leadership.progress.get(node)?.active === true;
+    const isActive = (node: NodeId) => node === ctx.self || leadership.progress.get(node)?.active === true;
     if (!this.isQuorum(isActive)) return this.stepDown(ctx);
     if (this.watchCommits(ctx, leadership) && this.hasHealthyQuorum(leadership)) {
       this.suspectUntil = ctx.now + SUSPECT_MS;
@@ -249,8 +238,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     let progress = next;
     // Count a voter's progress only up to `next`, the first uncommitted entry. Acknowledging later entries does not
     // help to commit that entry.
-    for (const [peer, { match }] of peers)
-      if (this.isVoter(peer)) progress += Math.min(match, next);
+    for (const [peer, { match }] of peers) if (this.isVoter(peer)) progress += Math.min(match, next);
     // Allow extra time for sending the uncommitted entries, but no more than one full message needs. A larger entry
     // needs no more than that: while it is in transit, the driver reports `arriving`, which restarts the stall timeout.
     const bytes = Math.min(uncommittedBytes, this.config.appendBytes);
@@ -289,8 +277,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
    * that are on its disk (raft-R16, paxos-M6).
    */
   protected countOwnDisk(ctx: LeaderContext, position: Position): void {
-    if (this.leadership?.synced(position) === true && this.role === "leader")
-      this.advanceCommitIndex(ctx);
+    if (this.leadership?.synced(position) === true && this.role === "leader") this.advanceCommitIndex(ctx);
   }
 
   /**
@@ -387,12 +374,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
    * Starts a leadership transfer, during which the leader accepts no entries. Once `to` has the whole log, {@link
    * onProgress} makes it campaign.
    */
-  private startTransfer(
-    ctx: LeaderContext,
-    leadership: Leadership<P>,
-    id: RequestId | undefined,
-    to: NodeId,
-  ): void {
+  private startTransfer(ctx: LeaderContext, leadership: Leadership<P>, id: RequestId | undefined, to: NodeId): void {
     this.transfer = { id, to };
     this.rejectReads(ctx, leadership);
     ctx.setTimer("transfer", this.config.electionMs);
@@ -503,11 +485,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     leadership.reads.ask(id);
   }
 
-  private onReconfigure(
-    ctx: LeaderContext,
-    id: RequestId,
-    { changes, basedOn }: Request<"reconfigure">,
-  ): void {
+  private onReconfigure(ctx: LeaderContext, id: RequestId, { changes, basedOn }: Request<"reconfigure">): void {
     const leadership = this.acceptingLeadership(ctx, id);
     if (leadership === undefined) return;
     const problem = this.changeProblem(basedOn);

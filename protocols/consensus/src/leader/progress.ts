@@ -148,8 +148,7 @@ export class Progress {
    * `hint` at most. Returns false if the rejection is outdated.
    */
   rejected(prevIndex: Index, hint: Index): boolean {
-    const stale =
-      this.state === "replicate" ? prevIndex <= this.match : prevIndex !== this.next - 1;
+    const stale = this.state === "replicate" ? prevIndex <= this.match : prevIndex !== this.next - 1;
     if (this.state === "snapshot" || stale) return false;
     this.probeFrom(Math.max(this.match + 1, Math.min(prevIndex, hint + 1)));
     return true;

@@ -7,13 +7,7 @@
 
 import { decode, invariant } from "@quorate/kernel";
 
-import {
-  type Configuration,
-  configurationCodec,
-  type Entry,
-  type Index,
-  type SnapshotMeta,
-} from "./entry.ts";
+import { type Configuration, configurationCodec, type Entry, type Index, type SnapshotMeta } from "./entry.ts";
 
 interface Dated {
   /** Index of the entry with the configuration; 0 for the initial one. */

@@ -166,10 +166,7 @@ const plainMetaCodec = struct<Omit<SnapshotMeta, "sealed" | "generation">>({
   configurationIndex: uint,
 });
 
-const generationCodec: Codec<Generation> = struct<Generation>({
-  number: uint,
-  engine: text,
-});
+const generationCodec: Codec<Generation> = struct<Generation>({ number: uint, engine: text });
 
 /** Flag bits in the byte that follows a snapshot's basic metadata. */
 const SEALED = 1;

@@ -15,13 +15,7 @@ import {
 } from "./entry.ts";
 import type { Log } from "./log.ts";
 import type { MembershipChange } from "../membership/changes.ts";
-import type {
-  LogOutput,
-  LogRequest,
-  LogResponse,
-  LogVocabulary,
-  OrderedLog,
-} from "./ordered-log.ts";
+import type { LogOutput, LogRequest, LogResponse, LogVocabulary, OrderedLog } from "./ordered-log.ts";
 
 /** Formats a command's bytes as text. */
 export type DataText = (data: Uint8Array) => string;
@@ -77,9 +71,7 @@ export function logText(log: Log, data: DataText): string {
  * promoted, and e votes until the joint change ends.
  */
 function configurationText(c: Configuration): string {
-  const learners = c.learners.map((node) =>
-    c.promotable.includes(node) ? `+${node}!` : `+${node}`,
-  );
+  const learners = c.learners.map((node) => (c.promotable.includes(node) ? `+${node}!` : `+${node}`));
   const outgoing = c.outgoing.length === 0 ? [] : ["with", ...c.outgoing];
   const traits = c.traits.map(({ node, priority }) => `${node}:${priority}`);
   return [...c.voters, ...learners, ...outgoing, ...traits].join(" ");

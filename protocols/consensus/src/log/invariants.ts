@@ -111,11 +111,7 @@ export class LeaderCompleteness extends LogInvariant implements Invariant<Observ
   /**
    * For each term, the last entry that was committed during that term. Sorted by term, and the indices increase, too.
    */
-  private readonly committed: {
-    readonly term: Term;
-    readonly index: Index;
-    readonly entryTerm: Term;
-  }[] = [];
+  private readonly committed: { readonly term: Term; readonly index: Index; readonly entryTerm: Term }[] = [];
 
   check(node: NodeId, process: ObservedLog): string | undefined {
     const { role, term, log } = process;
@@ -141,8 +137,7 @@ export class LeaderCompleteness extends LogInvariant implements Invariant<Observ
 export class LostIsUnknown extends LogInvariant implements Invariant<ObservedLog> {
   check(node: NodeId, { role, term, commitIndex, damaged }: ObservedLog): string | undefined {
     if (damaged === undefined || damaged.size === 0) return undefined;
-    if (role === "leader")
-      return `${node} leads ${this.word} ${term} and lacks entries ${[...damaged].join(" ")}`;
+    if (role === "leader") return `${node} leads ${this.word} ${term} and lacks entries ${[...damaged].join(" ")}`;
     const lost = [...damaged].find((index) => index <= commitIndex);
     if (lost === undefined) return undefined;
     return `${node} commits up to ${commitIndex} and lacks entry ${lost}`;

@@ -91,9 +91,7 @@ test("§5.4.1: logs are compared by the last term, then by length", () => {
   assert.equal(log.isUpToDate(1, 3), true);
 });
 
-const terms = fc
-  .array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 })
-  .map((list) => list.toSorted((a, b) => a - b));
+const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 }).map((list) => list.toSorted((a, b) => a - b));
 
 test("a hint is the last index with a term that is not higher", () => {
   fc.assert(
@@ -110,11 +108,7 @@ test("a hint is the last index with a term that is not higher", () => {
   );
 });
 
-type Command = readonly [
-  verb: "append" | "truncate" | "compact" | "reset",
-  at: number,
-  size: number,
-];
+type Command = readonly [verb: "append" | "truncate" | "compact" | "reset", at: number, size: number];
 
 test("after any operations, a log equals a plain list of entries", () => {
   const verbs = fc.constantFrom<Command[0]>("append", "append", "truncate", "compact", "reset");

@@ -9,14 +9,7 @@
 import { invariant } from "@quorate/kernel";
 
 import { ControlEntries } from "./control-entries.ts";
-import {
-  type Configuration,
-  type Entry,
-  entryBytes,
-  type Index,
-  type SnapshotMeta,
-  type Term,
-} from "./entry.ts";
+import { type Configuration, type Entry, entryBytes, type Index, type SnapshotMeta, type Term } from "./entry.ts";
 
 /**
  * Maximum bytes of entries in one checkpoint record, unless a single entry is larger. Records are written one at a
@@ -251,10 +244,7 @@ export class Log {
   /** Returns the entries from `first` to `last` inclusive. None of them may be lost. */
   range(first: Index, last: Index): readonly Entry[] {
     invariant(first > this.baseIndex && last <= this.lastIndex, "the range is in the log");
-    invariant(
-      last < first || this.firstLost > last,
-      "lost entries are read only after their repair",
-    );
+    invariant(last < first || this.firstLost > last, "lost entries are read only after their repair");
     return this.entries.slice(first - this.baseIndex - 1, last - this.baseIndex);
   }
 
@@ -292,8 +282,7 @@ export class Log {
     this.control.restore(meta, isPrefix);
     // The snapshot replaces the lost entries that it covers.
     let lastLost = 0;
-    for (const lost of this.lostIndices)
-      if (lost <= meta.index) lastLost = Math.max(lastLost, lost);
+    for (const lost of this.lostIndices) if (lost <= meta.index) lastLost = Math.max(lastLost, lost);
     this.compact(lastLost);
   }
 
@@ -313,11 +302,7 @@ export class Log {
  * Returns the index up to which the log can be compacted. A snapshot covers the entries up to `last`, but the newest
  * `keepBytes` of those entries are kept.
  */
-export function compactionIndex(
-  log: Pick<Log, "base" | "at">,
-  last: Index,
-  keepBytes: number,
-): Index {
+export function compactionIndex(log: Pick<Log, "base" | "at">, last: Index, keepBytes: number): Index {
   let index = last;
   let kept = 0;
   while (index > log.base.index) {

@@ -87,11 +87,7 @@ export type LogResponse =
   | { readonly type: "readable"; readonly index: Index }
   | { readonly type: "transferred"; readonly leader: NodeId }
   /** The configuration of the entry at `index` is committed and is the only one in force. */
-  | {
-      readonly type: "reconfigured";
-      readonly index: Index;
-      readonly configuration: Configuration;
-    }
+  | { readonly type: "reconfigured"; readonly index: Index; readonly configuration: Configuration }
   | { readonly type: "sealed"; readonly index: Index; readonly term: Term }
   | { readonly type: "installed" }
   | ChangeRefused
@@ -102,12 +98,7 @@ export type Role = "follower" | "candidate" | "leader" | "learner";
 /** The outputs of a log. Each committed entry is output once, in order. */
 export type LogOutput =
   | { readonly type: "committed"; readonly index: Index; readonly entries: readonly Entry[] }
-  | {
-      readonly type: "role";
-      readonly role: Role;
-      readonly term: Term;
-      readonly leader: NodeId | undefined;
-    }
+  | { readonly type: "role"; readonly role: Role; readonly term: Term; readonly leader: NodeId | undefined }
   /**
    * The configuration at `index` is now in force, and the driver should connect to its members. The log outputs this
    * when the configuration takes effect, and again when it is committed. It also does so when a truncation puts an

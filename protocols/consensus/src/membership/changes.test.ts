@@ -59,11 +59,7 @@ test("invalid changes are rejected with the reason", () => {
     [three, [{ type: "replace", voters: ["a", "b", "c"] }], "alreadyMember"],
     [three, [{ type: "replace", voters: ["a", "x"] }], "unknownMember"],
     [three, [], "alreadyMember"],
-    [
-      after(three, { type: "remove", node: "c" }),
-      [{ type: "add", node: "c", as: "voter" }],
-      "usedName",
-    ],
+    [after(three, { type: "remove", node: "c" }), [{ type: "add", node: "c", as: "voter" }], "usedName"],
   ];
   for (const [now, changes, expected] of cases) assert.equal(problem(now, changes), expected);
   assert.equal(problem(withLearner, [{ type: "promote", node: "d" }], false), "lagging");
@@ -104,11 +100,7 @@ test("address and priority are removed with their member", () => {
 const NODES = ["a", "b", "c", "d", "e", "f"];
 const node = fc.constantFrom(...NODES);
 const change: fc.Arbitrary<MembershipChange> = fc.oneof(
-  fc.record({
-    type: fc.constant("add" as const),
-    node,
-    as: fc.constantFrom("learner" as const, "voter" as const),
-  }),
+  fc.record({ type: fc.constant("add" as const), node, as: fc.constantFrom("learner" as const, "voter" as const) }),
   fc.record({ type: fc.constantFrom("promote", "demote", "remove"), node }),
   fc.record({ type: fc.constant("replace" as const), voters: fc.subarray(NODES) }),
   fc.record({ type: fc.constant("describe" as const), node, priority: fc.nat(3) }),

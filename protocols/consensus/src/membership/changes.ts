@@ -73,21 +73,12 @@ const DEFAULT_PRIORITY = 1;
 export type InitialMembers = Pick<Configuration, "voters"> & Partial<Configuration>;
 
 export function initialConfiguration(founding: InitialMembers): Configuration {
-  return frozen({
-    outgoing: [],
-    learners: [],
-    promotable: [],
-    removed: [],
-    traits: [],
-    ...founding,
-  });
+  return frozen({ outgoing: [], learners: [], promotable: [], removed: [], traits: [], ...founding });
 }
 
 /** Returns address and priority of a member, or the defaults. */
 export function traitsOf({ traits }: Configuration, node: NodeId): Traits {
-  return (
-    traits.find((one) => one.node === node) ?? { node, address: "", priority: DEFAULT_PRIORITY }
-  );
+  return traits.find((one) => one.node === node) ?? { node, address: "", priority: DEFAULT_PRIORITY };
 }
 
 /**
@@ -173,10 +164,7 @@ function replaced(
 
 /** Makes a learner a voter. */
 export function withPromoted(configuration: Configuration, node: NodeId): Configuration {
-  return frozen({
-    ...without(configuration, node),
-    voters: [...configuration.voters, node],
-  });
+  return frozen({ ...without(configuration, node), voters: [...configuration.voters, node] });
 }
 
 /**
@@ -199,16 +187,9 @@ export function withoutOutgoing(configuration: Configuration): Configuration {
   return frozen({ ...configuration, outgoing: [] });
 }
 
-function described(
-  now: Configuration,
-  { node, address, priority }: { readonly node: NodeId } & About,
-): Configuration {
+function described(now: Configuration, { node, address, priority }: { readonly node: NodeId } & About): Configuration {
   const before = traitsOf(now, node);
-  const after = {
-    node,
-    address: address ?? before.address,
-    priority: priority ?? before.priority,
-  };
+  const after = { node, address: address ?? before.address, priority: priority ?? before.priority };
   const others = now.traits.filter((one) => one.node !== node);
   const usual = after.address === "" && after.priority === DEFAULT_PRIORITY;
   return { ...now, traits: usual ? others : [...others, after] };
@@ -217,12 +198,7 @@ function described(
 function without(configuration: Configuration, node: NodeId): Configuration {
   const rest = (nodes: readonly NodeId[]) => nodes.filter((one) => one !== node);
   const { voters, learners, promotable } = configuration;
-  return {
-    ...configuration,
-    voters: rest(voters),
-    learners: rest(learners),
-    promotable: rest(promotable),
-  };
+  return { ...configuration, voters: rest(voters), learners: rest(learners), promotable: rest(promotable) };
 }
 
 function refused(problem: ChangeProblem, node?: NodeId): ChangeRefused {

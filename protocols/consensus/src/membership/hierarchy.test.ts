@@ -11,9 +11,7 @@ function hierarchyOf(weights: readonly (readonly number[])[]): Hierarchy {
   return weights.map((group) => group.map((weight) => ({ node: `${next++}`, weight })));
 }
 
-const hierarchies = fc
-  .array(fc.array(fc.nat(4), { maxLength: 3 }), { minLength: 1, maxLength: 4 })
-  .map(hierarchyOf);
+const hierarchies = fc.array(fc.array(fc.nat(4), { maxLength: 3 }), { minLength: 1, maxLength: 4 }).map(hierarchyOf);
 
 test("a quorum has more than half of the weight in more than half of the groups with weight", () => {
   const hierarchy = hierarchyOf([[1, 1, 1], [3, 1, 1], [1, 1], [0]]);
@@ -29,9 +27,7 @@ test("any two quorums intersect", () => {
       // complement would both be quorums. It is enough to check for that.
       for (let set = 0; set < 1 << hierarchy.flat().length; set++) {
         const inside = (node: string) => ((set >> Number(node)) & 1) === 1;
-        assert.ok(
-          !isQuorumIn(hierarchy, inside) || !isQuorumIn(hierarchy, (node) => !inside(node)),
-        );
+        assert.ok(!isQuorumIn(hierarchy, inside) || !isQuorumIn(hierarchy, (node) => !inside(node)));
       }
     }),
   );

@@ -18,8 +18,7 @@ const configuration = fc.record({
 /** The reference implementation: a quorum has more than half of the voters in each configuration. */
 function isQuorumSlowly({ voters: incoming, outgoing }: Voting, yes: readonly string[]) {
   return [incoming, outgoing].every(
-    (nodes) =>
-      nodes.length === 0 || nodes.filter((id) => yes.includes(id)).length * 2 > nodes.length,
+    (nodes) => nodes.length === 0 || nodes.filter((id) => yes.includes(id)).length * 2 > nodes.length,
   );
 }
 

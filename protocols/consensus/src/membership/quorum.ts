@@ -17,9 +17,7 @@ export function voters(configuration: Voting): readonly NodeId[] {
 }
 
 /** All members, learners included, without duplicates. */
-export function members(
-  configuration: Voting & Pick<Configuration, "learners">,
-): readonly NodeId[] {
+export function members(configuration: Voting & Pick<Configuration, "learners">): readonly NodeId[] {
   const voting = voters(configuration);
   // Avoid duplicates: while a voter is being demoted, it is listed both as an outgoing voter and as a learner.
   return [...voting, ...configuration.learners.filter((node) => !voting.includes(node))];
@@ -30,11 +28,7 @@ export function votes(configuration: Voting, node: NodeId): boolean {
 }
 
 /** Whether the nodes for which `holds` returns true are a quorum. */
-export function isQuorum(
-  configuration: Voting,
-  holds: (node: NodeId) => boolean,
-  hierarchy?: Hierarchy,
-): boolean {
+export function isQuorum(configuration: Voting, holds: (node: NodeId) => boolean, hierarchy?: Hierarchy): boolean {
   if (hierarchy !== undefined) return isQuorumIn(hierarchy, holds);
   return (
     isMajority(configuration.voters, holds) &&
@@ -43,11 +37,7 @@ export function isQuorum(
 }
 
 /** Returns the highest index that a quorum has reached, where `reached` gives each node's index. */
-export function reachedByQuorum(
-  configuration: Voting,
-  reached: (node: NodeId) => Index,
-  hierarchy?: Hierarchy,
-): Index {
+export function reachedByQuorum(configuration: Voting, reached: (node: NodeId) => Index, hierarchy?: Hierarchy): Index {
   if (hierarchy !== undefined) return reachedIn(hierarchy, reached);
   const incoming = reachedByMajority(configuration.voters, reached);
   if (configuration.outgoing.length === 0) return incoming;
@@ -68,11 +58,7 @@ function reachedByMajority(nodes: readonly NodeId[], reached: (node: NodeId) => 
 const values: Index[] = [];
 
 /** Returns the highest value that `count` of the nodes have reached. */
-export function reachedBy(
-  nodes: readonly NodeId[],
-  count: number,
-  reached: (node: NodeId) => Index,
-): Index {
+export function reachedBy(nodes: readonly NodeId[], count: number, reached: (node: NodeId) => Index): Index {
   const { length } = nodes;
   invariant(length > 0, "a configuration has voters");
   for (let i = 0; i < length; i++) values[i] = reached(nodes[i]!);

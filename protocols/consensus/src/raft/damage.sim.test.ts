@@ -88,8 +88,7 @@ function play(seed: number, kind: Kind): { readonly damaged: number; readonly co
         damaged++;
       }
       simulation.start(node);
-    } else if (random.chance(1, 20) && (damagedNode === undefined || damagedNode === node))
-      simulation.crash(node);
+    } else if (random.chance(1, 20) && (damagedNode === undefined || damagedNode === node)) simulation.crash(node);
     else {
       simulation.request(node, { type: "propose", data: Uint8Array.of(i % 256) }, (response) => {
         if (response.type === "committed") committed.set(response.index, i % 256);
@@ -113,8 +112,7 @@ function play(seed: number, kind: Kind): { readonly damaged: number; readonly co
 
 test("a snapshot covers the lost entries before its end", () => {
   const raft = new Raft(leaderDefaults({ voters: NODES }));
-  const entry = (value: number) =>
-    ({ term: 1, kind: "command", data: Uint8Array.of(value) }) as const;
+  const entry = (value: number) => ({ term: 1, kind: "command", data: Uint8Array.of(value) }) as const;
   raft.recover({ type: "entries", index: 1, entries: [1, 2, 3, 4, 5, 6].map(entry) });
   raft.recover({ type: "damaged", index: 3, terms: [1, 1] });
   raft.recover({ type: "entries", index: 5, entries: [entry(5), entry(6)] });

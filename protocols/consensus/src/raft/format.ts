@@ -3,14 +3,7 @@
 import { bytesText, type Format, unreachable } from "@quorate/kernel";
 
 import { leaderNoteText } from "../leader/context.ts";
-import {
-  type DataText,
-  entriesText,
-  logFormat,
-  logText,
-  metaText,
-  placeText,
-} from "../log/format.ts";
+import { type DataText, entriesText, logFormat, logText, metaText, placeText } from "../log/format.ts";
 import type { Message, Note, RaftVocabulary, Record } from "./messages.ts";
 import type { Raft } from "./raft.ts";
 
@@ -101,9 +94,7 @@ function stateText(raft: Raft, data: DataText): string {
   const { role, term, leader, commitIndex, log } = raft;
   const held = logText(log, data);
   const base = log.base.index === 0 ? "" : `${placeText(log.base.index, log.base.term)} `;
-  const peers = [...raft.progress].map(
-    ([peer, { state, match, next }]) => ` ${peer}:${state} ${match}/${next}`,
-  );
+  const peers = [...raft.progress].map(([peer, { state, match, next }]) => ` ${peer}:${state} ${match}/${next}`);
   const about = role === "leader" ? `;${peers.join("")}` : ` leader ${leader ?? "unknown"}`;
   return `${role} t${term}${about}; log ${base}${held} commit ${commitIndex}`;
 }

@@ -28,11 +28,7 @@ export function entriesOf(...terms: readonly Term[]): readonly Entry[] {
 
 export class Harness extends LogHarness<RaftVocabulary, Raft> {
   /** Starts a node whose log has one entry for each of `terms`. Its current term is the last of them. */
-  constructor(
-    terms: readonly Term[] = [],
-    members: InitialMembers = three,
-    settings: Partial<LeaderSettings> = {},
-  ) {
+  constructor(terms: readonly Term[] = [], members: InitialMembers = three, settings: Partial<LeaderSettings> = {}) {
     const term = terms.at(-1);
     super(
       new Raft({ ...leaderDefaults(members), ...settings }),

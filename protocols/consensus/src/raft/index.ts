@@ -1,7 +1,4 @@
-export {
-  leaderDefaults as raftDefaults,
-  type LeaderSettings as RaftConfig,
-} from "../leader/settings.ts";
+export { leaderDefaults as raftDefaults, type LeaderSettings as RaftConfig } from "../leader/settings.ts";
 export { raftEngine } from "./engine.ts";
 export { raftFormat } from "./format.ts";
 export { raftInvariants } from "./invariants.ts";

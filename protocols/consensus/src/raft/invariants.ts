@@ -25,26 +25,17 @@ export function raftInvariants(): readonly Invariant<Raft>[] {
     { name: "raft-I1", sentence: "a node votes for one candidate in a term" },
     { name: "raft-I2", sentence: "terms never decrease" },
     new ElectionSafety("raft-I3", "a term has at most one leader"),
-    new CommittedIsHeld(
-      "raft-I4",
-      "committed entries are in the log, or in the snapshot before it",
-    ),
+    new CommittedIsHeld("raft-I4", "committed entries are in the log, or in the snapshot before it"),
     { name: "raft-I5", sentence: "committed entries are never replaced" },
     { name: "raft-I6", sentence: "a follower acknowledges only entries that the leader has" },
     new CompactedIsCommitted("raft-I7", "only committed entries are compacted"),
     new StateMachineSafety("raft-I8", "one entry is committed at each index"),
-    new LeaderCompleteness(
-      "raft-I8",
-      "a leader has all entries that were committed in earlier terms",
-    ),
+    new LeaderCompleteness("raft-I8", "a leader has all entries that were committed in earlier terms"),
     { name: "raft-I9", sentence: "only rounds of heartbeats that were sent are answered" },
     new OverlappingQuorums(),
     new OneChangeAtATime(),
     new CommittedIsDurable("raft-R16", "an entry is committed when the disks of a quorum hold it"),
-    new LostIsUnknown(
-      "raft-R36",
-      "lost entries are unknown: no node leads with them or commits them",
-    ),
+    new LostIsUnknown("raft-R36", "lost entries are unknown: no node leads with them or commits them"),
   ];
 }
 // endregion

@@ -58,8 +58,7 @@ class Drifting implements Process<RaftVocabulary> {
     return {
       self: ctx.self,
       now: Math.floor((ctx.now * permille) / 1000),
-      setTimer: (timer, delayMs, jitterMs = 0) =>
-        ctx.setTimer(timer, real(delayMs), real(jitterMs)),
+      setTimer: (timer, delayMs, jitterMs = 0) => ctx.setTimer(timer, real(delayMs), real(jitterMs)),
       send: (to, message) => ctx.send(to, message),
       sendEagerly: (to, message) => ctx.sendEagerly(to, message),
       persist: (record) => ctx.persist(record),
@@ -83,8 +82,7 @@ function play(seed: number, driftPermille: number): { reads: number; stale: stri
   const simulation = new Simulation<RaftVocabulary, Drifting>({
     seed,
     nodes: NODES,
-    create: (id) =>
-      new Drifting(new Raft({ ...leaderDefaults({ voters: NODES }), ...settings }), rates.get(id)!),
+    create: (id) => new Drifting(new Raft({ ...leaderDefaults({ voters: NODES }), ...settings }), rates.get(id)!),
     latencyMs: [1, [3, 20][seed % 2]!],
     lossPermille: [0, 50][(seed >> 1) % 2]!,
     syncMs: [1, 5],

@@ -33,11 +33,7 @@ test("raft-R1: a restart does not change the vote", () => {
   harness.receive("c", ask(3, 0, 0));
   assert.equal(harness.lastTo("c", "vote").granted, false);
   harness.receive("b", ask(3, 0, 0));
-  assert.equal(
-    harness.lastTo("b", "vote").granted,
-    true,
-    "and granted again to the same candidate",
-  );
+  assert.equal(harness.lastTo("b", "vote").granted, true, "and granted again to the same candidate");
 });
 
 test("raft-R2, §5.2: each server votes for at most one candidate in a term, first come, first served", () => {
@@ -69,13 +65,7 @@ for (const [lastTerm, lastIndex, granted] of [
 test("raft-R3, §5.1: a request of an earlier term is rejected, and the answer contains the current one", () => {
   const harness = new Harness([1, 3]);
   harness.receive("b", ask(2, 9, 2));
-  assert.deepEqual(harness.lastTo("b", "vote"), {
-    type: "vote",
-    term: 3,
-    pre: false,
-    granted: false,
-    round: 1,
-  });
+  assert.deepEqual(harness.lastTo("b", "vote"), { type: "vote", term: 3, pre: false, granted: false, round: 1 });
 });
 
 test("raft-R4: a candidate's own vote counts once it is on the disk", () => {
@@ -381,9 +371,6 @@ test("recovered entries replace those from their index on", () => {
   const harness = new Harness([1, 1, 1]);
   harness.raft.recover({ type: "entries", index: 2, entries: [command("y", 2)] });
   assert.deepEqual(harness.terms, [1, 2]);
-  assert.throws(
-    () => harness.raft.recover({ type: "entries", index: 4, entries: [command("z", 2)] }),
-    /no holes/,
-  );
+  assert.throws(() => harness.raft.recover({ type: "entries", index: 4, entries: [command("z", 2)] }), /no holes/);
   assert.deepEqual(harness.raft.configuration, three);
 });

@@ -52,11 +52,7 @@ test("dissertation §4.1: one change at a time (raft-R26)", () => {
   const harness = leader(["d"]);
   change(harness, { type: "promote", node: "d" });
   const second = change(harness, { type: "remove", node: "b" });
-  assert.deepEqual(harness.answers.get(second), {
-    type: "changeRefused",
-    problem: "pending",
-    node: undefined,
-  });
+  assert.deepEqual(harness.answers.get(second), { type: "changeRefused", problem: "pending", node: undefined });
 });
 
 test("Ongaro 2015: no change before an entry of the leader's term is committed (raft-R27)", () => {
@@ -110,11 +106,7 @@ test("§6: a leader that is removed does not count itself, and leaves (raft-R29)
 test("dissertation §4.2.2: a server campaigns until its removal is committed (raft-R8)", () => {
   const harness = new Harness([1]);
   const append = { type: "append", prevIndex: 1, prevTerm: 1, term: 1 } as const;
-  harness.receive("b", {
-    ...append,
-    commit: 1,
-    entries: [made(initialConfiguration({ voters: ["b", "c"] }), 1)],
-  });
+  harness.receive("b", { ...append, commit: 1, entries: [made(initialConfiguration({ voters: ["b", "c"] }), 1)] });
   harness.fire("election");
   assert.equal(harness.raft.role, "candidate");
   harness.receive("b", { ...append, prevIndex: 2, commit: 2, entries: [] });

@@ -6,13 +6,7 @@ import { test } from "node:test";
 import type { Entry, Index, Term } from "../log/entry.ts";
 import { command, entriesOf, five, Harness } from "./harness.fixture.ts";
 
-function append(
-  term: Term,
-  prevIndex: Index,
-  prevTerm: Term,
-  entries: readonly Entry[] = [],
-  commit: Index = 0,
-) {
+function append(term: Term, prevIndex: Index, prevTerm: Term, entries: readonly Entry[] = [], commit: Index = 0) {
   return { type: "append", term, prevIndex, prevTerm, commit, entries } as const;
 }
 
@@ -60,11 +54,7 @@ test("raft-R12, §5.3: one record replaces a conflicting entry and all that foll
   harness.clear();
   harness.receive("b", append(2, 1, 1, [command("2", 1), command("y", 2)]));
   assert.deepEqual(harness.terms, [1, 1, 2]);
-  assert.deepEqual(harness.records.at(-1), {
-    type: "entries",
-    index: 3,
-    entries: [command("y", 2)],
-  });
+  assert.deepEqual(harness.records.at(-1), { type: "entries", index: 3, entries: [command("y", 2)] });
 });
 
 test("raft-R12, §5.3: an append that is shorter than the log truncates nothing", () => {
@@ -236,11 +226,7 @@ test("raft-R18: appends are pipelined up to a number of messages", () => {
   for (const text of ["v", "x", "y", "z"]) harness.propose(text);
   assert.equal(harness.allTo("b", "append").length, 2);
   harness.acknowledge("b", 3);
-  assert.equal(
-    harness.allTo("b", "append").at(-1)!.entries.length,
-    2,
-    "and the waiting entries are one message",
-  );
+  assert.equal(harness.allTo("b", "append").at(-1)!.entries.length, 2, "and the waiting entries are one message");
 });
 
 test("raft-R18: appends are pipelined up to a number of bytes", () => {
@@ -329,10 +315,7 @@ test("proposals of one turn are one record and one message", () => {
   harness.acknowledge("c", 2);
   harness.clear();
   for (const text of ["x", "y", "z"]) {
-    harness.raft.onRequest(harness, text.charCodeAt(0), {
-      type: "propose",
-      data: new TextEncoder().encode(text),
-    });
+    harness.raft.onRequest(harness, text.charCodeAt(0), { type: "propose", data: new TextEncoder().encode(text) });
   }
   harness.raft.onIdle(harness);
   assert.equal(harness.records.length, 1);

@@ -183,11 +183,7 @@ test("raft-R31: timeoutNow is sent when the successor's disk holds the whole log
   harness.ask({ type: "transfer", to: "b" });
   assert.deepEqual(harness.allTo("b", "timeoutNow"), []);
   harness.acknowledge("b", 3);
-  assert.deepEqual(harness.lastTo("b", "timeoutNow"), {
-    type: "timeoutNow",
-    term: 2,
-    lastIndex: 3,
-  });
+  assert.deepEqual(harness.lastTo("b", "timeoutNow"), { type: "timeoutNow", term: 2, lastIndex: 3 });
 });
 
 test("raft-R31: after timeoutNow, a node campaigns at once, without a pre-vote", () => {
@@ -212,11 +208,7 @@ test("raft-R31: a transfer ends after an election timeout, and its outcome is un
   harness.fire("transfer");
   const expected = { type: "rejected", reason: "timeout", leader: "a", definite: false };
   assert.deepEqual(harness.answers.get(id), expected);
-  assert.equal(
-    harness.answers.has(harness.propose("x")),
-    false,
-    "and proposals are accepted again",
-  );
+  assert.equal(harness.answers.has(harness.propose("x")), false, "and proposals are accepted again");
 });
 
 test("raft-R31: a transfer is answered with the name of the next leader, whichever it is", () => {
@@ -311,14 +303,8 @@ test("raft-R33, dissertation §6.4.1: a lease counts from when the round was sen
   harness.now = 1300;
   harness.receive("b", heartbeatAck(2, round));
   harness.now = 1453;
-  assert.equal(
-    harness.answers.get(harness.ask({ type: "read", level: "lease" }))?.type,
-    "readable",
-  );
-  assert.equal(
-    harness.answers.get(harness.ask({ type: "read", level: "linearizable" })),
-    undefined,
-  );
+  assert.equal(harness.answers.get(harness.ask({ type: "read", level: "lease" }))?.type, "readable");
+  assert.equal(harness.answers.get(harness.ask({ type: "read", level: "linearizable" })), undefined);
   harness.now = 1454;
   assert.equal(harness.answers.get(harness.ask({ type: "read", level: "lease" })), undefined);
 });

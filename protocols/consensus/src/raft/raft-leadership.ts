@@ -88,14 +88,7 @@ export class RaftLeadership extends Leadership {
    * Sends an `AppendEntries` without waiting for the leader's own disk, because followers persist the entries
    * themselves.
    */
-  private send(
-    ctx: Ctx,
-    peer: NodeId,
-    progress: Progress,
-    log: Log,
-    commit: Index,
-    entries: readonly Entry[],
-  ): void {
+  private send(ctx: Ctx, peer: NodeId, progress: Progress, log: Log, commit: Index, entries: readonly Entry[]): void {
     const { term } = this;
     const prevIndex = progress.next - 1;
     const prevTerm = log.termAt(prevIndex);

@@ -24,10 +24,7 @@ function names(settings: ReadonlyMap<string, string>, name: string): readonly st
 }
 
 /** Parses the settings of a transcript's `cluster` command: the members, and Raft's settings by name. */
-export function raftConfig(
-  nodes: readonly string[],
-  settings: ReadonlyMap<string, string>,
-): LeaderSettings {
+export function raftConfig(nodes: readonly string[], settings: ReadonlyMap<string, string>): LeaderSettings {
   const learners = names(settings, "learners") ?? [];
   const initial = {
     voters: names(settings, "voters") ?? nodes.filter((id) => !learners.includes(id)),
@@ -114,18 +111,14 @@ export function compacts(
   log: Pick<OrderedLog<LogVocabulary>, "compact" | "snapshotMeta">,
   request: LogRequest,
 ): boolean {
-  if (request.type !== "propose" || !new TextDecoder().decode(request.data).startsWith(COMPACT))
-    return false;
+  if (request.type !== "propose" || !new TextDecoder().decode(request.data).startsWith(COMPACT)) return false;
   const index = Number(new TextDecoder().decode(request.data).slice(COMPACT.length));
   log.compact(log.snapshotMeta(index), 1, Infinity);
   return true;
 }
 
 /** Parses `damage=c:2`: when c restarts, entry 2 is lost. Returns the entry that a starting node has lost. */
-export function losesOnce(): (
-  id: string,
-  settings: ReadonlyMap<string, string>,
-) => Index | undefined {
+export function losesOnce(): (id: string, settings: ReadonlyMap<string, string>) => Index | undefined {
   const started = new Set<string>();
   return (id, settings) => {
     const [node, index] = settings.get("damage")?.split(":") ?? [];

@@ -6,28 +6,9 @@ import { entriesCodec, ordinal, snapshotMetaCodec } from "../log/entry.ts";
 import type { Message, Record } from "./messages.ts";
 
 export const messageCodec: Codec<Message> = union<Message>({
-  requestVote: [
-    1,
-    {
-      term: ordinal,
-      lastIndex: ordinal,
-      lastTerm: ordinal,
-      pre: bool,
-      transfer: bool,
-      round: ordinal,
-    },
-  ],
+  requestVote: [1, { term: ordinal, lastIndex: ordinal, lastTerm: ordinal, pre: bool, transfer: bool, round: ordinal }],
   vote: [2, { term: ordinal, pre: bool, granted: bool, round: ordinal }],
-  append: [
-    3,
-    {
-      term: ordinal,
-      prevIndex: ordinal,
-      prevTerm: ordinal,
-      commit: ordinal,
-      entries: entriesCodec,
-    },
-  ],
+  append: [3, { term: ordinal, prevIndex: ordinal, prevTerm: ordinal, commit: ordinal, entries: entriesCodec }],
   appended: [4, { term: ordinal, index: ordinal }],
   refused: [5, { term: ordinal, prevIndex: ordinal, hintIndex: ordinal, hintTerm: ordinal }],
   heartbeat: [6, { term: ordinal, commit: ordinal, round: ordinal }],

@@ -3,17 +3,7 @@
  * entry.
  */
 
-import {
-  bytes,
-  type Codec,
-  decode,
-  list,
-  MalformedInput,
-  type NodeId,
-  struct,
-  text,
-  uint,
-} from "@quorate/kernel";
+import { bytes, type Codec, decode, list, MalformedInput, type NodeId, struct, text, uint } from "@quorate/kernel";
 
 import type { ReplicaRequest } from "./messages.ts";
 
@@ -30,9 +20,7 @@ export const OPEN_SESSION = "*";
 export const WITHDRAWN: Item = { session: "-", sequence: 0, command: new Uint8Array(0) };
 
 /** Converts a request to a batch item. Returns `undefined` if the request uses a reserved session name. */
-export function itemOf(
-  request: Extract<ReplicaRequest, { type: "execute" | "open" }>,
-): Item | undefined {
+export function itemOf(request: Extract<ReplicaRequest, { type: "execute" | "open" }>): Item | undefined {
   if (request.type === "open") return { ...WITHDRAWN, session: OPEN_SESSION };
   const { once, command } = request;
   if (once === undefined) return { session: "", sequence: 0, command };

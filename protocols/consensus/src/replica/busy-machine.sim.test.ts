@@ -115,13 +115,9 @@ class Trio {
     for (let tick = 0; tick < ticks; tick++) {
       for (const node of [...callers, ...callers]) {
         const command = new Uint8Array(COMMAND_BYTES);
-        this.simulation.request(
-          node,
-          { type: "execute", command, timeMs: 0, once: undefined },
-          (response) => {
-            if (response.type === "executed") this.results.push(response.result);
-          },
-        );
+        this.simulation.request(node, { type: "execute", command, timeMs: 0, once: undefined }, (response) => {
+          if (response.type === "executed") this.results.push(response.result);
+        });
       }
       this.simulation.runFor(TICK_MS);
       for (const node of NODES) {
@@ -154,18 +150,11 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
         const slow = { leader: [leader], follower: [follower], cluster: NODES }[which];
         trio.run(200, NODES, slow);
         assert.ok(trio.results.length >= 40, `seed ${seed}: only ${trio.results.length} results`);
-        if (which !== "follower")
-          assert.ok(trio.checkpoints.includes(leader), "the log is shortened");
+        if (which !== "follower") assert.ok(trio.checkpoints.includes(leader), "the log is shortened");
         trio.run(150, []);
         assert.equal(trio.roles, 0, `seed ${seed}`);
-        assert.ok(
-          trio.mostCommands <= 20,
-          `seed ${seed}: ${trio.mostCommands} commands have waited`,
-        );
-        assert.ok(
-          trio.mostBytes <= 10 * CONFIG.queuedBytes,
-          `seed ${seed}: ${trio.mostBytes} bytes have waited`,
-        );
+        assert.ok(trio.mostCommands <= 20, `seed ${seed}: ${trio.mostCommands} commands have waited`);
+        assert.ok(trio.mostBytes <= 10 * CONFIG.queuedBytes, `seed ${seed}: ${trio.mostBytes} bytes have waited`);
         trio.assertAgreement();
       }
     });

@@ -91,10 +91,7 @@ test("10,000 small entries stay in memory, and more beside a large state", () =>
     for (let i = 0; i < entries; i++) checkpoints.logged(100);
     return checkpoints.shortenTo(TWO, REPLICA_DEFAULTS);
   };
-  assert.deepEqual(
-    [keptAfter(9999), keptAfter(1), keptAfter(1)],
-    [undefined, 1_000_000, undefined],
-  );
+  assert.deepEqual([keptAfter(9999), keptAfter(1), keptAfter(1)], [undefined, 1_000_000, undefined]);
   checkpoints.offered({ length: 20 << 20 } as StateSource);
   assert.equal(keptAfter(10_000), 5 << 20);
   checkpoints.offered({ length: 1 << 30 } as StateSource);
@@ -114,11 +111,7 @@ type TestVocabulary = ReplicaVocabulary<RaftVocabulary, number>;
 
 /** Handles each request many times in one step. */
 class Overloaded extends Replica<RaftVocabulary, number> {
-  override onRequest(
-    ctx: Context<TestVocabulary>,
-    id: RequestId,
-    request: { readonly type: "checkpoint" },
-  ): void {
+  override onRequest(ctx: Context<TestVocabulary>, id: RequestId, request: { readonly type: "checkpoint" }): void {
     for (let i = 0; i < CROWD; i++) super.onRequest(ctx, id + i, request);
   }
 }
@@ -131,8 +124,7 @@ test("one checkpoint answers all waiting requests, and the others are rejected",
   const simulation = new Simulation<TestVocabulary, Overloaded>({
     seed: 1,
     nodes: ["a"],
-    create: () =>
-      new Overloaded(new Raft(leaderDefaults({ voters: ["a"] })), new Journal(), REPLICA_DEFAULTS),
+    create: () => new Overloaded(new Raft(leaderDefaults({ voters: ["a"] })), new Journal(), REPLICA_DEFAULTS),
     observer: {
       noted: (_node, note) => void (checkpoints += note.type === "checkpoint" ? 1 : 0),
       answered: (_node, _id, response) => void answers.push(response),

@@ -155,9 +155,7 @@ export class Checkpoints {
  * Yields the records of a checkpoint: the node's start count (epoch), the state and the rest of the log. Each record is
  * generated only when the driver reads it.
  */
-export class CheckpointRecords<L extends LogVocabulary> implements IterableIterator<
-  ReplicaRecord<L>
-> {
+export class CheckpointRecords<L extends LogVocabulary> implements IterableIterator<ReplicaRecord<L>> {
   private readonly epoch: number;
   private readonly state: StateSource;
   private readonly log: readonly L["Record"][];

@@ -33,11 +33,7 @@ export const clusterSettingsCodec: Codec<ClusterSettings> = struct<ClusterSettin
 });
 
 export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {
-  return (
-    a.version === b.version &&
-    a.quotaBytes === b.quotaBytes &&
-    a.memoryQuotaBytes === b.memoryQuotaBytes
-  );
+  return a.version === b.version && a.quotaBytes === b.quotaBytes && a.memoryQuotaBytes === b.memoryQuotaBytes;
 }
 
 /**

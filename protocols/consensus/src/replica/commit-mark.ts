@@ -14,10 +14,7 @@ import type { Context, VocabularyOf } from "@quorate/kernel";
 import type { Index } from "../log/entry.ts";
 import type { CommittedRecord } from "./messages.ts";
 
-type Ctx = Pick<
-  Context<VocabularyOf<{ Record: CommittedRecord; Timer: "commitMark" }>>,
-  "persist" | "setTimer"
->;
+type Ctx = Pick<Context<VocabularyOf<{ Record: CommittedRecord; Timer: "commitMark" }>>, "persist" | "setTimer">;
 
 export class CommitMark {
   /** The commit index that was last written to disk, or recovered from it. */

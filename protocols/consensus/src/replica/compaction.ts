@@ -64,8 +64,7 @@ export class Compaction {
     if (isReceiving || execution.stop || (this.opened?.index ?? start) < start) this.abandon();
     // Take checkpoints even while the state machine has a backlog. A machine that is slower than its clients never
     // becomes idle, but the log must still be compacted.
-    const isBehind =
-      execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
+    const isBehind = execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
     const canOpen = execution.isIdle || (isBehind && execution.applied >= start);
     const isPossible = this.opened === undefined && canOpen && !isReceiving;
     if (isPossible && checkpoints.isDue(config.checkpointBytes, execution.machine)) {
@@ -118,19 +117,13 @@ export class Compaction {
    * Returns the index after which entries should be kept, so that no lagging member needs a costly snapshot. `Infinity`
    * if snapshots are cheap.
    */
-  private neededAfter<L extends LogVocabulary, R>(
-    { log, execution }: Original<L, R>,
-    nowMs: number,
-  ): Index {
+  private neededAfter<L extends LogVocabulary, R>({ log, execution }: Original<L, R>, nowMs: number): Index {
     const bytes = execution.machine.values?.sizes().usedBytes ?? 0;
     const isCostly = bytes >= COSTLY_WINDOWS * this.config.transferBytes;
     return isCostly ? this.lagging.oldestIndex(log.peers, nowMs) : Infinity;
   }
 
-  private answer<L extends LogVocabulary, R>(
-    ctx: Context<ReplicaVocabulary<L, R>>,
-    index: Index,
-  ): void {
+  private answer<L extends LogVocabulary, R>(ctx: Context<ReplicaVocabulary<L, R>>, index: Index): void {
     for (const id of this.requests) ctx.reply(id, { type: "checkpointed", index });
     this.requests = [];
   }

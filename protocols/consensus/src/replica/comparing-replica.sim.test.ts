@@ -64,10 +64,7 @@ class Cluster {
         const machine = new VersionedJournal(this.releases.get(node) ?? OLD);
         const log = virtualLog(engine, { voters: nodes }, {});
         const quotaBytes = this.quotas.get(node) ?? 100;
-        return new ComparingReplica(log, machine, config, {
-          quotaBytes,
-          memoryQuotaBytes: 2 * quotaBytes,
-        });
+        return new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes: 2 * quotaBytes });
       },
       latencyMs: [1, [5, 40][(seed >> 1) % 2]!],
       lossPermille: [0, 20, 100][seed % 3]!,

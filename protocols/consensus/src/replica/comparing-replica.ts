@@ -15,13 +15,7 @@ import type { Context, NodeId, RequestId } from "@quorate/kernel";
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { members } from "../membership/quorum.ts";
 import type { ValueRef } from "../values/value-disk.ts";
-import {
-  areEqual,
-  laterVersionText,
-  NO_QUOTAS,
-  type Quotas,
-  settingsEntry,
-} from "./cluster-settings.ts";
+import { areEqual, laterVersionText, NO_QUOTAS, type Quotas, settingsEntry } from "./cluster-settings.ts";
 import { CommitMark } from "./commit-mark.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
@@ -84,12 +78,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * @param quotas - The quotas that this member is configured with. The leader derives the cluster's quotas from all
    *   members' reports.
    */
-  constructor(
-    log: OrderedLog<L>,
-    machine: StateMachine<R>,
-    config: ReplicaConfig,
-    quotas: Quotas = NO_QUOTAS,
-  ) {
+  constructor(log: OrderedLog<L>, machine: StateMachine<R>, config: ReplicaConfig, quotas: Quotas = NO_QUOTAS) {
     super(log, machine, config);
     this.quotas = { ...quotas };
     this.execution.digests = new Digests();
@@ -134,10 +123,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // read.
     const { supported } = this.execution;
     if (from === this.leader && message.version > supported) {
-      this.execution.stop = {
-        type: "halted",
-        reason: laterVersionText(message.version, supported),
-      };
+      this.execution.stop = { type: "halted", reason: laterVersionText(message.version, supported) };
     }
     this.compare(ctx);
     this.proposeSettings(ctx);
@@ -291,11 +277,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private proposeSettings(ctx: Ctx<L, R>): void {
     if (this.log.role !== "leader" || this.hasProposed) return;
     const { settings } = this.execution;
-    const next = this.reports.settings(
-      [ctx.self, this.ownReport],
-      this.log.configuration,
-      settings,
-    );
+    const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings);
     if (areEqual(next, settings)) return;
     this.hasProposed = true;
     this.report(ctx, { type: "propose", data: settingsEntry(next) });

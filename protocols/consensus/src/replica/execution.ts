@@ -130,9 +130,7 @@ export class Execution<R> {
     const { values } = this.machine;
     const { awaited } = this;
     if (this.machine.isBusy === true) return true;
-    return (
-      values?.file?.isFull === true || (awaited !== undefined && values!.lost.all.has(awaited))
-    );
+    return values?.file?.isFull === true || (awaited !== undefined && values!.lost.all.has(awaited));
   }
 
   /** The large value that blocks the next command because the disk has lost it, if there is one. */
@@ -259,10 +257,7 @@ export class Execution<R> {
    * Returns a reason to halt if this release cannot apply the whole entry. Halting before the entry lets a later
    * release continue with it (replica-S15).
    */
-  private haltAt(
-    batch: Batch | undefined,
-    settings: ClusterSettings | undefined,
-  ): Stop | undefined {
+  private haltAt(batch: Batch | undefined, settings: ClusterSettings | undefined): Stop | undefined {
     if (settings !== undefined && settings.version > this.supported) {
       return { type: "halted", reason: laterVersionText(settings.version, this.supported) };
     }
@@ -284,8 +279,7 @@ export class Execution<R> {
       const { awaited, running } = this;
       if (awaited === undefined) continue;
       onLost(awaited);
-      if (this.machine.values!.lost.all.has(awaited))
-        running!.outcomes.push({ type: "sessionLost" });
+      if (this.machine.values!.lost.all.has(awaited)) running!.outcomes.push({ type: "sessionLost" });
     }
   }
 
@@ -319,10 +313,7 @@ export class Execution<R> {
    * Applies the remaining commands of a batch. Returns undefined if it has to pause, because a long command yields or a
    * command needs a value that the disk has lost.
    */
-  private execute(
-    running: Running<R>,
-    onOutcome: OnOutcome<R> | undefined,
-  ): Executed<R> | undefined {
+  private execute(running: Running<R>, onOutcome: OnOutcome<R> | undefined): Executed<R> | undefined {
     const { batch, outcomes } = running;
     this.running = undefined;
     for (let offset = outcomes.length; offset < batch.items.length; offset++) {
@@ -353,11 +344,7 @@ export class Execution<R> {
    * Runs a command, or the next part of a long command. Returns undefined if the command tried to read a value that the
    * disk has lost.
    */
-  private step(
-    { slices, entry }: Running<R>,
-    item: Item,
-    offset: number,
-  ): Outcome<R> | Slices<R> | undefined {
+  private step({ slices, entry }: Running<R>, item: Item, offset: number): Outcome<R> | Slices<R> | undefined {
     const { values } = this.machine;
     if (values !== undefined) values.lastFailure = "";
     try {

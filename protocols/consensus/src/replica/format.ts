@@ -46,8 +46,7 @@ export function replicaFormat<L extends LogVocabulary, P extends OrderedLog<L>, 
   return {
     message: (message) => messageText(message, log),
     record: (record) => recordText(record, log),
-    request: (request) =>
-      request.type === "execute" ? `execute ${bytesText(request.command)}` : plainText(request),
+    request: (request) => (request.type === "execute" ? `execute ${bytesText(request.command)}` : plainText(request)),
     response: (response) => responseText(response, log),
     output: (output) => outputText(output, log),
     note: (note) => (note.type === "log" ? log.note(note.note) : noteText(note)),
@@ -104,10 +103,7 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
   }
 }
 
-function recordText<L extends LogVocabulary, P extends OrderedLog<L>>(
-  r: ReplicaRecord<L>,
-  log: Format<L, P>,
-): string {
+function recordText<L extends LogVocabulary, P extends OrderedLog<L>>(r: ReplicaRecord<L>, log: Format<L, P>): string {
   switch (r.type) {
     case "log":
       return log.record(r.record);
@@ -150,10 +146,7 @@ function responseText<L extends LogVocabulary, P extends OrderedLog<L>, R>(
   }
 }
 
-function outputText<L extends LogVocabulary, P extends OrderedLog<L>>(
-  o: ReplicaOutput,
-  log: Format<L, P>,
-): string {
+function outputText<L extends LogVocabulary, P extends OrderedLog<L>>(o: ReplicaOutput, log: Format<L, P>): string {
   if (o.type === "fault") return o.reason === "" ? "no fault" : `fault: ${o.reason}`;
   return o.type === "role" || o.type === "configuration" ? log.output(o) : `${o.type} ${o.index}`;
 }

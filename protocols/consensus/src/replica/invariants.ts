@@ -7,9 +7,7 @@ import { type Journal, REMEMBERED_COMMANDS } from "./journal.ts";
 import type { Replica } from "./replica.ts";
 
 /** Creates the invariants for one run. All commands of the run must be different. */
-export function replicaInvariants<L extends LogVocabulary>(): readonly Invariant<
-  Replica<L, number>
->[] {
+export function replicaInvariants<L extends LogVocabulary>(): readonly Invariant<Replica<L, number>>[] {
   return [new ExactlyOnce<L>()];
 }
 

@@ -16,16 +16,14 @@ const PATIENCE_MS = 60_000;
 
 export class LaggingMembers {
   /** For each member, the last log index that it has, and when the leader first saw it at that index. */
-  private readonly reached: Map<NodeId, { readonly index: Index; readonly atMs: number }> =
-    new Map();
+  private readonly reached: Map<NodeId, { readonly index: Index; readonly atMs: number }> = new Map();
 
   /**
    * Records that a member has the log up to `index`. The replica also calls this when a member has received a snapshot,
    * because some engines update their match index only later.
    */
   onProgress(node: NodeId, index: Index, nowMs: number): void {
-    if (index > (this.reached.get(node)?.index ?? 0))
-      this.reached.set(node, { index, atMs: nowMs });
+    if (index > (this.reached.get(node)?.index ?? 0)) this.reached.set(node, { index, atMs: nowMs });
   }
 
   /**

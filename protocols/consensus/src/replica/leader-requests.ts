@@ -12,12 +12,7 @@ import type { LeaderRequest, LeaderResponse, PartContext, ReplicaPeerMessage } f
 /** The origin of a request: a user of this node, or another node. */
 export type Requester =
   | { readonly type: "local"; readonly id: RequestId }
-  | {
-      readonly type: "peer";
-      readonly node: NodeId;
-      readonly epoch: number;
-      readonly number: number;
-    };
+  | { readonly type: "peer"; readonly node: NodeId; readonly epoch: number; readonly number: number };
 
 /** Maximum number of requests that wait for this node's log. Further ones are not answered. */
 const MAX_WAITING = 1000;
@@ -33,13 +28,7 @@ export class LeaderRequests {
    * Forwards a local request to the leader.
    * @param epoch - How many times this node has started, so that a response from before a restart is ignored.
    */
-  forward(
-    ctx: PartContext,
-    epoch: number,
-    leader: NodeId,
-    id: RequestId,
-    request: LeaderRequest,
-  ): void {
+  forward(ctx: PartContext, epoch: number, leader: NodeId, id: RequestId, request: LeaderRequest): void {
     const number = ++this.numbers;
     this.forwarded.set(number, id);
     ctx.sendEagerly(leader, { type: "leaderRequest", epoch, number, request });
@@ -68,11 +57,7 @@ export class LeaderRequests {
     return true;
   }
 
-  onResponse(
-    ctx: PartContext,
-    epoch: number,
-    message: Extract<ReplicaPeerMessage, { type: "leaderResponse" }>,
-  ): void {
+  onResponse(ctx: PartContext, epoch: number, message: Extract<ReplicaPeerMessage, { type: "leaderResponse" }>): void {
     const id = this.forwarded.get(message.number);
     if (id === undefined || epoch !== message.epoch) return;
     this.forwarded.delete(message.number);

@@ -117,12 +117,7 @@ export type ReplicaNote =
    * This member cannot read a large value from its disk. `value` is the state machine's human-readable label for it.
    */
   | { readonly type: "valueDamaged"; readonly value: string; readonly reason: string }
-  | {
-      readonly type: "valueRepaired";
-      readonly value: string;
-      readonly from: string;
-      readonly bytes: number;
-    }
+  | { readonly type: "valueRepaired"; readonly value: string; readonly from: string; readonly bytes: number }
   /** A damaged value cannot be repaired for now, because none of the members that answered has a copy. */
   | { readonly type: "valueUnavailable"; readonly value: string }
   | Discarded;
@@ -182,11 +177,7 @@ export interface Piece {
  * A probe for lost snapshot pieces, called a mark. It is an empty piece that is sent after the real ones. When it
  * arrives, any earlier piece that is still missing must have been lost.
  */
-export const MARK: Piece = {
-  offset: Number.MAX_SAFE_INTEGER,
-  data: new Uint8Array(0),
-  end: undefined,
-};
+export const MARK: Piece = { offset: Number.MAX_SAFE_INTEGER, data: new Uint8Array(0), end: undefined };
 
 export function isMark({ data, end }: Piece): boolean {
   return data.length === 0 && end === undefined;
@@ -219,9 +210,7 @@ export interface ValuePart extends Omit<ValueRequest, "type"> {
   /** The last entry that the sender has applied completely. */
   readonly applied: Index;
   /** The requested bytes, with the length and CRC-32C of the whole value. Undefined if the sender has no good copy. */
-  readonly part:
-    | { readonly length: number; readonly checksum: number; readonly data: Uint8Array }
-    | undefined;
+  readonly part: { readonly length: number; readonly checksum: number; readonly data: Uint8Array } | undefined;
 }
 
 /** Messages between replicas, besides those of their logs. */
@@ -232,31 +221,16 @@ export type ReplicaPeerMessage =
    * Asks the leader whether it has received the sender's batches up to `sequence`. If one is missing, the leader
    * answers with `batchLost`.
    */
-  | {
-      readonly type: "forwarded";
-      readonly epoch: number;
-      readonly round: number;
-      readonly sequence: number;
-    }
+  | { readonly type: "forwarded"; readonly epoch: number; readonly round: number; readonly sequence: number }
   | { readonly type: "batchLost"; readonly epoch: number; readonly round: number }
   /** Asks the leader for the index that a linearizable read must see. */
   | { readonly type: "readIndex"; readonly epoch: number; readonly round: number }
-  | {
-      readonly type: "readAt";
-      readonly epoch: number;
-      readonly round: number;
-      readonly index: Index;
-    }
+  | { readonly type: "readAt"; readonly epoch: number; readonly round: number; readonly index: Index }
   /**
    * Forwards a request that only the leader can serve. The leader's response repeats `epoch` and `number`, so that it
    * can be matched with the request.
    */
-  | {
-      readonly type: "leaderRequest";
-      readonly epoch: number;
-      readonly number: number;
-      readonly request: LeaderRequest;
-    }
+  | { readonly type: "leaderRequest"; readonly epoch: number; readonly number: number; readonly request: LeaderRequest }
   | {
       readonly type: "leaderResponse";
       readonly epoch: number;

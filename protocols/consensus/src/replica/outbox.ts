@@ -150,11 +150,7 @@ export class Outbox {
    * Returns the request that waits for the command at `offset` of a batch, if the batch came from this node. Each
    * request is returned only once.
    */
-  takeRequest(
-    self: string,
-    { client, epoch, sequence }: Batch,
-    offset: number,
-  ): RequestId | undefined {
+  takeRequest(self: string, { client, epoch, sequence }: Batch, offset: number): RequestId | undefined {
     if (client !== self || epoch !== this.epoch) return undefined;
     const waiting = this.batches.get(sequence)?.waiting;
     if (waiting === undefined) return undefined;

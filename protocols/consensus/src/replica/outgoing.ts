@@ -45,9 +45,7 @@ export interface Original<L extends LogVocabulary, R> {
  * Decides how a snapshot transfer begins. Normally it first sends the large values of the live state, and opens the
  * snapshot later. If there are no large values, it opens the snapshot at once where possible.
  */
-export function beginningOf<L extends LogVocabulary, R>(
-  original: Original<L, R>,
-): OpenedSnapshot | RunningValues {
+export function beginningOf<L extends LogVocabulary, R>(original: Original<L, R>): OpenedSnapshot | RunningValues {
   const { applied: index, machine } = original.execution;
   const { values } = machine;
   if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
@@ -106,12 +104,7 @@ export class Outgoing {
   private checksum = 0;
   private isRead = false;
 
-  constructor(
-    epoch: number,
-    stream: number,
-    requestedBy: NodeId | undefined,
-    from: OpenedSnapshot | RunningValues,
-  ) {
+  constructor(epoch: number, stream: number, requestedBy: NodeId | undefined, from: OpenedSnapshot | RunningValues) {
     this.epoch = epoch;
     this.stream = stream;
     this.requestedBy = requestedBy;

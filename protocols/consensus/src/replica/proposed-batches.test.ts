@@ -9,18 +9,9 @@ test("a batch that is in the log is not proposed again", () => {
   const proposedBatches = new ProposedBatches();
   assert.ok(proposedBatches.admits({ client: "a", epoch: 1, sequence: 1 }, 0));
   assert.ok(!proposedBatches.admits({ client: "a", epoch: 1, sequence: 1 }, 0));
-  assert.ok(
-    proposedBatches.admits({ client: "b", epoch: 1, sequence: 1 }, 0),
-    "nodes are independent",
-  );
-  assert.ok(
-    !proposedBatches.admits({ client: "a", epoch: 1, sequence: 5 }, 5),
-    "nor one that was executed",
-  );
-  assert.ok(
-    proposedBatches.admits({ client: "a", epoch: 2, sequence: 1 }, 0),
-    "a new epoch starts from 1",
-  );
+  assert.ok(proposedBatches.admits({ client: "b", epoch: 1, sequence: 1 }, 0), "nodes are independent");
+  assert.ok(!proposedBatches.admits({ client: "a", epoch: 1, sequence: 5 }, 5), "nor one that was executed");
+  assert.ok(proposedBatches.admits({ client: "a", epoch: 2, sequence: 1 }, 0), "a new epoch starts from 1");
 });
 
 test("a batch after a gap is proposed, and again when its predecessors were executed", () => {
@@ -41,11 +32,7 @@ test("a queue that is resent after every gap does not fill the log", () => {
   while (executed < QUEUE) {
     const before = executed;
     for (let sequence = before + 1; sequence <= QUEUE; sequence++) {
-      if (
-        random.below(7) === 0 ||
-        !proposedBatches.admits({ client: "a", epoch: 1, sequence }, before)
-      )
-        continue;
+      if (random.below(7) === 0 || !proposedBatches.admits({ client: "a", epoch: 1, sequence }, before)) continue;
       proposed++;
       if (sequence === executed + 1) executed = sequence;
     }

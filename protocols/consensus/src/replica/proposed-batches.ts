@@ -33,10 +33,7 @@ export class ProposedBatches {
    * batch, but drops further copies while the same batch is missing.
    * @param executed - Sequence number of the last executed batch from that node and epoch.
    */
-  admits(
-    { client, epoch, sequence }: Pick<Batch, "client" | "epoch" | "sequence">,
-    executed: number,
-  ): boolean {
+  admits({ client, epoch, sequence }: Pick<Batch, "client" | "epoch" | "sequence">, executed: number): boolean {
     const proposed = this.of(client, epoch);
     const last = Math.max(executed, proposed.last);
     if (sequence <= last) return false;

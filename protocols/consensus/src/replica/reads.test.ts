@@ -84,11 +84,7 @@ test("scenario duplicate-read-context: an answer confirms only its own round", (
   reads.repeat();
   assert.equal(reads.beginRound(), 2);
   reads.onReadAt(1, 5);
-  assert.deepEqual(
-    reads.takeReadable(100),
-    [],
-    "the first question may have been answered long ago",
-  );
+  assert.deepEqual(reads.takeReadable(100), [], "the first question may have been answered long ago");
   reads.onReadAt(2, 5);
   assert.deepEqual(reads.takeReadable(5), [1]);
 });

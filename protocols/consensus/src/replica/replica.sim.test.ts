@@ -109,22 +109,15 @@ function hostile(engine: Engine, seed: number): void {
         cluster.request(node, { type: "read", level: "linearizable" }, (response) => {
           if (response.type !== "readable") return;
           const seen = journal(cluster.process(node)!).length;
-          assert.ok(
-            seen > atLeast,
-            `${node} reads ${seen} lines, though line ${atLeast} was answered`,
-          );
+          assert.ok(seen > atLeast, `${node} reads ${seen} lines, though line ${atLeast} was answered`);
         });
       } else {
         const text = `x${i}`;
-        cluster.request(
-          node,
-          { type: "execute", command: command(text), timeMs: i, once: undefined },
-          (response) => {
-            if (response.type !== "executed") return;
-            answered.set(text, response.result);
-            highest = Math.max(highest, response.result);
-          },
-        );
+        cluster.request(node, { type: "execute", command: command(text), timeMs: i, once: undefined }, (response) => {
+          if (response.type !== "executed") return;
+          answered.set(text, response.result);
+          highest = Math.max(highest, response.result);
+        });
       }
       if (random.chance(1, 30)) cluster.partition(nodes.filter(() => random.chance(1, 2)));
       if (random.chance(1, 20)) cluster.heal();
@@ -161,11 +154,7 @@ test("a replica that lags beyond the log catches up from a snapshot and continue
   const other = nodes.find((node) => node !== id)!;
   cluster.crash(id);
   for (let i = 0; i < 100; i++) {
-    cluster.request(
-      other,
-      { type: "execute", command: command(`x${i}`), timeMs: i, once: undefined },
-      () => {},
-    );
+    cluster.request(other, { type: "execute", command: command(`x${i}`), timeMs: i, once: undefined }, () => {});
     cluster.runFor(50);
   }
   cluster.start(id);
@@ -208,12 +197,7 @@ test("a command that was withdrawn during a partition is not executed after it",
   const follower = nodes.find((node) => cluster.process(node)!.log.role !== "leader")!;
   const responses: string[] = [];
   const ask = (text: string): number => {
-    const request = {
-      type: "execute",
-      command: command(text),
-      timeMs: 0,
-      once: undefined,
-    } as const;
+    const request = { type: "execute", command: command(text), timeMs: 0, once: undefined } as const;
     return cluster.request(follower, request, ({ type }) => responses.push(type));
   };
   cluster.partition([follower]);

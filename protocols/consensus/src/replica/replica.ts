@@ -96,9 +96,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
    * A snapshot that has been read completely, from disk or from another member, but is not installed yet. It replaces
    * the state only when the log confirms it with a `snapshot` record.
    */
-  protected pending:
-    | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
-    | undefined;
+  protected pending: { readonly origin: TransferId | undefined; readonly state: StateSink<R> } | undefined;
 
   constructor(log: OrderedLog<L>, machine: M & StateMachine<R>, config?: ReplicaConfig) {
     this.log = log;
@@ -245,8 +243,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (timer === "values") return; // This timer only exists to trigger the `onIdle` call that follows.
     if (timer === "apply") return this.applyUnlessBlocked(ctx);
     if (timer === "pieces") return this.receiver.onTimeout(ctx);
-    if (timer !== "retry")
-      return this.log.onTimer?.(this.logContext(ctx), timer.slice("log:".length));
+    if (timer !== "retry") return this.log.onTimer?.(this.logContext(ctx), timer.slice("log:".length));
     this.outbox.checkIfStuck(ctx, this.leader);
     this.reads.repeatIfStuck();
     this.receiver.repeat(ctx);
@@ -360,11 +357,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     }
   }
 
-  private propose(
-    ctx: Ctx<L, R>,
-    batch: Pick<Batch, "client" | "epoch" | "sequence">,
-    data: Uint8Array,
-  ): void {
+  private propose(ctx: Ctx<L, R>, batch: Pick<Batch, "client" | "epoch" | "sequence">, data: Uint8Array): void {
     // Apply backpressure while the state machine has a large backlog. The leader drops the batch, and the node that
     // sent it will send it again (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;

@@ -4,27 +4,11 @@
  * machine's pieces.
  */
 
-import {
-  bytes,
-  type Codec,
-  int,
-  MalformedInput,
-  option,
-  Reader,
-  struct,
-  text,
-  uint,
-  Writer,
-} from "@quorate/kernel";
+import { bytes, type Codec, int, MalformedInput, option, Reader, struct, text, uint, Writer } from "@quorate/kernel";
 
 import { isValuePiece, ValueSink, type ValueSource } from "../values/value-pieces.ts";
 import type { Values } from "../values/values.ts";
-import {
-  type ClusterSettings,
-  clusterSettingsCodec,
-  FIRST_SETTINGS,
-  laterVersionText,
-} from "./cluster-settings.ts";
+import { type ClusterSettings, clusterSettingsCodec, FIRST_SETTINGS, laterVersionText } from "./cluster-settings.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { Sessions } from "./sessions.ts";
 import type { SnapshotSink, SnapshotSource } from "./state-machine.ts";
@@ -56,10 +40,7 @@ export class ReplicatedState<Result> {
    * Encodes this state as one snapshot piece.
    * @param nodes - Node sessions to write in place of {@link nodes}.
    */
-  write(
-    outcome: Codec<Outcome<Result>>,
-    nodes: Sessions<Outcome<Result>> = this.nodes,
-  ): Uint8Array {
+  write(outcome: Codec<Outcome<Result>>, nodes: Sessions<Outcome<Result>> = this.nodes): Uint8Array {
     const writer = new Writer();
     int.write(writer, this.timeMs);
     sealCodec.write(writer, this.seal);
@@ -78,8 +59,7 @@ export class ReplicatedState<Result> {
     this.clients.read(reader, outcome);
     if (reader.left > 0) this.settings = Object.freeze(clusterSettingsCodec.read(reader));
     const { version } = this.settings;
-    if (version > this.supported)
-      throw new MalformedInput(laterVersionText(version, this.supported));
+    if (version > this.supported) throw new MalformedInput(laterVersionText(version, this.supported));
     if (reader.left > 0) throw new MalformedInput("the first piece of a snapshot has extra bytes");
   }
 }
@@ -162,11 +142,7 @@ export class StateSink<Result> {
   private readonly valueSink: ValueSink | undefined;
   private hasHead = false;
 
-  constructor(
-    state: ReplicatedState<Result>,
-    machine: SnapshotSink,
-    outcome: Codec<Outcome<Result>>,
-  ) {
+  constructor(state: ReplicatedState<Result>, machine: SnapshotSink, outcome: Codec<Outcome<Result>>) {
     this.state = state;
     this.machine = machine;
     this.outcome = outcome;

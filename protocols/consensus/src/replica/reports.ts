@@ -20,11 +20,7 @@ export type Verdict =
    * The voters in `others` have a different state checksum than this replica. With `outvoted`, they agree with each
    * other and are a majority. With `disputed`, no checksum has a majority.
    */
-  | {
-      readonly type: "outvoted" | "disputed";
-      readonly index: Index;
-      readonly others: readonly NodeId[];
-    };
+  | { readonly type: "outvoted" | "disputed"; readonly index: Index; readonly others: readonly NodeId[] };
 
 /** This replica and its report. */
 type Own = readonly [NodeId, Report];

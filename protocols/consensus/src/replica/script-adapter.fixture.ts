@@ -25,10 +25,7 @@ function parseRequest(words: readonly string[]): ReplicaRequest {
     case "open":
       return { type: "open", timeMs: 0 };
     case "read":
-      return {
-        type: "read",
-        level: first === "lease" || first === "local" ? first : "linearizable",
-      };
+      return { type: "read", level: first === "lease" || first === "local" ? first : "linearizable" };
     case "checkpoint":
       return { type: "checkpoint" };
     default: {
@@ -61,8 +58,6 @@ export function replicaScriptAdapter(): ScriptAdapter<
       new Replica(new Raft(raftConfig(nodes, settings)), new Journal(), replicaConfig(settings)),
     parseRequest,
     format: replicaFormat(raftFormat, journalText),
-    check: (nodes) =>
-      replicas.check(nodes) ??
-      logs.check(nodes.map(([node, { log }]) => [node, log as Raft] as const)),
+    check: (nodes) => replicas.check(nodes) ?? logs.check(nodes.map(([node, { log }]) => [node, log as Raft] as const)),
   };
 }

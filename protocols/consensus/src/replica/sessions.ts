@@ -8,15 +8,7 @@
  * both in order.
  */
 
-import {
-  type Codec,
-  list,
-  MalformedInput,
-  type Reader,
-  text,
-  uint,
-  type Writer,
-} from "@quorate/kernel";
+import { type Codec, list, MalformedInput, type Reader, text, uint, type Writer } from "@quorate/kernel";
 
 import type { Batch } from "./batch.ts";
 
@@ -152,8 +144,7 @@ export class Sessions<Result> {
     const results = list(result);
     const sessions = new Map<string, Session<Result>>();
     const count = uint.read(reader);
-    if (count > this.capacity)
-      throw new MalformedInput("the snapshot has more client sessions than the limit");
+    if (count > this.capacity) throw new MalformedInput("the snapshot has more client sessions than the limit");
     for (let i = 0; i < count; i++) {
       const name = text.read(reader);
       const epoch = uint.read(reader);

@@ -44,12 +44,7 @@ export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execut
 }
 
 /** Answers the requests of a batch from stored outcomes, for a batch that this node has not executed itself. */
-function answer<R>(
-  ctx: Ctx<R>,
-  outbox: Outbox,
-  sequence: number,
-  outcomes: readonly Outcome<R>[],
-): void {
+function answer<R>(ctx: Ctx<R>, outbox: Outbox, sequence: number, outcomes: readonly Outcome<R>[]): void {
   for (const [i, id] of outbox.settle(sequence)?.waiting.entries() ?? []) {
     // Answer without waiting for the disk, because the entry is durable on a quorum.
     if (id !== undefined) ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" });

@@ -76,8 +76,7 @@ function run(engine: EngineName, Machine: typeof Unsliced) {
   const simulation = new Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Member>({
     seed: 1,
     nodes: NODES,
-    create: () =>
-      new Replica(virtualLog(engine, { voters: NODES }, {}), new Machine(), REPLICA_DEFAULTS),
+    create: () => new Replica(virtualLog(engine, { voters: NODES }, {}), new Machine(), REPLICA_DEFAULTS),
     workMs: (member) => machineOf(member).workMs,
     onOutput: (_node, { type }) => void (roles += Number(type === "role")),
   });
@@ -86,13 +85,9 @@ function run(engine: EngineName, Machine: typeof Unsliced) {
   const results: number[] = [];
   for (const work of [0, 150, 0]) {
     const command = Uint8Array.of(work);
-    simulation.request(
-      "a",
-      { type: "execute", command, timeMs: 0, once: undefined },
-      (response) => {
-        if (response.type === "executed") results.push(response.result);
-      },
-    );
+    simulation.request("a", { type: "execute", command, timeMs: 0, once: undefined }, (response) => {
+      if (response.type === "executed") results.push(response.result);
+    });
   }
   const requests: readonly ReplicaRequest[] = [
     { type: "read", level: "local" },

@@ -40,9 +40,7 @@ export class Slices<Result> {
    * machines that it loads have another.
    */
   static [Symbol.hasInstance](value: unknown): boolean {
-    return (
-      (value as Partial<Slices<unknown>> | undefined)?.[Symbol.toStringTag] === "quorate.Slices"
-    );
+    return (value as Partial<Slices<unknown>> | undefined)?.[Symbol.toStringTag] === "quorate.Slices";
   }
 
   get [Symbol.toStringTag](): string {

@@ -36,10 +36,7 @@ export class SnapshotDelegation {
   }
 
   /** Asks a follower to send a snapshot. Returns false if this node has to send it itself. */
-  delegate(
-    ctx: PartContext,
-    { to, atLeast, sources }: Extract<LogOutput, { type: "snapshotWanted" }>,
-  ): boolean {
+  delegate(ctx: PartContext, { to, atLeast, sources }: Extract<LogOutput, { type: "snapshotWanted" }>): boolean {
     // After a failed delegated transfer, the leader sends the snapshot itself.
     const [sender = ctx.self] = this.delegated.has(to) ? [] : sources;
     this.delegated.delete(to);

@@ -107,12 +107,7 @@ export class RowSnapshotSource implements SnapshotSource {
     } while (kind !== PADDING && kind !== END && writer.length < PIECE_BYTES);
     this.isEnded = kind === END;
     // Checksum all new rows in one call, because each call has a fixed cost.
-    this.checksum = crc32c(
-      writer.bytes,
-      first,
-      this.isEnded ? start : writer.length,
-      this.checksum,
-    );
+    this.checksum = crc32c(writer.bytes, first, this.isEnded ? start : writer.length, this.checksum);
     if (!this.isEnded) return;
     rows.writeEnd(writer);
     uint.write(writer, this.checksum);
@@ -160,13 +155,8 @@ export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
     let start = 0;
     while (input.length - start >= 5) {
       const { bytes } = input;
-      const size =
-        bytes[start]! |
-        (bytes[start + 1]! << 8) |
-        (bytes[start + 2]! << 16) |
-        (bytes[start + 3]! << 24);
-      if (size < 1 || size > ITEM_BYTES)
-        throw new MalformedInput("an item in the snapshot has an impossible length");
+      const size = bytes[start]! | (bytes[start + 1]! << 8) | (bytes[start + 2]! << 16) | (bytes[start + 3]! << 24);
+      if (size < 1 || size > ITEM_BYTES) throw new MalformedInput("an item in the snapshot has an impossible length");
       const end = start + 4 + size;
       if (end > input.length) break;
       const kind = bytes[start + 4]!;

@@ -95,14 +95,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
   /** Begins a transfer, or continues one after a restart with the recovered `state`. */
   begin(ctx: PartContext, id: TransferId, state: State): void {
     this.incoming?.state.discard();
-    this.incoming = {
-      id,
-      state,
-      early: new Map(),
-      requested: state.length,
-      mark: undefined,
-      quietTurns: 0,
-    };
+    this.incoming = { id, state, early: new Map(), requested: state.length, mark: undefined, quietTurns: 0 };
     ctx.setTimer("pieces", MARK_MS);
     if (state.length > 0) this.requestNext(ctx, this.incoming);
   }
@@ -148,11 +141,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     return node === id.node && (epoch > id.epoch || (epoch === id.epoch && stream > id.stream));
   }
 
-  private add(
-    ctx: PartContext,
-    incoming: Incoming<State>,
-    piece: PieceMessage,
-  ): ReceivedSnapshot<State> | undefined {
+  private add(ctx: PartContext, incoming: Incoming<State>, piece: PieceMessage): ReceivedSnapshot<State> | undefined {
     const { state, early } = incoming;
     const { offset } = piece;
     incoming.quietTurns = 0;
@@ -190,9 +179,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     if (mark === undefined || requestSentAt < mark.sentAt) return;
     incoming.mark = undefined;
     let from = state.length;
-    for (const { offset, data, end } of [...early.values()].toSorted(
-      (a, b) => a.offset - b.offset,
-    )) {
+    for (const { offset, data, end } of [...early.values()].toSorted((a, b) => a.offset - b.offset)) {
       if (offset >= mark.requested) break;
       if (offset > from) this.request(ctx, incoming, from, offset);
       from = end === undefined ? offset + data.length : Infinity;

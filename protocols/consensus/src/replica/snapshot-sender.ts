@@ -9,14 +9,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary } from "../log/ordered-log.ts";
 import { MARK, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
-import {
-  canOpen,
-  type OpenedSnapshot,
-  openSnapshot,
-  type Original,
-  Outgoing,
-  type RunningValues,
-} from "./outgoing.ts";
+import { canOpen, type OpenedSnapshot, openSnapshot, type Original, Outgoing, type RunningValues } from "./outgoing.ts";
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;
@@ -39,9 +32,7 @@ export class SnapshotSender {
    * snapshot's receiver will need them next.
    */
   get oldestIndex(): Index {
-    const own = [...this.transfers.values()].map(({ index, isOpen }) =>
-      isOpen ? index : Infinity,
-    );
+    const own = [...this.transfers.values()].map(({ index, isOpen }) => (isOpen ? index : Infinity));
     return Math.min(...own, this.delegation.oldestIndex);
   }
 
@@ -94,12 +85,7 @@ export class SnapshotSender {
   }
 
   /** Handles the leader's request that this follower send a snapshot. Returns whether to start a new transfer. */
-  accepts(
-    ctx: PartContext,
-    leader: NodeId,
-    { to, atLeast }: Message<"sendSnapshot">,
-    applied: Index,
-  ): boolean {
+  accepts(ctx: PartContext, leader: NodeId, { to, atLeast }: Message<"sendSnapshot">, applied: Index): boolean {
     const transfer = this.transfers.get(to);
     if (transfer !== undefined) {
       // The transfer is already running for an earlier leader. Report its status to the new leader from now on.
@@ -157,12 +143,7 @@ export class SnapshotSender {
    * Ends a snapshot transfer at the receiver's request. `index` is the receiver's commit index, and the transfer counts
    * as successful if that has reached the snapshot's index.
    */
-  private onTransferEnded(
-    ctx: PartContext,
-    from: NodeId,
-    transfer: Outgoing,
-    index: Index,
-  ): LogRequest {
+  private onTransferEnded(ctx: PartContext, from: NodeId, transfer: Outgoing, index: Index): LogRequest {
     if (index < transfer.index) return this.fail(ctx, from, transfer, "its beginning is missing");
     this.end(from, transfer);
     ctx.note({ type: "snapshotSent", to: from, index });
@@ -185,12 +166,7 @@ export class SnapshotSender {
       if (transfer.quietTurns <= 1) continue;
       // Probe the silent receiver with an empty piece. If the probe has offset 0, the receiver can begin the transfer
       // with it. With any other offset, a receiver that does not know the transfer answers `transferEnded`.
-      this.send(
-        ctx,
-        to,
-        transfer,
-        (transfer.first?.offset ?? 0) === 0 ? { ...MARK, offset: 0 } : MARK,
-      );
+      this.send(ctx, to, transfer, (transfer.first?.offset ?? 0) === 0 ? { ...MARK, offset: 0 } : MARK);
     }
     return [...failed, ...this.delegation.repeat()];
   }

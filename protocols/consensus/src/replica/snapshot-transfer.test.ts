@@ -17,13 +17,7 @@ const PIECE_BYTES = 100;
 const WINDOW_BYTES = 1_000;
 const COMMITTED = 5;
 const configuration = initialConfiguration({ voters: ["a", "b", "c"] });
-const META: SnapshotMeta = {
-  index: 9,
-  term: 1,
-  configuration,
-  configurationIndex: 0,
-  sealed: false,
-};
+const META: SnapshotMeta = { index: 9, term: 1, configuration, configurationIndex: 0, sealed: false };
 
 /** A state that consists of bytes. The byte 255 is invalid. */
 class Bytes {
@@ -97,10 +91,7 @@ class Node implements PartContext {
   /** Opens a snapshot of `pieces` pieces for `to`. */
   begin(to: NodeId, pieces: number, fill: number = 7, size: number = PIECE_BYTES): void {
     let left = pieces;
-    const source = {
-      next: () => (left-- > 0 ? new Uint8Array(size).fill(fill) : undefined),
-      close: () => {},
-    };
+    const source = { next: () => (left-- > 0 ? new Uint8Array(size).fill(fill) : undefined), close: () => {} };
     this.sender.begin(this, 1, to, undefined, { meta: META, source });
   }
 
@@ -331,12 +322,7 @@ test("replica-S7: a snapshot that the receiver's log has passed ends the transfe
 
 test("replica-S7: after a failed transfer by another node, the log is not kept for the receiver", () => {
   const delegation = new SnapshotDelegation();
-  delegation.delegate(new Node("a"), {
-    type: "snapshotWanted",
-    to: "c",
-    atLeast: 5,
-    sources: ["b"],
-  });
+  delegation.delegate(new Node("a"), { type: "snapshotWanted", to: "c", atLeast: 5, sources: ["b"] });
   assert.equal(delegation.oldestIndex, 5);
   const status = { type: "snapshotStatus", to: "c", state: "failed", index: 5 } as const;
   assert.deepEqual(delegation.onStatus("b", status), { type: "snapshotFailed", to: "c" });

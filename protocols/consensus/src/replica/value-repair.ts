@@ -79,12 +79,7 @@ export class ValueRepair {
    * @param members - Returns the other members, with those that are most likely to answer first.
    * @param wanted - Values that commands wait for. They skip the queue, as do values that readers wait for.
    */
-  onIdle<R>(
-    ctx: PartContext,
-    execution: Parts<R>,
-    members: () => readonly NodeId[],
-    wanted: Iterable<ValueRef>,
-  ): void {
+  onIdle<R>(ctx: PartContext, execution: Parts<R>, members: () => readonly NodeId[], wanted: Iterable<ValueRef>): void {
     const { machine, awaited } = execution;
     this.follow(execution.stop === undefined ? machine.values : undefined);
     const { values, named, fetches } = this;
@@ -177,12 +172,7 @@ export class ValueRepair {
     former.lost.wakeReaders();
   }
 
-  private name(
-    ctx: PartContext,
-    machine: StateMachine<unknown>,
-    values: Values,
-    refs: ReadonlySet<ValueRef>,
-  ): void {
+  private name(ctx: PartContext, machine: StateMachine<unknown>, values: Values, refs: ReadonlySet<ValueRef>): void {
     const names = machine.nameValues?.(refs);
     for (const ref of refs) {
       const [value, name] = [values.lost.all.get(ref), names?.get(ref)];
@@ -282,12 +272,7 @@ export function copyOf(machine: StateMachine<unknown>, id: string): Uint8Array |
 }
 
 /** Puts another member's copy in place of a lost value. */
-export function restoreValue(
-  machine: StateMachine<unknown>,
-  ref: ValueRef,
-  id: string,
-  bytes: Uint8Array,
-): void {
+export function restoreValue(machine: StateMachine<unknown>, ref: ValueRef, id: string, bytes: Uint8Array): void {
   if (machine.restoreValue === undefined) machine.values!.replace(ref, bytes);
   else machine.restoreValue(ref, id, bytes);
 }

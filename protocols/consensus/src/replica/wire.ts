@@ -3,26 +3,9 @@
  * renumber.
  */
 
-import {
-  bool,
-  bytes,
-  demand,
-  type Codec,
-  list,
-  oneOf,
-  option,
-  struct,
-  text,
-  uint,
-  union,
-} from "@quorate/kernel";
+import { bool, bytes, demand, type Codec, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
 
-import {
-  configurationCodec,
-  ORDINALS,
-  type SnapshotMeta,
-  snapshotMetaCodec,
-} from "../log/entry.ts";
+import { configurationCodec, ORDINALS, type SnapshotMeta, snapshotMetaCodec } from "../log/entry.ts";
 import type { MembershipChange } from "../membership/changes.ts";
 import type { LogVocabulary } from "../log/ordered-log.ts";
 import type {
@@ -35,15 +18,7 @@ import type {
 } from "./messages.ts";
 
 const changeCodec: Codec<MembershipChange> = union<MembershipChange>({
-  add: [
-    1,
-    {
-      node: text,
-      as: oneOf(["learner", "voter"]),
-      address: option(text),
-      priority: option(uint),
-    },
-  ],
+  add: [1, { node: text, as: oneOf(["learner", "voter"]), address: option(text), priority: option(uint) }],
   promote: [2, { node: text }],
   demote: [3, { node: text }],
   remove: [4, { node: text }],
@@ -109,10 +84,7 @@ const receivedMetaCodec: Codec<SnapshotMeta> = {
   write: (writer, meta) => snapshotMetaCodec.write(writer, meta),
   read(reader) {
     const meta = snapshotMetaCodec.read(reader);
-    demand(
-      Math.max(meta.index, meta.term) < ORDINALS,
-      "the index or term of the snapshot is too high",
-    );
+    demand(Math.max(meta.index, meta.term) < ORDINALS, "the index or term of the snapshot is too high");
     return meta;
   },
 };
@@ -129,9 +101,7 @@ const originCodec: Codec<TransferId | undefined> = option(
  * Creates the codec for a replica's messages. Do not reuse tags 5 to 7, which belonged to an earlier form of snapshot
  * transfer.
  */
-export function replicaMessageCodec<L extends LogVocabulary>(
-  message: Codec<L["Message"]>,
-): Codec<ReplicaMessage<L>> {
+export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["Message"]>): Codec<ReplicaMessage<L>> {
   const transfer = { epoch: uint, stream: uint };
   return union<ReplicaMessage<L>>({
     log: [1, { message }],
@@ -142,17 +112,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(
     snapshotStatus: [9, { to: text, state: oneOf(["sending", "done", "failed"]), index: uint }],
     leaderRequest: [10, { epoch: uint, number: uint, request: leaderRequestCodec }],
     leaderResponse: [11, { epoch: uint, number: uint, answer: leaderResponseCodec }],
-    piece: [
-      12,
-      {
-        ...transfer,
-        index: uint,
-        requestSentAt: uint,
-        offset: uint,
-        data: bytes,
-        end: endCodec,
-      },
-    ],
+    piece: [12, { ...transfer, index: uint, requestSentAt: uint, offset: uint, data: bytes, end: endCodec }],
     pieceRequest: [13, { ...transfer, stored: uint, from: uint, to: uint, sentAt: uint }],
     transferEnded: [14, { ...transfer, index: uint }],
     forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
@@ -183,9 +143,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(
   });
 }
 
-export function replicaRecordCodec<L extends LogVocabulary>(
-  record: Codec<L["Record"]>,
-): Codec<ReplicaRecord<L>> {
+export function replicaRecordCodec<L extends LogVocabulary>(record: Codec<L["Record"]>): Codec<ReplicaRecord<L>> {
   return union<ReplicaRecord<L>>({
     log: [1, { record }],
     boot: [2, { epoch: uint }],

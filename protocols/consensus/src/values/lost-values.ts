@@ -70,8 +70,7 @@ export class LostValues {
   describe(ref: ValueRef): string {
     const { status, cause, label } = this.all.get(ref)!;
     if (label === "") return cause;
-    if (status === "fetching")
-      return `${label} is damaged, and is being fetched from another member`;
+    if (status === "fetching") return `${label} is damaged, and is being fetched from another member`;
     return `${label} is damaged, and no member that is reachable has a good copy: start the other members, or overwrite or delete it`;
   }
 

@@ -6,12 +6,7 @@
 import { type Codec, crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
 
 import { RowSnapshotSink, RowSnapshotSource } from "../replica/snapshot-format.ts";
-import type {
-  SnapshotSink,
-  SnapshotSource,
-  StateMachine,
-  ValueName,
-} from "../replica/state-machine.ts";
+import type { SnapshotSink, SnapshotSource, StateMachine, ValueName } from "../replica/state-machine.ts";
 import type { ValueRef } from "./value-disk.ts";
 import { Values } from "./values.ts";
 
@@ -80,13 +75,7 @@ export class Shelf implements StateMachine<number> {
       for (const field of [row[0], row[1].ref, row[1].checksum]) uint.write(writer, field);
       return 2;
     };
-    return new RowSnapshotSource({
-      format: 1,
-      writeRow,
-      writeHeader() {},
-      writeEnd() {},
-      close() {},
-    });
+    return new RowSnapshotSource({ format: 1, writeRow, writeHeader() {}, writeEnd() {}, close() {} });
   }
 
   receive(): SnapshotSink {

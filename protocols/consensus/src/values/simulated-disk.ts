@@ -5,13 +5,7 @@
 
 import { crc32c, type Random } from "@quorate/kernel";
 
-import {
-  type ValueDisk,
-  type ValueFile,
-  ValueLost,
-  type ValueRef,
-  type ValueSizes,
-} from "./value-disk.ts";
+import { type ValueDisk, type ValueFile, ValueLost, type ValueRef, type ValueSizes } from "./value-disk.ts";
 
 type Content = Map<ValueRef, Uint8Array | "damaged">;
 
@@ -85,8 +79,7 @@ export class SimulatedValueDisk {
   damage(isTarget: (value: Uint8Array) => boolean = () => true): boolean {
     const all: { file: Content; ref: ValueRef }[] = [];
     for (const file of this.files.values()) {
-      for (const [ref, value] of file)
-        if (value !== "damaged" && isTarget(value)) all.push({ file, ref });
+      for (const [ref, value] of file) if (value !== "damaged" && isTarget(value)) all.push({ file, ref });
     }
     if (all.length === 0) return false;
     const { file, ref } = all[this.random.below(all.length)]!;
@@ -130,10 +123,7 @@ class SimulatedFile implements ValueFile {
 
   read(ref: ValueRef): Uint8Array {
     const value =
-      this.replacements.get(ref) ??
-      this.buffer.get(ref) ??
-      this.disk.files.get(this.name)?.get(ref) ??
-      "missing";
+      this.replacements.get(ref) ?? this.buffer.get(ref) ?? this.disk.files.get(this.name)?.get(ref) ?? "missing";
     if (typeof value === "string") throw new ValueLost(`value ${ref} in ${this.name} is ${value}`);
     return value;
   }
@@ -169,8 +159,7 @@ class SimulatedFile implements ValueFile {
     if (this.isRemoved) return;
     const content: Content = this.disk.files.get(this.name) ?? new Map();
     this.disk.files.set(this.name, content);
-    for (const [ref, bytes] of [...this.buffer, ...this.replacements])
-      if (isKept()) content.set(ref, bytes);
+    for (const [ref, bytes] of [...this.buffer, ...this.replacements]) if (isKept()) content.set(ref, bytes);
     for (const ref of this.undeleted.splice(0).flat()) if (isKept()) content.delete(ref);
     this.buffer.clear();
     this.replacements.clear();

@@ -18,10 +18,7 @@ export class ValueLost extends Error {
    */
   readonly whenFetched: ((retry: () => void) => void) | undefined;
 
-  constructor(
-    message: string,
-    options: ErrorOptions & Partial<Pick<ValueLost, "ref" | "whenFetched">> = {},
-  ) {
+  constructor(message: string, options: ErrorOptions & Partial<Pick<ValueLost, "ref" | "whenFetched">> = {}) {
     super(message, options);
     this.ref = options.ref;
     this.whenFetched = options.whenFetched;

@@ -119,8 +119,7 @@ class Cluster {
   }
 
   assertEqual(): void {
-    const content = (node: NodeId) =>
-      Array.from({ length: 50 }, (_, key) => this.shelf(node).get(key));
+    const content = (node: NodeId) => Array.from({ length: 50 }, (_, key) => this.shelf(node).get(key));
     for (const node of NODES) {
       assert.equal(this.at(node).fault, "", node);
       assert.deepEqual(content(node), content("a"), node);
@@ -238,8 +237,7 @@ function filled(keys: number, length?: number): Cluster {
   return cluster;
 }
 
-const count = ({ notes }: Cluster, type: string): number =>
-  notes.filter((note) => note.startsWith(`${type}@`)).length;
+const count = ({ notes }: Cluster, type: string): number => notes.filter((note) => note.startsWith(`${type}@`)).length;
 
 test("replica-S22: members that have lost different values fetch only those, also if they are large", () => {
   const cluster = filled(3, 2_500_000);
@@ -286,15 +284,11 @@ test("replica-S22: without a good copy only that key fails, and a command that n
   sim.request(
     node,
     { type: "execute", command: new Uint8Array(9), timeMs: 0, once: undefined },
-    (response) =>
-      void reasons.push(response.type === "valueLost" ? response.reason : response.type),
+    (response) => void reasons.push(response.type === "valueLost" ? response.reason : response.type),
   );
   cluster.put(node, 1, 77);
   sim.runFor(5000);
-  assert.match(
-    reasons.join(),
-    /^key 0 is damaged, and no member that is reachable has a good copy/,
-  );
+  assert.match(reasons.join(), /^key 0 is damaged, and no member that is reachable has a good copy/);
   for (const each of NODES) {
     assert.deepEqual([cluster.at(each).fault, cluster.shelf(each).get(1)?.length], ["", 77]);
   }

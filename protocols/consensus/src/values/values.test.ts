@@ -8,8 +8,7 @@ import { Shelf } from "./shelf.ts";
 import { Values } from "./values.ts";
 import { copyState, receiveWithValues, snapshotWithValues } from "./whole-state.ts";
 
-const value = (key: number, length: number): Uint8Array =>
-  new Uint8Array(length).map((_, at) => key + at * 7);
+const value = (key: number, length: number): Uint8Array => new Uint8Array(length).map((_, at) => key + at * 7);
 
 function piecesOf(source: SnapshotSource): Uint8Array[] {
   const pieces: Uint8Array[] = [];

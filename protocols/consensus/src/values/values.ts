@@ -11,13 +11,7 @@ import { invariant } from "@quorate/kernel";
 
 import { LostValues } from "./lost-values.ts";
 import { RefList } from "./ref-list.ts";
-import {
-  type ValueDisk,
-  type ValueFile,
-  ValueLost,
-  type ValueRef,
-  type ValueSizes,
-} from "./value-disk.ts";
+import { type ValueDisk, type ValueFile, ValueLost, type ValueRef, type ValueSizes } from "./value-disk.ts";
 
 /** Values of at least this size are worth storing here. Smaller ones are cheaper to keep inside the state. */
 export const LARGE_VALUE_BYTES = 256;

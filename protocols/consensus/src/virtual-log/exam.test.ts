@@ -35,10 +35,7 @@ class BeginsEarly extends VirtualLog {
     if (request.type !== "seal" || this.role !== "leader") return;
     const loglet = this.logs.at(-1)! as Loglet;
     const index = inside(this).delivered + 1;
-    if (
-      index > this.lastIndex ||
-      this.entries(this.lastIndex, this.lastIndex)[0]?.kind !== "seal"
-    ) {
+    if (index > this.lastIndex || this.entries(this.lastIndex, this.lastIndex)[0]?.kind !== "seal") {
       return;
     }
     const entries = this.entries(index, this.lastIndex);

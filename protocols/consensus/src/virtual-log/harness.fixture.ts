@@ -31,21 +31,13 @@ import type { VirtualLogConfig, VirtualLogVocabulary, LogletFactory } from "./me
 const makers: Readonly<Record<string, LogletFactory>> = Object.freeze({
   raft: { create: (initial: InitialMembers) => new Raft(leaderDefaults(initial)) },
   paxos: { create: (initial: InitialMembers) => new MultiPaxos(multiPaxosDefaults(initial)) },
-  zab: {
-    create: (initial: InitialMembers) => new Zab(zabDefaults(initial)),
-    repeatsVotes: true,
-  },
+  zab: { create: (initial: InitialMembers) => new Zab(zabDefaults(initial)), repeatsVotes: true },
 });
 
 /** Factories for the three engines with lease reads enabled. */
 const leasing: typeof makers = Object.freeze({
-  raft: {
-    create: (initial: InitialMembers) => new Raft({ ...leaderDefaults(initial), leaseReads: true }),
-  },
-  paxos: {
-    create: (initial: InitialMembers) =>
-      new MultiPaxos({ ...multiPaxosDefaults(initial), leaseReads: true }),
-  },
+  raft: { create: (initial: InitialMembers) => new Raft({ ...leaderDefaults(initial), leaseReads: true }) },
+  paxos: { create: (initial: InitialMembers) => new MultiPaxos({ ...multiPaxosDefaults(initial), leaseReads: true }) },
   zab: {
     create: (initial: InitialMembers) => new Zab({ ...zabDefaults(initial), leaseReads: true }),
     repeatsVotes: true,
@@ -65,9 +57,7 @@ export const ENGINE_NAMES: readonly string[] = Object.keys(makers);
 class VirtualLogInvariants implements InvariantCheck<VirtualLogVocabulary> {
   private readonly checker: Map<number, InvariantCheck<LogVocabulary>> = new Map();
 
-  check(
-    nodes: readonly (readonly [NodeId, OrderedLog<VirtualLogVocabulary>])[],
-  ): string | undefined {
+  check(nodes: readonly (readonly [NodeId, OrderedLog<VirtualLogVocabulary>])[]): string | undefined {
     const logs = new Map<number, (readonly [NodeId, OrderedLog<LogVocabulary>])[]>();
     for (const [id, log] of nodes) {
       // All logs of this cluster are virtual logs.
@@ -89,11 +79,7 @@ class VirtualLogInvariants implements InvariantCheck<VirtualLogVocabulary> {
 
 type Kind = new (config: VirtualLogConfig) => VirtualLog;
 
-export function virtualLogs(
-  engine: string,
-  Log: Kind = VirtualLog,
-  leaseReads = false,
-): Engine<VirtualLogVocabulary> {
+export function virtualLogs(engine: string, Log: Kind = VirtualLog, leaseReads = false): Engine<VirtualLogVocabulary> {
   return {
     name: `a virtual log that begins on ${engine}`,
     create: (_id, initial) => {
@@ -106,13 +92,8 @@ export function virtualLogs(
   };
 }
 
-export const simulate: MakeSimulation<VirtualLogVocabulary> = (
-  options,
-): SimulatedCluster<VirtualLogVocabulary> =>
-  new Simulation<
-    ReplicaVocabulary<VirtualLogVocabulary, number>,
-    Replica<VirtualLogVocabulary, number>
-  >(options);
+export const simulate: MakeSimulation<VirtualLogVocabulary> = (options): SimulatedCluster<VirtualLogVocabulary> =>
+  new Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Replica<VirtualLogVocabulary, number>>(options);
 
 interface MovingOptions {
   readonly Log?: Kind;
@@ -124,11 +105,7 @@ interface MovingOptions {
 export class MovingCluster extends TestCluster<VirtualLogVocabulary> {
   private readonly between: readonly string[];
 
-  constructor(
-    first: string,
-    setting: Setting,
-    { Log, between = ENGINE_NAMES, leaseReads }: MovingOptions = {},
-  ) {
+  constructor(first: string, setting: Setting, { Log, between = ENGINE_NAMES, leaseReads }: MovingOptions = {}) {
     super(virtualLogs(first, Log, leaseReads), simulate, setting);
     this.between = between;
   }

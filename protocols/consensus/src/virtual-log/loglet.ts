@@ -122,10 +122,7 @@ class ImmediateTimers extends Embedded<VirtualLogVocabulary, LogVocabulary> {
   }
 }
 
-export function recordOf(
-  generation: Generation,
-  record: LogVocabulary["Record"],
-): VirtualLogRecord {
+export function recordOf(generation: Generation, record: LogVocabulary["Record"]): VirtualLogRecord {
   if (!isSnapshot(record)) return { type: "inner", generation, record };
   return { type: "snapshot", meta: { ...record.meta, generation } };
 }

@@ -34,11 +34,7 @@ export interface VirtualLogConfig {
 }
 
 export type VirtualLogMessage =
-  | {
-      readonly type: "inner";
-      readonly generation: Generation;
-      readonly message: LogVocabulary["Message"];
-    }
+  | { readonly type: "inner"; readonly generation: Generation; readonly message: LogVocabulary["Message"] }
   /**
    * Tells a peer which generation the sender has durably entered, where each engine switch starts a new generation. 0
    * means none yet. With `asks`, the receiver answers with its own generation.
@@ -46,11 +42,7 @@ export type VirtualLogMessage =
   | { readonly type: "at"; readonly generation: number; readonly asks: boolean };
 
 export type VirtualLogRecord =
-  | {
-      readonly type: "inner";
-      readonly generation: Generation;
-      readonly record: LogVocabulary["Record"];
-    }
+  | { readonly type: "inner"; readonly generation: Generation; readonly record: LogVocabulary["Record"] }
   /**
    * Records an engine switch, which starts a new generation of the log. `seal` describes the last entry of the previous
    * engine, in the form of snapshot metadata.

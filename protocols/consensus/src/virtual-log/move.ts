@@ -16,11 +16,7 @@ export interface Move {
 
 const MARK = "quorate:move";
 
-const moveCodec = struct<{ readonly mark: Uint8Array } & Move>({
-  mark: bytes,
-  from: uint,
-  to: text,
-});
+const moveCodec = struct<{ readonly mark: Uint8Array } & Move>({ mark: bytes, from: uint, to: text });
 
 export function writeMove({ from, to }: Move): Uint8Array {
   const mark = Uint8Array.from(MARK, (character) => character.charCodeAt(0));

@@ -11,14 +11,7 @@
 import { invariant, type NodeId, type Position, type RequestId } from "@quorate/kernel";
 
 import type { Configuration, Entry, Generation, Index, SnapshotMeta, Term } from "../log/entry.ts";
-import type {
-  LogOutput,
-  LogRequest,
-  LogVocabulary,
-  OrderedLog,
-  PeerStatus,
-  Role,
-} from "../log/ordered-log.ts";
+import type { LogOutput, LogRequest, LogVocabulary, OrderedLog, PeerStatus, Role } from "../log/ordered-log.ts";
 import type { ChangeProblem } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
 import { type Ctx, FIRST, Loglet, recordOf, timerParts, withoutGeneration } from "./loglet.ts";
@@ -158,10 +151,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /** The logs of all generations that this node serves, oldest first. */
-  get logs(): readonly {
-    readonly generation: Generation;
-    readonly log: OrderedLog<LogVocabulary>;
-  }[] {
+  get logs(): readonly { readonly generation: Generation; readonly log: OrderedLog<LogVocabulary> }[] {
     return this.loglets;
   }
 
@@ -330,11 +320,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
    * Reports a finished snapshot transfer to the logs of the current and earlier engines. Each log gets the snapshot's
    * index, capped at its own last entry. Logs that start after the snapshot are not told.
    */
-  private onSnapshotSent(
-    ctx: Ctx,
-    id: RequestId,
-    request: Extract<LogRequest, { type: "snapshotSent" }>,
-  ): void {
+  private onSnapshotSent(ctx: Ctx, id: RequestId, request: Extract<LogRequest, { type: "snapshotSent" }>): void {
     for (const loglet of this.loglets) {
       const index = Math.min(request.index, loglet.end ?? Infinity);
       if (index >= loglet.start) loglet.request(ctx, id, { ...request, index });

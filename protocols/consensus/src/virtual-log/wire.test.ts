@@ -16,18 +16,8 @@ import { type EngineCodecs, virtualLogMessageCodec, virtualLogRecordCodec } from
 import type { VirtualLogMessage, VirtualLogRecord } from "./messages.ts";
 
 const engines: EngineCodecs = {
-  raft: {
-    messages: raftMessages,
-    messageTags: [1, 20],
-    records: raftRecords,
-    recordTags: [1, 10],
-  },
-  paxos: {
-    messages: paxosMessages,
-    messageTags: [21, 40],
-    records: paxosRecords,
-    recordTags: [11, 20],
-  },
+  raft: { messages: raftMessages, messageTags: [1, 20], records: raftRecords, recordTags: [1, 10] },
+  paxos: { messages: paxosMessages, messageTags: [21, 40], records: paxosRecords, recordTags: [11, 20] },
 };
 
 const messages = virtualLogMessageCodec(engines);
@@ -53,18 +43,9 @@ const message: fc.Arbitrary<VirtualLogMessage> = fc.oneof(
 );
 
 const record: fc.Arbitrary<VirtualLogRecord> = fc.oneof(
-  tagged("inner", {
-    generation: on("raft"),
-    record: tagged("entries", { index: number, entries }),
-  }),
-  tagged("inner", {
-    generation: on("paxos"),
-    record: tagged("base", { index: number, term: number }),
-  }),
-  tagged("begin", {
-    generation: plain({ number: numbers, engine: fc.string({ unit: "grapheme" }) }),
-    seal: meta,
-  }),
+  tagged("inner", { generation: on("raft"), record: tagged("entries", { index: number, entries }) }),
+  tagged("inner", { generation: on("paxos"), record: tagged("base", { index: number, term: number }) }),
+  tagged("begin", { generation: plain({ number: numbers, engine: fc.string({ unit: "grapheme" }) }), seal: meta }),
   fc
     .tuple(meta, fc.oneof(on("raft"), on("paxos")))
     .map(([about, generation]) => ({ type: "snapshot", meta: { ...about, generation } }) as const),
@@ -81,17 +62,11 @@ test("a log that never switched writes and sends the same bytes as its engine al
     encode(raftMessages, heartbeat),
   );
   const state = { type: "state", term: 3, votedFor: "a" } as const;
-  assert.deepEqual(
-    encode(records, { type: "inner", generation, record: state }),
-    encode(raftRecords, state),
-  );
+  assert.deepEqual(encode(records, { type: "inner", generation, record: state }), encode(raftRecords, state));
   const about = { index: 1, term: 1, configurationIndex: 0, sealed: false } as const;
   const snapshot = { ...about, configuration: initialConfiguration({ voters: ["a"] }) };
   const written = encode(raftRecords, { type: "snapshot", meta: snapshot });
-  assert.deepEqual(decode(records, written), {
-    type: "snapshot",
-    meta: { ...snapshot, generation },
-  });
+  assert.deepEqual(decode(records, written), { type: "snapshot", meta: { ...snapshot, generation } });
 });
 
 test("two engines with a common tag are rejected", () => {

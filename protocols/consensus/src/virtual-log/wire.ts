@@ -43,11 +43,7 @@ type At = Omit<Extract<VirtualLogMessage, { type: "at" }>, "type">;
 type Begin = Pick<Generation, "number" | "engine"> & { readonly seal: SnapshotMeta };
 
 const atCodec: Codec<At> = struct<At>({ generation: uint, asks: bool });
-const beginCodec: Codec<Begin> = struct<Begin>({
-  number: uint,
-  engine: text,
-  seal: snapshotMetaCodec,
-});
+const beginCodec: Codec<Begin> = struct<Begin>({ number: uint, engine: text, seal: snapshotMetaCodec });
 
 /** Codec for the messages or records of several engines, each with its own encoding. */
 class EngineUnion<T> {
@@ -63,10 +59,7 @@ class EngineUnion<T> {
       this.codecs.set(engine, codec);
       const generation = Object.freeze({ number: FIRST, engine });
       for (let tag = first; tag <= last; tag++) {
-        invariant(
-          this.byTag[tag] === undefined && tag < OWN,
-          `tag ${tag} is used only by ${engine}`,
-        );
+        invariant(this.byTag[tag] === undefined && tag < OWN, `tag ${tag} is used only by ${engine}`);
         this.byTag[tag] = generation;
       }
     }
@@ -91,8 +84,7 @@ class EngineUnion<T> {
     }
     const first = this.byTag[peek(reader)];
     const codec = first === undefined ? undefined : this.codecs.get(first.engine);
-    if (first === undefined || codec === undefined)
-      throw new MalformedInput("the tag belongs to an engine");
+    if (first === undefined || codec === undefined) throw new MalformedInput("the tag belongs to an engine");
     const { engine } = first;
     const generation = number === FIRST ? first : Object.freeze({ number, engine });
     return { generation, value: codec.read(reader) };
@@ -105,9 +97,7 @@ function peek(reader: Reader): number {
 
 export function virtualLogMessageCodec(engines: EngineCodecs): Codec<VirtualLogMessage> {
   const union = new EngineUnion(
-    Object.entries(engines).map(
-      ([name, { messages, messageTags }]) => [name, messages, messageTags] as const,
-    ),
+    Object.entries(engines).map(([name, { messages, messageTags }]) => [name, messages, messageTags] as const),
   );
   return {
     write(writer, value) {
@@ -130,19 +120,14 @@ export function virtualLogMessageCodec(engines: EngineCodecs): Codec<VirtualLogM
 
 export function virtualLogRecordCodec(engines: EngineCodecs): Codec<VirtualLogRecord> {
   const union = new EngineUnion(
-    Object.entries(engines).map(
-      ([name, { records, recordTags }]) => [name, records, recordTags] as const,
-    ),
+    Object.entries(engines).map(([name, { records, recordTags }]) => [name, records, recordTags] as const),
   );
   return {
     write(writer, value) {
       if (value.type === "inner") return union.write(writer, value.generation, value.record);
       if (value.type === "snapshot") {
         const { generation } = value.meta;
-        invariant(
-          generation !== undefined,
-          "the snapshot of a virtual log contains its generation",
-        );
+        invariant(generation !== undefined, "the snapshot of a virtual log contains its generation");
         const record = { type: "snapshot", meta: withoutGeneration(value.meta) } as const;
         return union.write(writer, generation, record);
       }

@@ -10,8 +10,7 @@ import { disk, entriesOf, Harness } from "./harness.fixture.ts";
 import { initialConfiguration } from "../membership/changes.ts";
 import { NO_ZXID, type Zxid, zxidOf } from "./zxid.ts";
 
-const diff = (index: number, epoch: number) =>
-  ({ type: "sync", mode: "diff", zxid: zxidOf(epoch, index) }) as const;
+const diff = (index: number, epoch: number) => ({ type: "sync", mode: "diff", zxid: zxidOf(epoch, index) }) as const;
 const propose = (index: number, words: string, commit: Zxid = NO_ZXID) => {
   const entries = entriesOf(words);
   return { type: "propose", zxid: zxidOf(entries[0]!.term, index), entries, commit } as const;
@@ -195,10 +194,7 @@ suite("synchronisation, the leader", () => {
     assert.equal(harness.allTo("b", "newLeader").length, 0);
     harness.ack("b", 1, false);
     assert.equal(harness.allTo("b", "propose").length, 2);
-    assert.equal(
-      harness.lastTo("b", "newLeader").number,
-      harness.lastTo("b", "propose").number + 1,
-    );
+    assert.equal(harness.lastTo("b", "newLeader").number, harness.lastTo("b", "propose").number + 1);
   });
 
   test("acknowledgements before NEWLEADER do not count (zab-B15)", () => {
@@ -228,11 +224,7 @@ suite("synchronisation, the leader", () => {
     harness.receive("c", { type: "followerInfo", attempt: 2, acceptedEpoch: 1, acceptedFrom: "a" });
     harness.promise("c", 1, 0, NO_ZXID);
     harness.propose("x");
-    assert.equal(
-      harness.lastTo("c", "propose").entries.length,
-      1,
-      "c has not accepted NEWLEADER yet",
-    );
+    assert.equal(harness.lastTo("c", "propose").entries.length, 1, "c has not accepted NEWLEADER yet");
     harness.ack("b", 1);
     harness.sync();
     harness.ack("c", 1);
@@ -293,11 +285,7 @@ suite("broadcast", () => {
     harness.ack("b", full + 1);
     assert.equal(harness.zab.commitIndex, full + 1, "accepted proposals are committed first");
     assert.equal(harness.zab.phase, "election");
-    assert.deepEqual(harness.notes.at(-2), {
-      type: "steppedDown",
-      term: 2,
-      reason: "counterFull",
-    });
+    assert.deepEqual(harness.notes.at(-2), { type: "steppedDown", term: 2, reason: "counterFull" });
     harness.discover("b", "c");
     harness.promise("b", 2, full + 1, zxidOf(2, full + 1));
     harness.sync();
@@ -344,14 +332,7 @@ suite("broadcast", () => {
     harness.lead("b", "c");
     const { session, round } = harness.lastTo("b", "ping");
     const read = harness.ask({ type: "read", level: "linearizable" });
-    const pong = {
-      type: "pong",
-      epoch: 1,
-      session,
-      slow: false,
-      zxid: NO_ZXID,
-      synced: true,
-    } as const;
+    const pong = { type: "pong", epoch: 1, session, slow: false, zxid: NO_ZXID, synced: true } as const;
     harness.receive("b", { ...pong, round });
     assert.equal(harness.answers.has(read), false, "the answer belongs to an earlier round");
     harness.receive("b", { ...pong, round: harness.lastTo("b", "ping").round });

@@ -11,9 +11,7 @@ import {
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 
-playSuite("Zab", (seed) =>
-  seed % 3 === 0 ? zabEngine("narrow", narrow) : zabEngine("wide", { leaseReads: true }),
-);
+playSuite("Zab", (seed) => (seed % 3 === 0 ? zabEngine("narrow", narrow) : zabEngine("wide", { leaseReads: true })));
 
 compareAll("Zab, wide and narrow, Raft and Multi-Paxos", [
   comparedEngineOf(zabEngine("Zab")),

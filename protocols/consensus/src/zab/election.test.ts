@@ -121,18 +121,12 @@ suite("elections", () => {
   test("late votes do not affect a node with a leader (ZOOKEEPER-1732)", () => {
     const harness = new Harness();
     harness.followIt("c", 7);
-    harness.notify("b", {
-      round: 99,
-      vote: { peerEpoch: 100, zxid: zxidOf(100, 1), rank: 9, node: "b" },
-    });
+    harness.notify("b", { round: 99, vote: { peerEpoch: 100, zxid: zxidOf(100, 1), rank: 9, node: "b" } });
     assert.equal(harness.zab.session?.leader, "c");
   });
 
   test("votes and acknowledgements of observers do not count", () => {
-    const harness = new Harness(
-      [],
-      initialConfiguration({ voters: ["a", "b", "c"], learners: ["l"] }),
-    );
+    const harness = new Harness([], initialConfiguration({ voters: ["a", "b", "c"], learners: ["l"] }));
     const own = () => harness.lastTo("b", "notification").vote;
     harness.notify("l", {});
     assert.equal(own(), undefined);
@@ -163,11 +157,7 @@ suite("elections", () => {
     harness.propose("y");
     harness.ack("b", 2);
     harness.sync();
-    assert.deepEqual(
-      harness.lastTo("l", "inform").zxid,
-      zxidOf(1, 2),
-      "it receives committed entries",
-    );
+    assert.deepEqual(harness.lastTo("l", "inform").zxid, zxidOf(1, 2), "it receives committed entries");
   });
 });
 
@@ -197,12 +187,7 @@ suite("discovery", () => {
   test("a leader resigns if a follower has accepted its epoch from another leader (zab-B7)", () => {
     const harness = new Harness();
     harness.lead("b", "c");
-    const taken = {
-      type: "followerInfo",
-      attempt: 2,
-      acceptedEpoch: 1,
-      acceptedFrom: "x",
-    } as const;
+    const taken = { type: "followerInfo", attempt: 2, acceptedEpoch: 1, acceptedFrom: "x" } as const;
     harness.receive("c", taken);
     assert.equal(harness.zab.phase, "election");
     assert.equal(harness.lastTo("b", "resigned").epoch, 1);
@@ -211,12 +196,7 @@ suite("discovery", () => {
   test("a new member that knows the epoch from a snapshot follows its leader (zab-B7)", () => {
     const harness = new Harness();
     harness.lead("b", "c");
-    const joining = {
-      type: "followerInfo",
-      attempt: 2,
-      acceptedEpoch: 1,
-      acceptedFrom: "",
-    } as const;
+    const joining = { type: "followerInfo", attempt: 2, acceptedEpoch: 1, acceptedFrom: "" } as const;
     harness.receive("c", joining);
     assert.equal(harness.zab.phase, "broadcast");
     assert.equal(harness.lastTo("c", "leaderInfo").epoch, 1);

@@ -108,11 +108,7 @@ export class FollowerSession {
   }
 
   /** Whether a message belongs to this session. */
-  includes(
-    from: NodeId,
-    m: { readonly epoch: Term; readonly session: number },
-    { acceptedEpoch }: History,
-  ): boolean {
+  includes(from: NodeId, m: { readonly epoch: Term; readonly session: number }, { acceptedEpoch }: History): boolean {
     const isOpen = from === this.leader && this.id > 0;
     return isOpen && m.session === this.id && m.epoch === acceptedEpoch;
   }
@@ -169,12 +165,7 @@ export class FollowerSession {
     }
   }
 
-  private synchronise(
-    ctx: Ctx,
-    history: History,
-    m: Received<"sync">,
-    commitIndex: Index,
-  ): Outcome {
+  private synchronise(ctx: Ctx, history: History, m: Received<"sync">, commitIndex: Index): Outcome {
     this.phase = "synchronisation";
     ctx.cancelTimer("heartbeat");
     // The leader opens another session when the snapshot is installed.
@@ -210,8 +201,7 @@ export class FollowerSession {
     const repaired = repairLog(ctx, history, { index, entries })?.reconfigured === true;
     this.isAckDue = true;
     const next = entries[known];
-    if (next === undefined)
-      return { ...DONE, committed: index + known - 1, reconfigured: repaired };
+    if (next === undefined) return { ...DONE, committed: index + known - 1, reconfigured: repaired };
     const rest = this.append(ctx, history, zxidOf(next.term, index + known), entries.slice(known));
     return { ...rest, reconfigured: repaired || rest.reconfigured };
   }

@@ -6,14 +6,7 @@
 import { bytesText, type Format, unreachable } from "@quorate/kernel";
 
 import { leaderNoteText } from "../leader/context.ts";
-import {
-  type DataText,
-  entriesText,
-  logFormat,
-  logText,
-  metaText,
-  placeText,
-} from "../log/format.ts";
+import { type DataText, entriesText, logFormat, logText, metaText, placeText } from "../log/format.ts";
 import type { Message, Note, Record, Streamed, Vote, ZabVocabulary } from "./messages.ts";
 import type { Zab } from "./zab.ts";
 import type { Zxid } from "./zxid.ts";

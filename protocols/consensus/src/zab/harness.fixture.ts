@@ -42,11 +42,7 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
   /** The number of the last message that the leader has sent in the session. */
   private number = 0;
 
-  constructor(
-    records: readonly Record[] = [],
-    members: InitialMembers = three,
-    settings: Partial<ZabConfig> = {},
-  ) {
+  constructor(records: readonly Record[] = [], members: InitialMembers = three, settings: Partial<ZabConfig> = {}) {
     super(new Zab({ ...zabDefaults(members), ...settings }), records);
   }
 
@@ -108,15 +104,7 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
   /** `peer` accepts the proposed epoch and reports its history. */
   promise(peer: NodeId, currentEpoch: Term, index: Index, ...ends: readonly Zxid[]): void {
     const { epoch, session } = this.lastTo(peer, "leaderInfo");
-    this.receive(peer, {
-      type: "ackEpoch",
-      epoch,
-      session,
-      currentEpoch,
-      index,
-      known: index,
-      ends,
-    });
+    this.receive(peer, { type: "ackEpoch", epoch, session, currentEpoch, index, known: index, ends });
   }
 
   /**
@@ -140,9 +128,7 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
 
   get held(): readonly string[] {
     const { log } = this.zab;
-    return log
-      .slice(log.firstIndex, Infinity)
-      .map(({ data, term }) => `${new TextDecoder().decode(data)}@${term}`);
+    return log.slice(log.firstIndex, Infinity).map(({ data, term }) => `${new TextDecoder().decode(data)}@${term}`);
   }
 
   /** The types of records written since the last `clear`. */

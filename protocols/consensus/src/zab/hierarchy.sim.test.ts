@@ -38,19 +38,13 @@ const leaderHasWeight: Invariant<Zab> = {
 
 const zab: SimulatedLog<ZabVocabulary, Zab> = {
   create: (seed, voters) =>
-    new Zab({
-      ...zabDefaults({ voters, learners: ["l"] }),
-      hierarchy: hierarchyOf(seed),
-      leaseReads: seed % 3 === 0,
-    }),
+    new Zab({ ...zabDefaults({ voters, learners: ["l"] }), hierarchy: hierarchyOf(seed), leaseReads: seed % 3 === 0 }),
   learner: "l",
   checker: (recovered) => {
     const ofAll = new InvariantChecker([...zabInvariants(), leaderHasWeight]);
     // An observer receives committed entries only, so zab-B14 does not hold for its disk.
     const ofDisks = new InvariantChecker(zabInvariants(), recovered);
-    return {
-      check: (nodes) => ofAll.check(nodes) ?? ofDisks.check(nodes.filter(([id]) => id !== "l")),
-    };
+    return { check: (nodes) => ofAll.check(nodes) ?? ofDisks.check(nodes.filter(([id]) => id !== "l")) };
   },
   dataAt: ({ log }, index) => log.at(index).data,
 };

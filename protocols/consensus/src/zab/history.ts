@@ -4,14 +4,7 @@
  * names are ZooKeeper's.
  */
 
-import {
-  type Context,
-  demand,
-  invariant,
-  type NodeId,
-  type Position,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, demand, invariant, type NodeId, type Position, unreachable } from "@quorate/kernel";
 
 import type { Configuration, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import { Log } from "../log/log.ts";

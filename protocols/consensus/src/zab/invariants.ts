@@ -27,27 +27,15 @@ export function zabInvariants(): readonly Invariant<Zab>[] {
     { name: "zab-H5", sentence: "committed entries are never dropped" },
     new CompactedIsCommitted("zab-H6", "only committed entries are compacted"),
     new ZxidsGrow(),
-    new LeaderCompleteness(
-      "zab-H8",
-      "an established leader has all entries that were committed before",
-      "epoch",
-    ),
+    new LeaderCompleteness("zab-H8", "an established leader has all entries that were committed before", "epoch"),
     { name: "zab-H9", sentence: "only rounds of pings that were sent are answered" },
     new ElectionSafety("zab-H10", "an epoch has at most one established leader", "epoch"),
     new AcceptedIsDurable(),
     new InitialHistoryFirst(),
     new ZxidsNameOneEntry(),
     new AcknowledgedIsDurable(),
-    new CommittedInEpoch(
-      "zab-B19",
-      "the disks of a quorum hold committed entries, in the epoch",
-      "epoch",
-    ),
-    new LostIsUnknown(
-      "zab-B25",
-      "a node neither leads with lost entries nor commits them",
-      "epoch",
-    ),
+    new CommittedInEpoch("zab-B19", "the disks of a quorum hold committed entries, in the epoch", "epoch"),
+    new LostIsUnknown("zab-B25", "a node neither leads with lost entries nor commits them", "epoch"),
   ];
 }
 
@@ -127,10 +115,8 @@ class InitialHistoryFirst implements Invariant<Zab> {
   readonly name = "zab-B14";
   readonly sentence = "a member persists the initial history, then the epoch, then acknowledges";
   /** The last entry of each epoch's initial history. */
-  private readonly initial: BoundedMap<
-    Term,
-    { readonly index: Index; readonly term: Term | undefined }
-  > = new BoundedMap(EPOCHS);
+  private readonly initial: BoundedMap<Term, { readonly index: Index; readonly term: Term | undefined }> =
+    new BoundedMap(EPOCHS);
   private readonly nodes: Set<NodeId> = new Set();
   /**
    * For each node whose disk has lost entries, the epoch in which that happened. The node is then allowed to drop part
@@ -202,8 +188,7 @@ class AcknowledgedIsDurable implements Invariant<Zab> {
     if (message.type !== "ack" && message.type !== "pong") return undefined;
     const { epoch, counter } = message.zxid;
     // The leader of a later epoch may have replaced the entry since.
-    if (log.acceptedEpoch > message.epoch || indexIn(log, message.zxid) !== undefined)
-      return undefined;
+    if (log.acceptedEpoch > message.epoch || indexIn(log, message.zxid) !== undefined) return undefined;
     // Treat the zxid's counter as a log index. The two are equal in test runs, which are too short for the counter to
     // wrap.
     if (counter <= log.base.index) return undefined;

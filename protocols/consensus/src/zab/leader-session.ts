@@ -124,15 +124,11 @@ export class LeaderSession extends Progress {
     if (this.next < log.firstIndex) return this.isRecent ? [this.snapshot(log)] : NO_MESSAGES;
     if (this.isSlowStart && this.window === 0) return NO_MESSAGES;
     const horizon = this.horizon(log, commitIndex);
-    const isCurrent =
-      this.isNewLeaderSent && this.sentCommit >= Math.min(commitIndex, this.next - 1);
+    const isCurrent = this.isNewLeaderSent && this.sentCommit >= Math.min(commitIndex, this.next - 1);
     if (isCurrent && this.next > horizon) return NO_MESSAGES;
     const messages: Streamed[] = [];
     const limit = this.isSlowStart && !this.isSynced ? SLOW_START_BYTES : Infinity;
-    while (
-      this.next <= horizon &&
-      this.hasRoom(settings.inflightMessages, settings.inflightBytes)
-    ) {
+    while (this.next <= horizon && this.hasRoom(settings.inflightMessages, settings.inflightBytes)) {
       messages.push(this.propose(log, commitIndex, Math.min(settings.appendBytes, limit)));
     }
     const reached = this.isSlowStart ? this.match : this.next - 1;

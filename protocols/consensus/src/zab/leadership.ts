@@ -120,8 +120,7 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     const remaining = members(configuration);
     for (const [peer, session] of this.progress) {
       if (remaining.includes(peer)) continue;
-      for (const message of session.finalMessages(log, commitIndex, index))
-        ctx.sendEagerly(peer, message);
+      for (const message of session.finalMessages(log, commitIndex, index)) ctx.sendEagerly(peer, message);
       this.progress.delete(peer);
     }
   }

@@ -27,10 +27,7 @@ function absent(index: number, acceptedEpoch: number) {
 
 test("a record of entries can be replaced by their terms; a record of an epoch cannot be replaced", () => {
   const instead = { type: "damaged", index: 4, terms: [1, 2] } as const;
-  assert.deepEqual(
-    placeholderOf({ type: "history", index: 4, entries: entriesOf("x y@2") }),
-    instead,
-  );
+  assert.deepEqual(placeholderOf({ type: "history", index: 4, entries: entriesOf("x y@2") }), instead);
   assert.deepEqual(placeholderOf(instead), instead);
   assert.equal(placeholderOf({ type: "acceptedEpoch", epoch: 1, from: "c" }), undefined);
   assert.equal(placeholderOf({ type: "currentEpoch", epoch: 1 }), undefined);
@@ -44,11 +41,7 @@ test("a lost entry keeps its place in votes, and nothing is committed from it on
   const vote: Vote = { peerEpoch: 1, zxid: zxidOf(1, 3), rank: 1, node: "b" };
   harness.notify("b", { vote, commit: zxidOf(1, 3) });
   harness.notify("b", { vote, commit: zxidOf(1, 3) });
-  assert.equal(
-    harness.lastTo("b", "notification").vote,
-    undefined,
-    "b has fewer entries, and a does not stand",
-  );
+  assert.equal(harness.lastTo("b", "notification").vote, undefined, "b has fewer entries, and a does not stand");
   assert.equal(harness.zab.commitIndex, 1);
   harness.notify("b", { vote: { ...vote, zxid: zxidOf(1, 4) } });
   assert.equal(harness.lastTo("b", "notification").vote?.node, "b");
@@ -90,12 +83,7 @@ test("a follower receives its lost entries, keeps later ones, and acknowledges k
   harness.stream("c", { ...propose, zxid: zxidOf(1, 2), entries: entriesOf("x") }, 2);
   harness.sync();
   assert.deepEqual(harness.lastTo("c", "ack").zxid, zxidOf(1, 2));
-  const rest = {
-    ...propose,
-    zxid: zxidOf(1, 3),
-    entries: entriesOf("y z v@2"),
-    commit: zxidOf(1, 3),
-  };
+  const rest = { ...propose, zxid: zxidOf(1, 3), entries: entriesOf("y z v@2"), commit: zxidOf(1, 3) };
   harness.stream("c", rest, 2);
   harness.sync();
   assert.deepEqual(harness.lastTo("c", "ack").zxid, zxidOf(2, 5));
@@ -128,15 +116,7 @@ test("a leader sends everything from the first lost entry on (zab-B25)", () => {
   harness.discover("b");
   const { epoch, session } = harness.lastTo("b", "leaderInfo");
   const ends = [NO_ZXID, zxidOf(1, 4)];
-  harness.receive("b", {
-    type: "ackEpoch",
-    epoch,
-    session,
-    currentEpoch: 1,
-    index: 4,
-    known: 1,
-    ends,
-  });
+  harness.receive("b", { type: "ackEpoch", epoch, session, currentEpoch: 1, index: 4, known: 1, ends });
   const { mode, zxid } = harness.lastTo("b", "sync");
   assert.deepEqual({ mode, zxid }, { mode: "diff", zxid: zxidOf(1, 4) });
   const { zxid: first, entries } = harness.lastTo("b", "propose");
@@ -152,11 +132,7 @@ test("a lost entry is dropped once a quorum has reported it absent in answer to 
   harness.receive("b", absent(2, 1));
   harness.receive("c", absent(3, 1));
   harness.receive("c", absent(2, 0));
-  assert.equal(
-    harness.zab.lastIndex,
-    4,
-    "one of three is no quorum, and the other answers are about other requests",
-  );
+  assert.equal(harness.zab.lastIndex, 4, "one of three is no quorum, and the other answers are about other requests");
   harness.receive("c", absent(2, 1));
   assert.deepEqual(harness.held, ["w@1"]);
   assert.equal(harness.zab.damaged.size, 0);
@@ -188,12 +164,7 @@ test("a node reports neither lost nor compacted entries as absent (zab-B26)", ()
   const compacted = new Harness([{ type: "snapshot", meta: { ...meta, index: 3 } }]);
   compacted.receive("b", { ...fetch, index: 2, zxid: zxidOf(1, 2) });
   assert.equal(compacted.allTo("b", "absent").length, 0);
-  assert.deepEqual(compacted.outputs.at(-1), {
-    type: "snapshotWanted",
-    to: "b",
-    atLeast: 3,
-    sources: ["a"],
-  });
+  assert.deepEqual(compacted.outputs.at(-1), { type: "snapshotWanted", to: "b", atLeast: 3, sources: ["a"] });
 });
 
 test("lost entries survive a checkpoint, unless its snapshot covers them", () => {

@@ -31,8 +31,7 @@ export class EntryRepair {
     const { firstLost: index } = history;
     const zxid = zxidIn(history, index);
     const acceptedEpoch = asksAbsence ? history.acceptedEpoch : undefined;
-    if (acceptedEpoch !== undefined)
-      this.wanted = { index, zxid, acceptedEpoch, absentOn: new Set() };
+    if (acceptedEpoch !== undefined) this.wanted = { index, zxid, acceptedEpoch, absentOn: new Set() };
     for (const peer of peers) ctx.send(peer, { type: "fetch", index, zxid, acceptedEpoch });
   }
 

@@ -3,12 +3,7 @@
 import type { ScriptAdapter } from "@quorate/lab";
 
 import type { Index } from "../log/entry.ts";
-import {
-  compactingRequest,
-  compacts,
-  losesOnce,
-  raftConfig,
-} from "../raft/script-adapter.fixture.ts";
+import { compactingRequest, compacts, losesOnce, raftConfig } from "../raft/script-adapter.fixture.ts";
 import type { ZabConfig } from "./config.ts";
 import { zabFormat } from "./format.ts";
 import { zabInvariants } from "./invariants.ts";

@@ -10,17 +10,7 @@ import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
 import { initialConfiguration } from "../membership/changes.ts";
 import { messageCodec as paxosMessages, recordCodec as paxosRecords } from "../paxos/multi/wire.ts";
 import { messageCodec as raftMessages, recordCodec as raftRecords } from "../raft/wire.ts";
-import {
-  entries,
-  examine,
-  flag,
-  meta,
-  name,
-  number,
-  plain,
-  tagged,
-  tagsOf,
-} from "../wire-values.test.ts";
+import { entries, examine, flag, meta, name, number, plain, tagged, tagsOf } from "../wire-values.test.ts";
 import type { Message, Record, Vote } from "./messages.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
 import { type Zxid, zxidCodec } from "./zxid.ts";
@@ -51,32 +41,15 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     known: number,
     ends: fc.array(zxid),
   }),
-  tagged("sync", {
-    ...place,
-    mode: fc.constantFrom("diff" as const, "trunc" as const, "snap" as const),
-    zxid,
-  }),
+  tagged("sync", { ...place, mode: fc.constantFrom("diff" as const, "trunc" as const, "snap" as const), zxid }),
   tagged("propose", { ...place, zxid, entries, commit: zxid }),
   tagged("inform", { ...place, zxid, entries }),
   tagged("commit", { ...place, zxid }),
   tagged("newLeader", { ...place }),
   tagged("upToDate", { ...place, zxid }),
   tagged("ack", { epoch, session: number, zxid, synced: flag }),
-  tagged("ping", {
-    epoch,
-    session: number,
-    established: flag,
-    round: number,
-    sent: number,
-  }),
-  tagged("pong", {
-    epoch,
-    session: number,
-    round: number,
-    slow: flag,
-    zxid,
-    synced: flag,
-  }),
+  tagged("ping", { epoch, session: number, established: flag, round: number, sent: number }),
+  tagged("pong", { epoch, session: number, round: number, slow: flag, zxid, synced: flag }),
   tagged("ended", { epoch, session: number }),
   tagged("resigned", { epoch, successor: fc.option(name, { nil: undefined }) }),
   tagged("fetch", { index: number, zxid, acceptedEpoch: fc.option(epoch, { nil: undefined }) }),
@@ -110,15 +83,7 @@ test("tags do not change", () => {
   const p = { epoch: 0, session: 0, number: 0, round: 0, attempt: 0, zxid: z, synced: true };
   assert.deepEqual(
     tagsOf(messageCodec as Codec<never>, [
-      {
-        ...p,
-        type: "notification",
-        state: "looking",
-        vote: undefined,
-        acceptedEpoch: 0,
-        commit: z,
-        reachable: true,
-      },
+      { ...p, type: "notification", state: "looking", vote: undefined, acceptedEpoch: 0, commit: z, reachable: true },
       { ...p, type: "followerInfo", acceptedEpoch: 0, acceptedFrom: "" },
       { ...p, type: "leaderInfo" },
       { ...p, type: "ackEpoch", currentEpoch: 0, index: 0, known: 0, ends: [] },
@@ -157,8 +122,7 @@ test("tags do not change", () => {
 });
 
 test("no engine decodes another's messages or records", () => {
-  const foreign = (codec: Codec<never>, bytes: Uint8Array) =>
-    assert.throws(() => decode(codec, bytes), /unknown tag/);
+  const foreign = (codec: Codec<never>, bytes: Uint8Array) => assert.throws(() => decode(codec, bytes), /unknown tag/);
   fc.assert(
     fc.property(message, record, (m, r) => {
       for (const other of [raftMessages, paxosMessages]) {

@@ -1,17 +1,6 @@
 /** The encodings of Zab's messages and records. Tags never change, and no other engine uses them. */
 
-import {
-  bool,
-  type Codec,
-  list,
-  oneOf,
-  option,
-  struct,
-  text,
-  uint,
-  uintBelow,
-  union,
-} from "@quorate/kernel";
+import { bool, type Codec, list, oneOf, option, struct, text, uint, uintBelow, union } from "@quorate/kernel";
 
 import { entriesCodec, ordinal, snapshotMetaCodec } from "../log/entry.ts";
 import type { Message, Record, Vote } from "./messages.ts";
@@ -20,12 +9,7 @@ import { zxidCodec } from "./zxid.ts";
 /** An epoch has 32 bits in a zxid. A received one may use only 31, which leaves room for later epochs. */
 const epoch = uintBelow(2 ** 31);
 
-const voteCodec: Codec<Vote> = struct<Vote>({
-  peerEpoch: epoch,
-  zxid: zxidCodec,
-  rank: ordinal,
-  node: text,
-});
+const voteCodec: Codec<Vote> = struct<Vote>({ peerEpoch: epoch, zxid: zxidCodec, rank: ordinal, node: text });
 
 const zxid = zxidCodec;
 const inSession = { epoch, session: ordinal, number: ordinal };
@@ -44,17 +28,7 @@ export const messageCodec: Codec<Message> = union<Message>({
   ],
   followerInfo: [42, { attempt: ordinal, acceptedEpoch: epoch, acceptedFrom: text }],
   leaderInfo: [43, { attempt: ordinal, epoch, session: ordinal }],
-  ackEpoch: [
-    44,
-    {
-      epoch,
-      session: ordinal,
-      currentEpoch: epoch,
-      index: ordinal,
-      known: ordinal,
-      ends: list(zxid),
-    },
-  ],
+  ackEpoch: [44, { epoch, session: ordinal, currentEpoch: epoch, index: ordinal, known: ordinal, ends: list(zxid) }],
   sync: [45, { ...inSession, mode: oneOf(["diff", "trunc", "snap"]), zxid }],
   propose: [46, { ...inSession, zxid, entries: entriesCodec, commit: zxid }],
   inform: [47, { ...inSession, zxid, entries: entriesCodec }],

@@ -502,12 +502,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     return this.role === "leader";
   }
 
-  protected override submit(
-    ctx: Ctx,
-    leadership: ZabLeadership,
-    entry: Entry,
-    id: RequestId | undefined,
-  ): void {
+  protected override submit(ctx: Ctx, leadership: ZabLeadership, entry: Entry, id: RequestId | undefined): void {
     if (this.log.isEpochFull) {
       if (id !== undefined) ctx.reply(id, this.rejected("transferring", true));
       return;

@@ -8,15 +8,7 @@ import { InvariantViolation } from "@quorate/kernel";
 import { Log } from "../log/log.ts";
 import { initialConfiguration } from "../membership/changes.ts";
 import { entriesOf } from "./harness.fixture.ts";
-import {
-  compareZxids,
-  continues,
-  indexAtOrBelow,
-  indexIn,
-  isCounterFull,
-  zxidIn,
-  zxidOf,
-} from "./zxid.ts";
+import { compareZxids, continues, indexAtOrBelow, indexIn, isCounterFull, zxidIn, zxidOf } from "./zxid.ts";
 
 const COUNTERS = 2 ** 32;
 const index = fc.maxSafeNat();
@@ -51,8 +43,7 @@ test("an index follows from its counter and any index less than 2³² above it",
 
 test("a zxid is found in a history that holds its entry", () => {
   const log = history(COUNTERS - 2, "x@1 y@2 z@2");
-  for (const i of [COUNTERS - 2, COUNTERS - 1, COUNTERS, COUNTERS + 1])
-    assert.equal(indexIn(log, zxidIn(log, i)), i);
+  for (const i of [COUNTERS - 2, COUNTERS - 1, COUNTERS, COUNTERS + 1]) assert.equal(indexIn(log, zxidIn(log, i)), i);
   assert.equal(indexIn(log, zxidOf(1, COUNTERS)), undefined, "another epoch");
   assert.equal(indexIn(log, zxidOf(2, COUNTERS + 2)), undefined, "not there yet");
   assert.equal(indexIn(log, zxidOf(1, COUNTERS - 3)), undefined, "compacted away");

@@ -6,10 +6,9 @@ import fc from "fast-check";
 import { CausalContext } from "./context.ts";
 import { counterOf, indexOf, MAX_COUNTER, pack } from "./dots.ts";
 
-const ranges = fc.array(
-  fc.record({ index: fc.nat(2), from: fc.integer({ min: 1, max: 30 }), length: fc.nat(6) }),
-  { maxLength: 12 },
-);
+const ranges = fc.array(fc.record({ index: fc.nat(2), from: fc.integer({ min: 1, max: 30 }), length: fc.nat(6) }), {
+  maxLength: 12,
+});
 
 interface Range {
   readonly index: number;
@@ -20,9 +19,7 @@ interface Range {
 /** The reference model: a plain set of dots. */
 function plain(added: readonly Range[]): ReadonlySet<string> {
   return new Set(
-    added.flatMap(({ index, from, length }) =>
-      Array.from({ length: length + 1 }, (_, i) => `${index}:${from + i}`),
-    ),
+    added.flatMap(({ index, from, length }) => Array.from({ length: length + 1 }, (_, i) => `${index}:${from + i}`)),
   );
 }
 

@@ -5,17 +5,7 @@
 
 import { type PackedDot } from "./dots.ts";
 import { type State, type Touched } from "./state.ts";
-import {
-  eachDot,
-  isEmpty,
-  type Key,
-  Leaf,
-  Node,
-  noteChange,
-  outdate,
-  type Shape,
-  type Store,
-} from "./stores.ts";
+import { eachDot, isEmpty, type Key, Leaf, Node, noteChange, outdate, type Shape, type Store } from "./stores.ts";
 
 export class Cursor {
   readonly state: State;

@@ -227,17 +227,6 @@ export class State {
 }
 
 /** The total order of writes for last-writer-wins: by time, then by actor. */
-export function compareWritten(
-  state: State,
-  a: Written,
-  dotA: PackedDot,
-  b: Written,
-  dotB: PackedDot,
-): number {
-  return (
-    a.ms - b.ms ||
-    a.count - b.count ||
-    compareActors(state.actorOf(dotA), state.actorOf(dotB)) ||
-    dotA - dotB
-  );
+export function compareWritten(state: State, a: Written, dotA: PackedDot, b: Written, dotB: PackedDot): number {
+  return a.ms - b.ms || a.count - b.count || compareActors(state.actorOf(dotA), state.actorOf(dotB)) || dotA - dotB;
 }

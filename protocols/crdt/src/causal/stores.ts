@@ -112,13 +112,7 @@ export interface Shape {
  * @param heard - The context of `theirs`.
  * @returns whether anything changed.
  */
-export function join(
-  shape: Shape,
-  mine: Store,
-  theirs: Store,
-  seen: CausalContext,
-  heard: CausalContext,
-): boolean {
+export function join(shape: Shape, mine: Store, theirs: Store, seen: CausalContext, heard: CausalContext): boolean {
   if (mine instanceof Leaf) return joinLeaf(shape, mine, theirs as Leaf, seen, heard);
   let changed = false;
   const { children, whole } = theirs as Node;
@@ -156,13 +150,7 @@ function isNew({ dots }: Leaf, seen: CausalContext): boolean {
 }
 
 /** Joins two leaves in one pass over their sorted dots. Returns whether `mine` changed. */
-function joinLeaf(
-  shape: Shape,
-  mine: Leaf,
-  theirs: Leaf,
-  seen: CausalContext,
-  heard: CausalContext,
-): boolean {
+function joinLeaf(shape: Shape, mine: Leaf, theirs: Leaf, seen: CausalContext, heard: CausalContext): boolean {
   const joined = new Leaf();
   const take = (from: Leaf, at: number): void => {
     joined.dots.push(from.dots[at]!);
@@ -228,6 +216,5 @@ export function noteChange(node: Node, key: Key): void {
 /** Like {@link noteChange}, but also discards a cache that cannot be repaired. */
 export function outdate(node: Node, key: Key): void {
   noteChange(node, key);
-  if (node.derived !== undefined && node.derived.changed === undefined)
-    node.derived.outdated = true;
+  if (node.derived !== undefined && node.derived.changed === undefined) node.derived.outdated = true;
 }

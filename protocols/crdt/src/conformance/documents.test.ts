@@ -4,19 +4,8 @@ import { type Random } from "@quorate/kernel";
 
 import { sameValue } from "../document/wire/any.ts";
 import { type Attributes, Nested, SharedArray, SharedMap, SharedText } from "../document/index.ts";
-import {
-  DocumentReplica,
-  type Roots,
-  type RootValues,
-  type RootViews,
-} from "../document/sync/replica.fixture.ts";
-import {
-  arrayRoot,
-  mapRoot,
-  type RichTextRun,
-  richTextRoot,
-  textRoot,
-} from "../document/types/roots.fixture.ts";
+import { DocumentReplica, type Roots, type RootValues, type RootViews } from "../document/sync/replica.fixture.ts";
+import { arrayRoot, mapRoot, type RichTextRun, richTextRoot, textRoot } from "../document/types/roots.fixture.ts";
 import { type Model, type Subject } from "./index.ts";
 import { examine } from "./examine.long.test.ts";
 
@@ -81,10 +70,7 @@ class RichTextModel implements Model<TextEdit> {
     const from = at % units.length;
     if (type === "delete") return void units.splice(from, count);
     for (let i = from; i < Math.min(from + count, units.length); i++) {
-      units[i] = {
-        text: units[i]!.text,
-        attributes: without({ ...units[i]!.attributes, ...attributes }),
-      };
+      units[i] = { text: units[i]!.text, attributes: without({ ...units[i]!.attributes, ...attributes }) };
     }
   }
 
@@ -109,15 +95,11 @@ examine(
     { body: richTextRoot },
     {
       draw: (random): TextEdit => ({
-        type: (["insert", "insert", "dress", "delete", "format", "format"] as const)[
-          random.below(6)
-        ]!,
+        type: (["insert", "insert", "dress", "delete", "format", "format"] as const)[random.below(6)]!,
         at: random.below(1_000),
         count: 1 + random.below(4),
         text: letters(random),
-        attributes: {
-          [random.chance(1, 2) ? "bold" : "link"]: [true, "there", null][random.below(3)],
-        },
+        attributes: { [random.chance(1, 2) ? "bold" : "link"]: [true, "there", null][random.below(3)] },
       }),
       apply({ body }, { type, at, count, text, attributes }) {
         if (type === "insert") return body.insert(at % (body.length + 1), text);
@@ -140,17 +122,7 @@ type DocumentEdit = {
   readonly count: number;
   readonly text: string;
   readonly key: string;
-  readonly type:
-    | "type"
-    | "erase"
-    | "push"
-    | "nest"
-    | "into"
-    | "drop"
-    | "set"
-    | "unset"
-    | "note"
-    | "list";
+  readonly type: "type" | "erase" | "push" | "nest" | "into" | "drop" | "set" | "unset" | "note" | "list";
 };
 
 const DOCUMENT_EDITS: readonly DocumentEdit["type"][] = [

@@ -25,10 +25,7 @@ class Right implements Crdt<Elements, Handle> {
   inner: Replica<Elements, Handle>;
 
   constructor(actor: string, bytes?: Uint8Array) {
-    this.inner =
-      bytes === undefined
-        ? new Replica(set.string, actor)
-        : Replica.decode(set.string, actor, bytes);
+    this.inner = bytes === undefined ? new Replica(set.string, actor) : Replica.decode(set.string, actor, bytes);
   }
 
   get actor(): string {
@@ -64,24 +61,16 @@ class Right implements Crdt<Elements, Handle> {
   }
 }
 
-function subjectOf(
-  kind: new (actor: string, bytes?: Uint8Array) => Right,
-): Subject<Elements, Handle, Edit> {
+function subjectOf(kind: new (actor: string, bytes?: Uint8Array) => Right): Subject<Elements, Handle, Edit> {
   return {
     name: kind.name,
     open: (actor) => new kind(actor),
     decode: (bytes, actor) => new kind(actor, bytes),
-    draw: (random: Random) => ({
-      element: "xyz".charAt(random.below(3)),
-      add: random.chance(2, 3),
-    }),
+    draw: (random: Random) => ({ element: "xyz".charAt(random.below(3)), add: random.chance(2, 3) }),
     apply: (handle, { element, add }) => (add ? handle.add(element) : handle.remove(element)),
     model() {
       const held = new Set<string>();
-      return {
-        value: held,
-        apply: ({ element, add }) => void (add ? held.add(element) : held.delete(element)),
-      };
+      return { value: held, apply: ({ element, add }) => void (add ? held.add(element) : held.delete(element)) };
     },
   };
 }
@@ -208,8 +197,7 @@ class UntypedRefusal extends Right {
 class EagerCollector extends Right {
   override stable(frontier: VersionVector): number {
     const [first] = this.value;
-    if (first !== undefined && frontier.size > 0)
-      this.inner.mutate((handle) => handle.remove(first));
+    if (first !== undefined && frontier.size > 0) this.inner.mutate((handle) => handle.remove(first));
     return 1;
   }
 }

@@ -38,10 +38,7 @@ export class ReplicaGroup<Value, Handle, Edit> {
   edit(replica: Crdt<Value, Handle> = this.one(), count: number = 1): Uint8Array | undefined {
     for (let i = 0; i < count; i++) {
       const edit = this.subject.draw(this.random);
-      replica.mutate(
-        (handle) => this.subject.apply(handle, edit, replica.actor),
-        this.random.below(50),
-      );
+      replica.mutate((handle) => this.subject.apply(handle, edit, replica.actor), this.random.below(50));
     }
     const delta = replica.delta();
     if (delta === undefined) return undefined;
@@ -79,8 +76,7 @@ export class ReplicaGroup<Value, Handle, Edit> {
           break;
         case 2:
         case 3:
-          if (this.sent.length > 0)
-            this.deliver(this.random.below(this.sent.length), replica, causally);
+          if (this.sent.length > 0) this.deliver(this.random.below(this.sent.length), replica, causally);
           break;
         default:
           if (this.random.chance(1, 3)) replica.merge(this.one().encode());

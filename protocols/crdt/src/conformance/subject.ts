@@ -55,11 +55,7 @@ export function same(actual: unknown, expected: unknown, claim: string): void {
 }
 
 /** Fails unless two replicas have equal values, versions and encodings. */
-export function agree<Handle>(
-  a: Crdt<unknown, Handle>,
-  b: Crdt<unknown, Handle>,
-  claim: string,
-): void {
+export function agree<Handle>(a: Crdt<unknown, Handle>, b: Crdt<unknown, Handle>, claim: string): void {
   same(a.value, b.value, claim);
   same(a.version, b.version, `${claim}, versions`);
   same(a.encode(), b.encode(), `${claim}, bytes`);
@@ -70,8 +66,7 @@ function show(value: unknown): string {
   if (value instanceof Set) return `{${Array.from(value, show).toSorted().join(", ")}}`;
   if (value instanceof Uint8Array) return `<${value.join(" ")}>`;
   if (Array.isArray(value)) return `[${value.map(show).join(", ")}]`;
-  if (typeof value !== "object" || value === null)
-    return value === undefined ? "undefined" : JSON.stringify(value);
+  if (typeof value !== "object" || value === null) return value === undefined ? "undefined" : JSON.stringify(value);
   const entries = Object.entries(value).filter(([, entry]) => entry !== undefined);
   return `{${entries
     .map(([key, entry]) => `${JSON.stringify(key)}: ${show(entry)}`)

@@ -114,8 +114,7 @@ examineType("lww", lww.string, {
 examineType("mv", mv.string, {
   draw: registerEdit,
   apply: (handle, value) => (value === undefined ? handle.clear() : handle.set(value)),
-  model: () =>
-    modelOf([] as string[], (_, value: string | undefined) => (value === undefined ? [] : [value])),
+  model: () => modelOf([] as string[], (_, value: string | undefined) => (value === undefined ? [] : [value])),
 });
 
 for (const [name, type] of [
@@ -134,10 +133,7 @@ interface SetEdit {
   readonly add: boolean;
 }
 
-const setEdit = (random: Random): SetEdit => ({
-  element: letter(random),
-  add: random.chance(2, 3),
-});
+const setEdit = (random: Random): SetEdit => ({ element: letter(random), add: random.chance(2, 3) });
 
 function plainSet(held: ReadonlySet<string>, { element, add }: SetEdit): ReadonlySet<string> {
   const next = new Set(held);
@@ -150,25 +146,17 @@ for (const [name, type] of [
   ["set", set.string],
   ["removeWinsSet", removeWinsSet.string],
 ] as const) {
-  examineType<ReadonlySet<string>, { add(e: string): void; remove(e: string): void }, SetEdit>(
-    name,
-    type,
-    {
-      draw: setEdit,
-      apply: (handle, { element, add }) => (add ? handle.add(element) : handle.remove(element)),
-      model: () => modelOf(new Set<string>() as ReadonlySet<string>, plainSet),
-    },
-  );
+  examineType<ReadonlySet<string>, { add(e: string): void; remove(e: string): void }, SetEdit>(name, type, {
+    draw: setEdit,
+    apply: (handle, { element, add }) => (add ? handle.add(element) : handle.remove(element)),
+    model: () => modelOf(new Set<string>() as ReadonlySet<string>, plainSet),
+  });
 }
 
 examineType("growSet", growSet.number, {
   draw: (random) => random.below(7) - 3,
   apply: (handle, element) => handle.add(element),
-  model: () =>
-    modelOf(
-      new Set<number>() as ReadonlySet<number>,
-      (held, one: number) => new Set([...held, one]),
-    ),
+  model: () => modelOf(new Set<number>() as ReadonlySet<number>, (held, one: number) => new Set([...held, one])),
 });
 
 examineType("twoPhaseSet", twoPhaseSet.string, {
@@ -228,12 +216,7 @@ examineType("mapOf(map)", mapOf(todo), {
           held.delete(edit.key);
           return held;
         }
-        const entry = held.get(edit.key) ?? {
-          title: undefined,
-          done: false,
-          votes: 0,
-          tags: new Set(),
-        };
+        const entry = held.get(edit.key) ?? { title: undefined, done: false, votes: 0, tags: new Set() };
         held.set(edit.key, entry);
         if (edit.type === "title") entry.title = edit.text;
         else if (edit.type === "tag") entry.tags.add(edit.text);
@@ -337,22 +320,17 @@ examineType("tree", treeType, {
         const nodes = flat(root.children);
         const parent = [root, ...nodes][to % (nodes.length + 1)]!;
         if (type === "create") {
-          parent.children.splice(index % (parent.children.length + 1), 0, {
-            value: text,
-            children: [],
-          });
+          parent.children.splice(index % (parent.children.length + 1), 0, { value: text, children: [] });
           return root;
         }
         if (nodes.length === 0) return root;
         const node = nodes[at % nodes.length]!;
         if (type === "set") node.value = text;
         else {
-          if (type === "move" && (node === parent || flat(node.children).includes(parent)))
-            return root;
+          if (type === "move" && (node === parent || flat(node.children).includes(parent))) return root;
           const old = [root, ...nodes].find(({ children }) => children.includes(node))!;
           old.children.splice(old.children.indexOf(node), 1);
-          if (type === "move")
-            parent.children.splice(index % (parent.children.length + 1), 0, node);
+          if (type === "move") parent.children.splice(index % (parent.children.length + 1), 0, node);
         }
         return root;
       },
@@ -360,12 +338,7 @@ examineType("tree", treeType, {
     ),
 });
 
-type JsonEdit = {
-  readonly key: string;
-  readonly other: string;
-  readonly at: number;
-  readonly to: number;
-} & (
+type JsonEdit = { readonly key: string; readonly other: string; readonly at: number; readonly to: number } & (
   | { readonly type: "set"; readonly value: Json }
   | { readonly type: "remove" | "insert" | "move" | "element" }
 );
@@ -382,9 +355,7 @@ function isObject(value: Json | undefined): value is { readonly [key: string]: J
 
 examineType("json", jsonDocument, {
   draw: (random): JsonEdit => ({
-    type: (["set", "set", "remove", "insert", "insert", "move", "element"] as const)[
-      random.below(7)
-    ]! as "set",
+    type: (["set", "set", "remove", "insert", "insert", "move", "element"] as const)[random.below(7)]! as "set",
     key: letter(random),
     other: letter(random),
     at: random.below(1_000),

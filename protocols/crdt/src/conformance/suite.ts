@@ -10,10 +10,7 @@ import { ReplicaGroup } from "./replica-group.ts";
 
 const STEPS = 40;
 
-function look<Value, Handle, Edit>(
-  subject: Subject<Value, Handle, Edit>,
-  { value }: Crdt<Value, Handle>,
-): unknown {
+function look<Value, Handle, Edit>(subject: Subject<Value, Handle, Edit>, { value }: Crdt<Value, Handle>): unknown {
   return subject.look === undefined ? value : subject.look(value);
 }
 
@@ -105,8 +102,7 @@ const lattice: readonly Case[] = [
 const convergence: readonly Case[] = [
   {
     promise: "crdt-P3",
-    title:
-      "replicas that have merged the same changes are equal, whatever was lost, repeated or late",
+    title: "replicas that have merged the same changes are equal, whatever was lost, repeated or late",
     run(subject, seed) {
       const group = new ReplicaGroup(subject, seed);
       for (let phase = 0; phase < 3; phase++) {
@@ -146,8 +142,7 @@ const convergence: readonly Case[] = [
           same(replica.version.compare(before), "after", "the version after a change");
         group.run(2, true);
         for (const other of group.replicas) {
-          if (other.version.compare(replica.version) === "equal")
-            agree(other, replica, "with equal versions");
+          if (other.version.compare(replica.version) === "equal") agree(other, replica, "with equal versions");
         }
       }
     },
@@ -215,11 +210,7 @@ const collection: readonly Case[] = [
         const all = VersionVector.empty.merge(group.replicas[0]!.version);
         for (const replica of group.replicas.slice(phase % 3)) group.collect(replica, all);
         for (const [i, replica] of group.replicas.entries()) {
-          same(
-            look(subject, replica),
-            look(subject, plain.replicas[i]!),
-            "after convergence and garbage collection",
-          );
+          same(look(subject, replica), look(subject, plain.replicas[i]!), "after convergence and garbage collection");
         }
         // Garbage collection is an edit too, so let all replicas receive it before the next phase.
         for (const one of [group, plain]) one.settle();

@@ -2,16 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import {
-  Doc,
-  load,
-  type Nested,
-  save,
-  SharedArray,
-  SharedMap,
-  SharedText,
-  UndoManager,
-} from "./index.ts";
+import { Doc, load, type Nested, save, SharedArray, SharedMap, SharedText, UndoManager } from "./index.ts";
 
 test("the example in the README runs", () => {
   // region: text

@@ -3,13 +3,7 @@ export { type Bytes } from "./wire/input.ts";
 export { Subdocument } from "./core/content.ts";
 export { CLEAN_UP, Doc, type DocOptions, type UpdateListener, type ViewClass } from "./core/doc.ts";
 export { DocumentError, type DocumentErrorCode } from "./core/errors.ts";
-export {
-  type ChangeEvent,
-  type Delta,
-  type DeltaItem,
-  type DeltaStep,
-  type KeyChange,
-} from "./core/events.ts";
+export { type ChangeEvent, type Delta, type DeltaItem, type DeltaStep, type KeyChange } from "./core/events.ts";
 export { Draft, type Input } from "./types/draft.ts";
 export { contentOf, type Json, textOf } from "./types/export.ts";
 export { writeContent } from "./types/write-json.ts";
@@ -21,21 +15,10 @@ export { SharedText } from "./types/text.ts";
 export { diffUpdate, mergeUpdates, stateVectorOf } from "./wire/updates.ts";
 export { type Output } from "./types/view.ts";
 export { XmlElement, XmlFragment, XmlHook, XmlText } from "./types/xml.ts";
-export {
-  Awareness,
-  type AwarenessChange,
-  type AwarenessOptions,
-  type AwarenessState,
-} from "./sync/awareness.ts";
+export { Awareness, type AwarenessChange, type AwarenessOptions, type AwarenessState } from "./sync/awareness.ts";
 export { checkCost } from "./sync/cost.ts";
 export { type Cursor, cursorAt, decodeCursor, encodeCursor, resolveCursor } from "./sync/cursor.ts";
-export {
-  decodeSnapshot,
-  docAt,
-  encodeSnapshot,
-  type Snapshot,
-  snapshotOf,
-} from "./history/snapshot.ts";
+export { decodeSnapshot, docAt, encodeSnapshot, type Snapshot, snapshotOf } from "./history/snapshot.ts";
 export { docBefore, joinDeltas, reverseDelta } from "./history/reverse-delta.ts";
 export { revert } from "./history/revert.ts";
 export { type Effect, effectOf } from "./sync/effect.ts";

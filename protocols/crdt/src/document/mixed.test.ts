@@ -27,12 +27,7 @@ function settle(peers: readonly Peer[]): void {
   }
 }
 
-function session(
-  seed: number,
-  rich: boolean,
-  steps: number,
-  makers: readonly ((id: number) => Peer)[],
-): Peer[] {
+function session(seed: number, rich: boolean, steps: number, makers: readonly ((id: number) => Peer)[]): Peer[] {
   const random = new Random(seed);
   const peers = makers.map((make, i) => make(10 + i * 7 + random.below(5)));
   const inboxes: Uint8Array[][] = peers.map(() => []);

@@ -33,10 +33,7 @@ test("a deletion that begins or ends inside a pair deletes the whole pair", () =
   ] as const) {
     const text = textOf(`a${FACE}b`);
     text.delete(index, count);
-    assert.equal(
-      text.toString(),
-      `a${FACE}b`.slice(0, index === 2 ? 1 : index) + (index + count < 4 ? "b" : ""),
-    );
+    assert.equal(text.toString(), `a${FACE}b`.slice(0, index === 2 ? 1 : index) + (index + count < 4 ? "b" : ""));
   }
   const face = textOf(FACE);
   face.delete(1, 1);
@@ -46,10 +43,7 @@ test("a deletion that begins or ends inside a pair deletes the whole pair", () =
 test("formatting that ends inside a pair applies to the whole pair, on every replica", () => {
   const text = textOf(`a${FACE}b`);
   text.format(0, 2, { bold: true });
-  assert.deepEqual(text.toDelta(), [
-    { insert: `a${FACE}`, attributes: { bold: true } },
-    { insert: "b" },
-  ]);
+  assert.deepEqual(text.toDelta(), [{ insert: `a${FACE}`, attributes: { bold: true } }, { insert: "b" }]);
   const copy = new Y.Doc();
   Y.applyUpdate(copy, text.doc.encode());
   assert.equal(copy.getText("t").toJSON(), `a${FACE}b`);

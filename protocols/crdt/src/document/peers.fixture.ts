@@ -110,9 +110,7 @@ export class OurPeer implements Peer {
       case "setNested":
         return map.set(edit.key, SharedMap.draft({ value: edit.value }));
       case "element":
-        return xml.insert(edit.at % (xml.length + 1), [
-          XmlElement.draft(edit.name, {}, [XmlText.draft(edit.text)]),
-        ]);
+        return xml.insert(edit.at % (xml.length + 1), [XmlElement.draft(edit.name, {}, [XmlText.draft(edit.text)])]);
       case "remove":
         if (xml.length > 0) xml.delete(edit.at % xml.length, 1);
         return;

@@ -30,13 +30,7 @@ export function randomEdit(random: Random, rich: boolean): Edit {
       ] as const)
     : (["insert", "insert", "insert", "delete"] as const);
   const type = pick(kinds);
-  const attributes = pick([
-    { bold: true },
-    { bold: null },
-    { color: "red" },
-    { color: "blue" },
-    { color: null },
-  ]);
+  const attributes = pick([{ bold: true }, { bold: null }, { color: "red" }, { color: "blue" }, { color: null }]);
   const key = pick(["k1", "k2", "k3"]);
   switch (type) {
     case "insert":
@@ -50,11 +44,7 @@ export function randomEdit(random: Random, rich: boolean): Edit {
     case "embed":
       return { type, at, value: { image: at } };
     case "push":
-      return {
-        type,
-        at,
-        values: pick([[1], ["s", true, null], [{ a: [1.5] }], [new Uint8Array([1, 2])]]),
-      };
+      return { type, at, values: pick([[1], ["s", true, null], [{ a: [1.5] }], [new Uint8Array([1, 2])]]) };
     case "nest":
       return { type, at, kind: pick(["map", "array", "text"] as const) };
     case "drop":

@@ -99,10 +99,6 @@ test("replicas converge whatever is undone, and keep nothing after their undo ma
     const copy = new OurPeer(9);
     copy.apply(bytes);
     assert.deepEqual(copy.state(), expected.state(), `seed ${seed}, copied`);
-    assert.deepEqual(
-      load(save(expected.doc), { client: 8 }).encode(),
-      bytes,
-      `seed ${seed}, saved`,
-    );
+    assert.deepEqual(load(save(expected.doc), { client: 8 }).encode(), bytes, `seed ${seed}, saved`);
   }
 });

@@ -51,8 +51,7 @@ test("a change has the path of the part that changed, at the author and after a 
   });
   const [here, there] = [new Replica(type, "here"), new Replica(type, "there")];
   const heard: unknown[] = [];
-  for (const replica of [here, there])
-    replica.observe((changes, { local }) => heard.push([local, changes]));
+  for (const replica of [here, there]) replica.observe((changes, { local }) => heard.push([local, changes]));
   const expect = (edit: (root: typeof here.root) => void, ...changes: Change[]): void => {
     here.mutate(edit);
     there.merge(here.encode(there.version));
@@ -62,25 +61,12 @@ test("a change has the path of the part that changed, at the author and after a 
     ]);
   };
   const value = { title: undefined, tags: new Set() };
-  for (const index of [0, 1])
-    expect(({ todos }) => todos.push(), { type: "insert", path: ["todos", index], value });
-  expect(({ todos }) => todos.at(1).title.set("a"), {
-    type: "set",
-    path: ["todos", 1, "title"],
-    value: "a",
-  });
+  for (const index of [0, 1]) expect(({ todos }) => todos.push(), { type: "insert", path: ["todos", index], value });
+  expect(({ todos }) => todos.at(1).title.set("a"), { type: "set", path: ["todos", 1, "title"], value: "a" });
   expect(({ todos }) => todos.at(1).title.set("a"));
-  expect(({ todos }) => todos.at(1).tags.add("x"), {
-    type: "add",
-    path: ["todos", 1, "tags"],
-    value: "x",
-  });
+  expect(({ todos }) => todos.at(1).tags.add("x"), { type: "add", path: ["todos", 1, "tags"], value: "x" });
   expect(({ todos }) => todos.remove(0), { type: "remove", path: ["todos", 0] });
-  expect(({ stock }) => stock.at("milk").increment(2), {
-    type: "set",
-    path: ["stock", "milk"],
-    value: 2,
-  });
+  expect(({ stock }) => stock.at("milk").increment(2), { type: "set", path: ["stock", "milk"], value: 2 });
   expect(({ stock }) => stock.remove("milk"), { type: "remove", path: ["stock", "milk"] });
   here.mutate(({ folders }) => folders.create(folders.create()));
   there.merge(here.delta());
@@ -100,9 +86,7 @@ test("reporting one edit of a long list reads only the element that changed", ()
   // A frozen type cannot be patched, so reads are counted where every element passes: in the list's `placeOf`.
   const plain = list(lww.number);
   const counting: typeof plain = Object.create(plain, {
-    placeOf: {
-      value: (...all: Parameters<typeof plain.placeOf>) => (reads++, plain.placeOf(...all)),
-    },
+    placeOf: { value: (...all: Parameters<typeof plain.placeOf>) => (reads++, plain.placeOf(...all)) },
   });
   const author = new Replica(plain, "author");
   author.mutate((items) => Array.from({ length: 2000 }, (_, i) => items.push().set(i)));
@@ -133,9 +117,7 @@ class Channel {
   readonly ends: readonly Connection[];
 
   constructor(...replicas: readonly AnyReplica[]) {
-    this.ends = replicas.map((replica, i) =>
-      replica.sync((message) => this.queues[1 - i]!.push(message)),
-    );
+    this.ends = replicas.map((replica, i) => replica.sync((message) => this.queues[1 - i]!.push(message)));
   }
 
   deliver(side: number): boolean {
@@ -167,8 +149,7 @@ test("connected replicas converge in a line and in a ring, although channels bre
     drain(channels);
     replicas[0]!.stable(replicas[0]!.version);
     drain(channels);
-    for (const replica of replicas)
-      assert.deepEqual(replica.encode(), replicas[0]!.encode(), `seed ${seed}`);
+    for (const replica of replicas) assert.deepEqual(replica.encode(), replicas[0]!.encode(), `seed ${seed}`);
   }
 });
 
@@ -182,9 +163,7 @@ test("a connection sends each edit once, stops when it is closed, and rejects ot
   channel.deliver(1);
   assert.deepEqual([channel.queues, b.value], [[[], []], a.value]);
   for (const bytes of [[], [9], [0, 5], [1, 2]]) {
-    assert.throws(() => channel.ends[0]!.receive(Uint8Array.from(bytes).buffer), {
-      code: "malformed",
-    });
+    assert.throws(() => channel.ends[0]!.receive(Uint8Array.from(bytes).buffer), { code: "malformed" });
   }
   channel.ends[0]!.close();
   a.mutate((all) => all.at("x").increment());

@@ -17,10 +17,7 @@ import { type View } from "./view.ts";
 import { stopRecording, viewOf } from "./views.ts";
 
 /** Receives the changes of a replica's value. `local` is true for the replica's own edits, and false for merges. */
-export type ChangeListener = (
-  changes: readonly Change[],
-  origin: { readonly local: boolean },
-) => void;
+export type ChangeListener = (changes: readonly Change[], origin: { readonly local: boolean }) => void;
 
 /** One side of a connection between two replicas, as returned by `Replica.sync`. */
 export interface Connection {
@@ -203,9 +200,6 @@ function versionIn(message: Uint8Array): VersionVector {
     return version;
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
-    throw new CrdtError(
-      "malformed",
-      `not a binary message from another replica's sync: ${error.message}`,
-    );
+    throw new CrdtError("malformed", `not a binary message from another replica's sync: ${error.message}`);
   }
 }

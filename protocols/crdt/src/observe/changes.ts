@@ -62,11 +62,6 @@ function copyOf(part: object): object {
 
 /** Sets a property. An assignment would not do, because the key may be `__proto__`. */
 function put<T>(parent: object, key: string | number, value: T): T {
-  Object.defineProperty(parent, key, {
-    value,
-    writable: true,
-    enumerable: true,
-    configurable: true,
-  });
+  Object.defineProperty(parent, key, { value, writable: true, enumerable: true, configurable: true });
   return value;
 }

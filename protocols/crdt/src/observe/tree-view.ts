@@ -22,19 +22,8 @@ interface Shown {
   children: readonly Shown[];
 }
 
-export function treeView(
-  type: TreeType<AnyType>,
-  state: State,
-  viewOf: (value: Store | undefined) => View,
-): View {
-  const root: Shown = {
-    name: ROOT,
-    parent: undefined,
-    place: "",
-    value: undefined,
-    index: 0,
-    children: [],
-  };
+export function treeView(type: TreeType<AnyType>, state: State, viewOf: (value: Store | undefined) => View): View {
+  const root: Shown = { name: ROOT, parent: undefined, place: "", value: undefined, index: 0, children: [] };
   let visible = new Map<Key, Shown>();
   /**
    * For each node, the dots (ids) of its moves, joined into a string. The tree's shape can only change if one of these
@@ -47,9 +36,7 @@ export function treeView(
     visible = new Map();
     // A new node is reported as one `insert` with its whole subtree. So its descendants are added to `into`, the
     // children of that reported value, and get no changes of their own.
-    const stack: { parent: Shown; into: TreeNode<unknown>[] | undefined }[] = [
-      { parent: root, into: undefined },
-    ];
+    const stack: { parent: Shown; into: TreeNode<unknown>[] | undefined }[] = [{ parent: root, into: undefined }];
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
       const { parent, into } = next;
       const kept = new Map<NodeName, Shown>();
@@ -68,8 +55,7 @@ export function treeView(
           children = [];
           const value = { name, value: type.values.read(content, state), children };
           if (into !== undefined) into.push(value);
-          else
-            changes?.push({ type: "insert", path: [...childrenPath(path, parent), index], value });
+          else changes?.push({ type: "insert", path: [...childrenPath(path, parent), index], value });
         }
         child.index = index;
         visible.set(name, child);

@@ -38,8 +38,7 @@ function emptyView(type: AnyType, state: State): View {
   if (type instanceof MapOfType) return mapOfView(type.entries, state);
   if (type instanceof ListType) return listView(type, state);
   if (type instanceof SetType) return setView(type);
-  if (type instanceof TreeType)
-    return treeView(type, state, (store) => viewOf(type.values, store, state));
+  if (type instanceof TreeType) return treeView(type, state, (store) => viewOf(type.values, store, state));
   return type === jsonDocument ? jsonView(state) : leafView(type, state);
 }
 
@@ -110,15 +109,10 @@ function listView(type: ListType<AnyType>, state: State): View {
         const value = valueOf(key);
         keys.delete(key);
         views.set(key, viewOf(type.elements, value, state));
-        changes?.push({
-          type: "insert",
-          path: [...path, index],
-          value: type.elements.read(value, state),
-        });
+        changes?.push({ type: "insert", path: [...path, index], value: type.elements.read(value, state) });
       },
     });
-    for (const key of keys)
-      views.get(key)?.(valueOf(key), [...path, sequence.indexOf(key)], changes);
+    for (const key of keys) views.get(key)?.(valueOf(key), [...path, sequence.indexOf(key)], changes);
   };
 }
 

@@ -6,17 +6,7 @@ import { test } from "node:test";
 import { type NodeId, Random } from "@quorate/kernel";
 import { Simulation, type SimulationOptions } from "@quorate/lab";
 
-import {
-  counter,
-  disableWinsFlag,
-  growSet,
-  list,
-  lww,
-  map,
-  mapOf,
-  removeWinsSet,
-  tree,
-} from "../index.ts";
+import { counter, disableWinsFlag, growSet, list, lww, map, mapOf, removeWinsSet, tree } from "../index.ts";
 import { type HandleOf, type ValueOf } from "../types/type.ts";
 import { DeltaSync, type Editor, SYNC_DEFAULTS, type SyncConfig } from "./delta-sync.ts";
 import { type SyncNote, type SyncVocabulary } from "./messages.ts";
@@ -34,10 +24,7 @@ const board = map({
 
 type Command =
   | { readonly type: "id"; readonly id: number }
-  | {
-      readonly type: "toggle" | "vote" | "reset" | "block" | "task" | "move" | "folder";
-      readonly pick: number;
-    };
+  | { readonly type: "toggle" | "vote" | "reset" | "block" | "task" | "move" | "folder"; readonly pick: number };
 
 type Value = ValueOf<typeof board>;
 type Board = HandleOf<typeof board>;
@@ -123,8 +110,7 @@ class Run {
   /** Stops the faults and starts all nodes. Then all replicas must be equal and have every acknowledged edit. */
   settle(): void {
     this.simulation.heal();
-    for (const id of NODES)
-      if (this.simulation.process(id) === undefined) this.simulation.start(id);
+    for (const id of NODES) if (this.simulation.process(id) === undefined) this.simulation.start(id);
     let recoveryMs = 60_000;
     while (!this.agrees() && recoveryMs > 0) {
       this.simulation.runFor(100);
@@ -188,9 +174,7 @@ test("a node that lost its disk accepts no edits before it has received a state,
     const answers: string[] = [];
     const command = { type: "id", id: 1_000 } as const;
     const ask = (): void => {
-      simulation.request("b", { type: "edit", command, wallMs: 0 }, ({ type }) =>
-        answers.push(type),
-      );
+      simulation.request("b", { type: "edit", command, wallMs: 0 }, ({ type }) => answers.push(type));
     };
     ask();
     simulation.runFor(1_000);
@@ -201,10 +185,7 @@ test("a node that lost its disk accepts no edits before it has received a state,
     simulation.runFor(500);
     run.settle();
     assert.deepEqual(answers, ["joining", "edited"]);
-    assert.ok(
-      simulation.process("b")!.version.includes(before),
-      "nothing of its earlier life is lost",
-    );
+    assert.ok(simulation.process("b")!.version.includes(before), "nothing of its earlier life is lost");
     assert.ok(simulation.process("a")!.version.size > before.size, "b is another actor");
   }
 });
@@ -241,9 +222,7 @@ test("garbage collection limits the size of a counter to the number of its actor
   }
   simulation.runFor(5_000);
   run.settle();
-  const state = (
-    simulation.process("a") as unknown as { replica: { encode(): Uint8Array } }
-  ).replica.encode();
+  const state = (simulation.process("a") as unknown as { replica: { encode(): Uint8Array } }).replica.encode();
   assert.equal(simulation.process("a")!.value.votes["x"], 400);
   assert.ok(state.length < 400, `${state.length} bytes`);
 });

@@ -98,11 +98,7 @@ class RecordingContext implements Context<TestVocabulary> {
 
 type Node = DeltaSync<Value, Entries, Command>;
 
-function start(
-  context: RecordingContext,
-  records: readonly SyncRecord[] = [],
-  place: string = "",
-): Node {
+function start(context: RecordingContext, records: readonly SyncRecord[] = [], place: string = ""): Node {
   const nodes = ["a", "b"];
   const node = new DeltaSync(type, editor, context.self, nodes, { ...SYNC_DEFAULTS, place });
   for (const record of records) node.recover(record);
@@ -220,9 +216,7 @@ test("a write far ahead of the wall clock is rejected once the wall clock is kno
   simulation.b.onRequest(simulation.contextB, 1, { type: "edit", command, wallMs: 10_000_000 });
   simulation.b.onIdle(simulation.contextB);
   carry(simulation.contextB, simulation.contextA, simulation.a);
-  assert.ok(
-    simulation.contextA.notes.some((note) => note.type === "refused" && note.code === "ahead"),
-  );
+  assert.ok(simulation.contextA.notes.some((note) => note.type === "refused" && note.code === "ahead"));
   assert.deepEqual(simulation.a.value, { x: "1" });
 });
 
@@ -243,11 +237,7 @@ const bytes = fc.uint8Array({ maxLength: 10 });
 
 test("messages and records can be encoded and decoded", () => {
   const messages: fc.Arbitrary<SyncMessage> = fc.oneof(
-    fc.record({
-      type: fc.constant("changes" as const),
-      after: vector,
-      deltas: fc.array(bytes),
-    }),
+    fc.record({ type: fc.constant("changes" as const), after: vector, deltas: fc.array(bytes) }),
     fc.record({ type: fc.constant("state" as const), bytes }),
     fc.record({ type: fc.constant("digest" as const), version: vector, answer: fc.boolean() }),
   );

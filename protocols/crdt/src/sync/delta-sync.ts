@@ -17,25 +17,13 @@
  */
 
 import { type Actor, Incarnations, VersionVector } from "@quorate/clocks";
-import {
-  type Context,
-  invariant,
-  type NodeId,
-  type Process,
-  type RequestId,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, invariant, type NodeId, type Process, type RequestId, unreachable } from "@quorate/kernel";
 
 import { CrdtError } from "../errors.ts";
 import { Replica } from "../replica.ts";
 import { type Type } from "../types/type.ts";
 import { Recent } from "./recent.ts";
-import {
-  type SyncMessage,
-  type SyncRecord,
-  type SyncRequest,
-  type SyncVocabulary,
-} from "./messages.ts";
+import { type SyncMessage, type SyncRecord, type SyncRequest, type SyncVocabulary } from "./messages.ts";
 
 export interface SyncConfig {
   /**
@@ -225,12 +213,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     }
   }
 
-  private onDigest(
-    ctx: Ctx<Command, Value>,
-    from: NodeId,
-    theirs: VersionVector,
-    answer: boolean,
-  ): void {
+  private onDigest(ctx: Ctx<Command, Value>, from: NodeId, theirs: VersionVector, answer: boolean): void {
     if (theirs.get(this.mine.actor) > this.mine.version.get(this.mine.actor)) this.renew(ctx);
     const ours = this.mine.version;
     if (ours.includes(theirs)) {
@@ -348,9 +331,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     const { replica } = this;
     if (replica?.actor === actor) return;
     this.replica =
-      replica === undefined
-        ? new Replica(this.type, actor)
-        : Replica.decode(this.type, actor, replica.encode());
+      replica === undefined ? new Replica(this.type, actor) : Replica.decode(this.type, actor, replica.encode());
   }
 
   private armGossip(ctx: Ctx<Command, Value>): void {

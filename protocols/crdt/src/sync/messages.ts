@@ -1,20 +1,7 @@
 /** Messages, records and requests of the anti-entropy process. */
 
-import {
-  incarnationCodec,
-  type IncarnationRecord,
-  type VersionVector,
-  versionVectorCodec,
-} from "@quorate/clocks";
-import {
-  bool,
-  bytes,
-  type Codec,
-  list,
-  type NodeId,
-  type VocabularyOf,
-  union,
-} from "@quorate/kernel";
+import { incarnationCodec, type IncarnationRecord, type VersionVector, versionVectorCodec } from "@quorate/clocks";
+import { bool, bytes, type Codec, list, type NodeId, type VocabularyOf, union } from "@quorate/kernel";
 
 import { type CrdtErrorCode } from "../errors.ts";
 
@@ -23,11 +10,7 @@ export type SyncMessage =
    * Consecutive deltas, which the receiver merges only if it has reached the version `after`. They travel in one
    * message, because separate ones could be reordered.
    */
-  | {
-      readonly type: "changes";
-      readonly after: VersionVector;
-      readonly deltas: readonly Uint8Array[];
-    }
+  | { readonly type: "changes"; readonly after: VersionVector; readonly deltas: readonly Uint8Array[] }
   /** The full state, for nodes that lack more than the recent deltas. */
   | { readonly type: "state"; readonly bytes: Uint8Array }
   /**

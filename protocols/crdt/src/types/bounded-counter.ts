@@ -32,11 +32,7 @@ interface Row {
 
 const NOTHING: Row = { added: 0, used: 0, given: [] };
 
-const rowCodec = struct<Row>({
-  added: uint,
-  used: uint,
-  given: list(struct<Gift>({ to: actorCodec, amount: uint })),
-});
+const rowCodec = struct<Row>({ added: uint, used: uint, given: list(struct<Gift>({ to: actorCodec, amount: uint })) });
 
 function rows(store: Store | undefined): readonly Row[] {
   return ((store as Leaf | undefined)?.items ?? []) as readonly Row[];

@@ -117,10 +117,7 @@ class CounterHandle extends GrowCounterHandle {
 
 function added(to: Amounts, plus: number, minus: number): Amounts {
   const sum = { plus: to.plus + plus, minus: to.minus + minus };
-  invariant(
-    Number.isSafeInteger(sum.plus) && Number.isSafeInteger(sum.minus),
-    "counters stay below 2^53",
-  );
+  invariant(Number.isSafeInteger(sum.plus) && Number.isSafeInteger(sum.minus), "counters stay below 2^53");
   return sum;
 }
 

@@ -206,8 +206,10 @@ class JsonHandle extends Handle<Json | undefined> {
 /** A JSON document. Value: JSON, or `undefined` before the first write. */
 export const jsonDocument: JsonType = frozen(new JsonType());
 
-const parts: { readonly entries: MapOfType<JsonType>; readonly elements: ListType<JsonType> } =
-  frozen({ entries: mapOf(jsonDocument), elements: list(jsonDocument) });
+const parts: { readonly entries: MapOfType<JsonType>; readonly elements: ListType<JsonType> } = frozen({
+  entries: mapOf(jsonDocument),
+  elements: list(jsonDocument),
+});
 
 /** Returns the type of an object's entries. It is looked up at each use, because the JSON type contains itself. */
 function entries(): MapOfType<JsonType> {

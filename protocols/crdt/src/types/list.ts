@@ -47,13 +47,7 @@ export const placeCodec: Codec<string> = {
 };
 
 /** The position to which an element was moved: a last-writer-wins register. */
-const moved = leafType({
-  name: "moved",
-  dated: true,
-  item: datedCodec(placeCodec),
-  read: hidden,
-  open: hidden,
-});
+const moved = leafType({ name: "moved", dated: true, item: datedCodec(placeCodec), read: hidden, open: hidden });
 
 class ElementType extends Type<undefined, undefined> {
   readonly leaf = false;

@@ -13,16 +13,7 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Key, type Node, type Store } from "../causal/stores.ts";
 import { wellFormed } from "../values.ts";
-import {
-  type AnyType,
-  frozen,
-  Handle,
-  type HandleOf,
-  presence,
-  type Stability,
-  Type,
-  type ValueOf,
-} from "./type.ts";
+import { type AnyType, frozen, Handle, type HandleOf, presence, type Stability, Type, type ValueOf } from "./type.ts";
 
 export type Fields = { readonly [name: string]: AnyType };
 export type FieldValues<F extends Fields> = { readonly [Name in keyof F]: ValueOf<F[Name]> };
@@ -60,20 +51,14 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
 
   read(store: Store | undefined, state: State): FieldValues<F> {
     const children = (store as Node | undefined)?.children;
-    const values = [...this.fields].map(([name, type]) => [
-      name,
-      type.read(children?.get(name), state),
-    ]);
+    const values = [...this.fields].map(([name, type]) => [name, type.read(children?.get(name), state)]);
     return Object.fromEntries(values) as FieldValues<F>;
   }
 
   handle(cursor: Cursor): FieldHandles<F> {
     const handles = {};
     for (const [name, type] of this.fields) {
-      Object.defineProperty(handles, name, {
-        enumerable: true,
-        get: () => type.handle(cursor.child(name)),
-      });
+      Object.defineProperty(handles, name, { enumerable: true, get: () => type.handle(cursor.child(name)) });
     }
     return handles as FieldHandles<F>;
   }
@@ -150,10 +135,7 @@ export class MapOfHandle<T extends AnyType> extends Handle<{ readonly [key: stri
   }
 }
 
-export class MapOfType<T extends AnyType> extends Type<
-  { readonly [key: string]: ValueOf<T> },
-  MapOfHandle<T>
-> {
+export class MapOfType<T extends AnyType> extends Type<{ readonly [key: string]: ValueOf<T> }, MapOfHandle<T>> {
   readonly leaf = false;
   readonly name: string;
   override readonly collects: boolean;

@@ -31,11 +31,7 @@ export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
       uint.write(writer, item.count);
       value.write(writer, item.value);
     },
-    read: (reader) => ({
-      ms: 0,
-      count: uint.read(reader),
-      value: value.read(reader),
-    }),
+    read: (reader) => ({ ms: 0, count: uint.read(reader), value: value.read(reader) }),
   };
   return codec;
 }
@@ -90,11 +86,7 @@ function register<T, Value>(
 }
 
 function lastWriter<T>(scalar: Scalar<T>): LastWriterType<T> {
-  return register(
-    "lww",
-    scalar,
-    (store, state) => lastOf<T>(store as Leaf | undefined, state)?.value,
-  );
+  return register("lww", scalar, (store, state) => lastOf<T>(store as Leaf | undefined, state)?.value);
 }
 
 function multiValue<T>(scalar: Scalar<T>): MultiValueType<T> {

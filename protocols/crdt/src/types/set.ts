@@ -127,12 +127,7 @@ class RemoveWinsSetHandle<T> extends AnySetHandle<T> {
  * The leaf of one element in a two-phase set. It is like that of a remove-wins set, but a removal is never
  * garbage-collected.
  */
-const twoPhaseMember = leafType({
-  ...noWins,
-  name: "twoPhaseMember",
-  collects: false,
-  open: hidden,
-});
+const twoPhaseMember = leafType({ ...noWins, name: "twoPhaseMember", collects: false, open: hidden });
 
 class TwoPhaseSetHandle<T> extends AnySetHandle<T> {
   /** Adds an element, and returns whether it is in the set now. That is false if it was ever removed. */
@@ -162,16 +157,10 @@ export const set: Sets<SetHandle<string>, SetHandle<number>> = frozen({
 });
 
 /** A remove-wins set. Value: a `Set`. */
-export const removeWinsSet: Sets<RemoveWinsSetHandle<string>, RemoveWinsSetHandle<number>> = frozen(
-  {
-    string: frozen(
-      new SetType("removeWinsSet", string, removeWinsMember, RemoveWinsSetHandle<string>),
-    ),
-    number: frozen(
-      new SetType("removeWinsSet", number, removeWinsMember, RemoveWinsSetHandle<number>),
-    ),
-  },
-);
+export const removeWinsSet: Sets<RemoveWinsSetHandle<string>, RemoveWinsSetHandle<number>> = frozen({
+  string: frozen(new SetType("removeWinsSet", string, removeWinsMember, RemoveWinsSetHandle<string>)),
+  number: frozen(new SetType("removeWinsSet", number, removeWinsMember, RemoveWinsSetHandle<number>)),
+});
 
 /** A set without removals. Value: a `Set`. */
 export const growSet: Sets<GrowSetHandle<string>, GrowSetHandle<number>> = frozen({

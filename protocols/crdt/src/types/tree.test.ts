@@ -23,9 +23,7 @@ function sync(...all: readonly Tree[]): void {
 
 /** The tree as text, `x(y z)`, with the values as names. */
 function draw(nodes: readonly TreeNode<string | undefined>[]): string {
-  return nodes
-    .map(({ value, children }) => (children.length > 0 ? `${value}(${draw(children)})` : value))
-    .join(" ");
+  return nodes.map(({ value, children }) => (children.length > 0 ? `${value}(${draw(children)})` : value)).join(" ");
 }
 
 /** Creates nodes under the root with these values. */

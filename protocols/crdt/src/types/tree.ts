@@ -64,12 +64,7 @@ const moveCodec: Codec<Move> = {
     text.write(writer, move.parent);
     placeCodec.write(writer, move.place);
   },
-  read: (reader) => ({
-    ms: 0,
-    count: uint.read(reader),
-    parent: text.read(reader),
-    place: placeCodec.read(reader),
-  }),
+  read: (reader) => ({ ms: 0, count: uint.read(reader), parent: text.read(reader), place: placeCodec.read(reader) }),
 };
 
 /** The keys under which a tree node stores its parts: its moves and its value. */
@@ -205,10 +200,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
 
 const BRANCHES = 256;
 
-export class TreeType<T extends AnyType> extends Type<
-  readonly TreeNode<ValueOf<T>>[],
-  TreeHandle<T>
-> {
+export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<T>>[], TreeHandle<T>> {
   readonly leaf = false;
   readonly name: string;
   readonly values: T;

@@ -8,15 +8,7 @@ import { type Codec, invariant } from "@quorate/kernel";
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
 import { type State } from "../causal/state.ts";
-import {
-  isEmpty,
-  type JoinItems,
-  type Key,
-  Leaf,
-  Node,
-  type Shape,
-  type Store,
-} from "../causal/stores.ts";
+import { isEmpty, type JoinItems, type Key, Leaf, Node, type Shape, type Store } from "../causal/stores.ts";
 
 /** What a type needs for garbage collection. */
 export interface Stability {
@@ -94,10 +86,7 @@ export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> 
  * their defaults.
  */
 export interface LeafParts<Value, Handle> extends Partial<
-  Pick<
-    AnyType,
-    "item" | "dated" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle"
-  >
+  Pick<AnyType, "item" | "dated" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle">
 > {
   readonly name: string;
   readonly read: (store: Store | undefined, state: State) => Value;

@@ -34,9 +34,7 @@ test("coordinates predict round trips in a plane with access links", () => {
   let pairs = 0;
   for (let i = 0; i < 20; i++) {
     for (let j = 0; j < i; j++) {
-      error +=
-        Math.abs(estimateSeconds(nodes[i]!.coordinate, nodes[j]!.coordinate) - rtt(i, j)) /
-        rtt(i, j);
+      error += Math.abs(estimateSeconds(nodes[i]!.coordinate, nodes[j]!.coordinate) - rtt(i, j)) / rtt(i, j);
       pairs++;
     }
   }

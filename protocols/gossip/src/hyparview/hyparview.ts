@@ -11,13 +11,7 @@
  * `onUnreachable` hint only speeds up detection (K3).
  */
 
-import {
-  type Context,
-  type NodeId,
-  type Process,
-  type RequestId,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, type NodeId, type Process, type RequestId, unreachable } from "@quorate/kernel";
 
 import type { ViewConfig, ViewMessage, ViewTimer, ViewVocabulary } from "./messages.ts";
 
@@ -65,12 +59,7 @@ export class HyParView implements Process<ViewVocabulary> {
       case "join":
         return this.onJoin(ctx, from);
       case "forwardJoin":
-        return this.onForwardJoin(
-          ctx,
-          from,
-          message.node,
-          Math.min(message.ttl, this.config.activeWalk),
-        );
+        return this.onForwardJoin(ctx, from, message.node, Math.min(message.ttl, this.config.activeWalk));
       case "neighbour":
         return this.onNeighbour(ctx, from, message.urgent);
       case "neighbourReply":
@@ -131,8 +120,7 @@ export class HyParView implements Process<ViewVocabulary> {
     if (ttl <= 0 || this.active.size <= 1) {
       // The join announcement's random walk ends at this node, which takes the newcomer as a neighbour. Links are
       // symmetric, so tell the newcomer to add this node as well.
-      if (!this.active.has(newcomer))
-        ctx.sendEagerly(newcomer, { type: "neighbour", urgent: true });
+      if (!this.active.has(newcomer)) ctx.sendEagerly(newcomer, { type: "neighbour", urgent: true });
       return this.admit(ctx, newcomer);
     }
     if (ttl === this.config.passiveWalk) this.addPassive(ctx, newcomer);
@@ -157,8 +145,7 @@ export class HyParView implements Process<ViewVocabulary> {
   private onShuffle(ctx: Ctx, from: NodeId, message: ViewMessage & { type: "shuffle" }): void {
     const { origin, nodes } = message;
     const ttl = Math.min(message.ttl, this.config.activeWalk) - 1;
-    const next =
-      ttl > 0 && this.active.size > 1 ? this.randomNeighbour(ctx, from, origin) : undefined;
+    const next = ttl > 0 && this.active.size > 1 ? this.randomNeighbour(ctx, from, origin) : undefined;
     if (next !== undefined) return ctx.sendEagerly(next, { ...message, ttl });
     const reply = sample(ctx, [...this.passive], nodes.length);
     if (origin !== ctx.self) ctx.sendEagerly(origin, { type: "shuffleReply", nodes: reply });

@@ -19,12 +19,7 @@ export type ViewMessage =
    * SHUFFLE: carries a sample of the nodes that `origin` knows. The message takes a random walk, and the last node on
    * the walk replies with a sample of its own.
    */
-  | {
-      readonly type: "shuffle";
-      readonly origin: NodeId;
-      readonly nodes: readonly NodeId[];
-      readonly ttl: number;
-    }
+  | { readonly type: "shuffle"; readonly origin: NodeId; readonly nodes: readonly NodeId[]; readonly ttl: number }
   | { readonly type: "shuffleReply"; readonly nodes: readonly NodeId[] }
   | { readonly type: "keepAlive" };
 

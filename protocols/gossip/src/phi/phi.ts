@@ -88,13 +88,7 @@ export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
       if (node === ctx.self) continue;
       // Assume a long first interval between heartbeats, so that the suspicion level stays low until the average has
       // settled.
-      this.arrivals.set(node, {
-        count: 0,
-        at: ctx.now,
-        sumMs: 2 * beatMs,
-        intervals: 1,
-        gone: false,
-      });
+      this.arrivals.set(node, { count: 0, at: ctx.now, sumMs: 2 * beatMs, intervals: 1, gone: false });
     }
     ctx.setTimer("beat", 1, beatMs);
   }
@@ -112,11 +106,7 @@ export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
     this.updateSuspicion(ctx);
   }
 
-  onMessage(
-    ctx: Context<PhiVocabulary>,
-    from: NodeId,
-    { beats, ask }: PhiVocabulary["Message"],
-  ): void {
+  onMessage(ctx: Context<PhiVocabulary>, from: NodeId, { beats, ask }: PhiVocabulary["Message"]): void {
     if (ask) this.answer(ctx, from, new Map(beats));
     for (const [node, count] of beats) {
       const known = this.arrivals.get(node);
@@ -126,11 +116,7 @@ export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
     }
   }
 
-  private answer(
-    ctx: Context<PhiVocabulary>,
-    to: NodeId,
-    known: ReadonlyMap<NodeId, number>,
-  ): void {
+  private answer(ctx: Context<PhiVocabulary>, to: NodeId, known: ReadonlyMap<NodeId, number>): void {
     const beats: [NodeId, number][] = [[ctx.self, this.beat]];
     for (const [node, { count }] of this.arrivals) {
       if (count > (known.get(node) ?? 0)) beats.push([node, count]);

@@ -9,33 +9,21 @@ export type BroadcastId = string;
 
 export type TreeMessage =
   /** GOSSIP: a payload, pushed along the tree (eager push). `hops` is the paper's round. */
-  | {
-      readonly type: "gossip";
-      readonly id: BroadcastId;
-      readonly payload: Uint8Array;
-      readonly hops: number;
-    }
+  | { readonly type: "gossip"; readonly id: BroadcastId; readonly payload: Uint8Array; readonly hops: number }
   /** IHAVE: ids of messages that the sender has, sent on links that are not in the tree (lazy push). */
-  | {
-      readonly type: "iHave";
-      readonly messages: readonly { readonly id: BroadcastId; readonly hops: number }[];
-    }
+  | { readonly type: "iHave"; readonly messages: readonly { readonly id: BroadcastId; readonly hops: number }[] }
   /** GRAFT: adds the link to the tree. If `id` is given, it also requests that message's payload. */
   | { readonly type: "graft"; readonly id: BroadcastId | undefined }
   /** PRUNE: removes the link from the tree. */
   | { readonly type: "prune" };
 
-export type BroadcastMessage =
-  | TreeMessage
-  | { readonly type: "view"; readonly message: ViewMessage };
+export type BroadcastMessage = TreeMessage | { readonly type: "view"; readonly message: ViewMessage };
 
 export type BroadcastRequest =
   | { readonly type: "join"; readonly contact: NodeId }
   | { readonly type: "broadcast"; readonly id: BroadcastId; readonly payload: Uint8Array };
 
-type BroadcastResponse =
-  | { readonly type: "done" }
-  | { readonly type: "refused"; readonly reason: string };
+type BroadcastResponse = { readonly type: "done" } | { readonly type: "refused"; readonly reason: string };
 
 interface Delivered {
   readonly type: "delivered";

@@ -49,12 +49,7 @@ function grow(nodes: number, seed: number, lossPermille = 0): Overlay {
   return { simulation, names, counts };
 }
 
-function broadcast(
-  { simulation, counts }: Overlay,
-  from: string,
-  id: string,
-  waitMs = 3000,
-): number {
+function broadcast({ simulation, counts }: Overlay, from: string, id: string, waitMs = 3000): number {
   simulation.request(from, { type: "broadcast", id, payload: Uint8Array.of(1, 2, 3) }, () => {});
   simulation.runFor(waitMs);
   return counts.delivered.get(id)?.size ?? 0;
@@ -69,17 +64,13 @@ test("links are symmetric, views are bounded, and the overlay is connected", () 
     assert.ok(!active.has(name) && !passive.has(name));
     for (const node of active.keys()) {
       assert.ok(!passive.has(node), "no node is in both views");
-      assert.ok(
-        simulation.process(node)!.view.active.has(name),
-        `${node} and ${name} are neighbours`,
-      );
+      assert.ok(simulation.process(node)!.view.active.has(name), `${node} and ${name} are neighbours`);
     }
     const { eager, lazy } = simulation.process(name)!;
     assert.deepEqual([...eager, ...lazy].toSorted(), [...active.keys()].toSorted());
   }
   const reached = new Set(["n0"]);
-  for (const name of reached)
-    for (const node of simulation.process(name)!.view.active.keys()) reached.add(node);
+  for (const name of reached) for (const node of simulation.process(name)!.view.active.keys()) reached.add(node);
   assert.equal(reached.size, names.length);
 });
 
@@ -138,10 +129,8 @@ test("a payload that is too long is refused, and a message is broadcast once", (
   const { simulation, counts } = grow(3, 5);
   const answers: string[] = [];
   const ask = (id: string, length: number) =>
-    simulation.request(
-      "n0",
-      { type: "broadcast", id, payload: new Uint8Array(length) },
-      ({ type }) => answers.push(type),
+    simulation.request("n0", { type: "broadcast", id, payload: new Uint8Array(length) }, ({ type }) =>
+      answers.push(type),
     );
   ask("long", PLUMTREE_DEFAULTS.payloadBytes + 1);
   ask("x", 10);
@@ -153,17 +142,9 @@ test("a payload that is too long is refused, and a message is broadcast once", (
 
 test("stored payloads and ids are bounded", () => {
   const small = new Plumtree({ ...PLUMTREE_DEFAULTS, keptBytes: 100, seenMax: 20 });
-  const simulation = new Simulation<BroadcastVocabulary, Plumtree>({
-    seed: 1,
-    nodes: ["a"],
-    create: () => small,
-  });
+  const simulation = new Simulation<BroadcastVocabulary, Plumtree>({ seed: 1, nodes: ["a"], create: () => small });
   for (let i = 0; i < 50; i++) {
-    simulation.request(
-      "a",
-      { type: "broadcast", id: `${i}`, payload: new Uint8Array(30) },
-      () => {},
-    );
+    simulation.request("a", { type: "broadcast", id: `${i}`, payload: new Uint8Array(30) }, () => {});
   }
   simulation.runFor(10);
   assert.deepEqual(small.stored, { ids: 20, payloads: 3, bytes: 90 });

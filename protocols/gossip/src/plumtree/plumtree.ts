@@ -27,13 +27,7 @@ import {
   type ViewTimer,
   type ViewVocabulary,
 } from "../hyparview/messages.ts";
-import type {
-  BroadcastId,
-  BroadcastMessage,
-  BroadcastRequest,
-  BroadcastVocabulary,
-  TreeMessage,
-} from "./messages.ts";
+import type { BroadcastId, BroadcastMessage, BroadcastRequest, BroadcastVocabulary, TreeMessage } from "./messages.ts";
 
 export interface PlumtreeConfig {
   readonly view: ViewConfig;
@@ -95,9 +89,7 @@ const HOLDERS_MAX = 16;
  * @example
  * const node = new Plumtree();
  */
-export class Plumtree
-  implements Process<BroadcastVocabulary>, Embedding<BroadcastVocabulary, ViewVocabulary>
-{
+export class Plumtree implements Process<BroadcastVocabulary>, Embedding<BroadcastVocabulary, ViewVocabulary> {
   private readonly config: PlumtreeConfig;
   readonly view: HyParView;
   /**
@@ -112,16 +104,12 @@ export class Plumtree
   private readonly kept: Set<BroadcastId> = new Set();
   private bytesKept = 0;
   /** Ids whose payload has not arrived, each with the nodes that announced it, in the order of their announcements. */
-  private readonly missing: Map<
-    BroadcastId,
-    readonly { readonly node: NodeId; readonly hops: number }[]
-  > = new Map();
+  private readonly missing: Map<BroadcastId, readonly { readonly node: NodeId; readonly hops: number }[]> = new Map();
   /**
    * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbour from which the
    * message came.
    */
-  private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] =
-    [];
+  private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] = [];
 
   constructor(config: PlumtreeConfig = PLUMTREE_DEFAULTS) {
     this.config = Object.freeze({ ...config });
@@ -184,8 +172,7 @@ export class Plumtree
       case "gossip":
         return this.onGossip(ctx, from, message);
       case "iHave":
-        for (const { id, hops } of message.messages.slice(0, IDS_MAX))
-          this.onId(ctx, from, id, hops);
+        for (const { id, hops } of message.messages.slice(0, IDS_MAX)) this.onId(ctx, from, id, hops);
         return;
       case "graft":
         return this.onGraft(ctx, from, message.id);
@@ -218,9 +205,7 @@ export class Plumtree
       this.turnLazy(from);
       return ctx.sendEagerly(from, { type: "prune" });
     }
-    const shorter = this.missing
-      .get(id)
-      ?.find((holder) => holder.hops + this.config.shortcutHops < hops);
+    const shorter = this.missing.get(id)?.find((holder) => holder.hops + this.config.shortcutHops < hops);
     if (this.missing.delete(id)) ctx.cancelTimer(`missing:${id}`);
     this.deliver(ctx, id, payload, hops, from);
     this.turnEager(from);
@@ -233,13 +218,7 @@ export class Plumtree
     ctx.sendEagerly(from, { type: "prune" });
   }
 
-  private deliver(
-    ctx: Ctx,
-    id: BroadcastId,
-    payload: Uint8Array,
-    hops: number,
-    from: NodeId,
-  ): void {
+  private deliver(ctx: Ctx, id: BroadcastId, payload: Uint8Array, hops: number, from: NodeId): void {
     this.keep(id, payload, hops);
     ctx.outputEagerly({ type: "delivered", id, payload, hops });
     for (const node of this.eager) {
@@ -276,9 +255,7 @@ export class Plumtree
     const { pending } = this;
     this.pending = [];
     for (const node of this.lazy) {
-      const messages = pending
-        .filter(({ from }) => from !== node)
-        .map(({ id, hops }) => ({ id, hops }));
+      const messages = pending.filter(({ from }) => from !== node).map(({ id, hops }) => ({ id, hops }));
       if (messages.length > 0) ctx.sendEagerly(node, { type: "iHave", messages });
     }
   }

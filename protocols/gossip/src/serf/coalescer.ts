@@ -62,10 +62,7 @@ export class MemberEventCoalescer {
  * Returns the change to deliver, given a member's last delivered event and its latest one. Returns undefined if the
  * member is back where it was.
  */
-function changeSince(
-  last: MemberEvent | undefined,
-  { change, member }: MemberEvent,
-): MemberChange | undefined {
+function changeSince(last: MemberEvent | undefined, { change, member }: MemberEvent): MemberChange | undefined {
   if (last?.change !== change || change === "update") return change;
   if (change !== "join") return undefined;
   if (member.address !== last.member.address) return "join";

@@ -11,12 +11,7 @@ import type { QueryFilter, Tags } from "./messages.ts";
 const MAX_LENGTH = 1024;
 
 /** Whether a member matches all filters. An invalid filter matches no member. */
-export function matchesFilters(
-  filters: readonly QueryFilter[],
-  name: Name,
-  tags: Tags,
-  wire: Wire,
-): boolean {
+export function matchesFilters(filters: readonly QueryFilter[], name: Name, tags: Tags, wire: Wire): boolean {
   const lengths = filters.map((each) => (each.type === "tag" ? each.expression.length : 0));
   if (lengths.reduce((sum, length) => sum + length, 0) > MAX_LENGTH) return false;
   return filters.every((filter) => {

@@ -35,11 +35,7 @@ export function keyOperationOf(queryName: string): KeyOperation | undefined {
  * Sums up the members' responses to a key operation.
  * @param nodes - Number of members that could respond.
  */
-export function keyOutcome(
-  wire: Wire,
-  nodes: number,
-  payloads: ReadonlyMap<Name, Uint8Array>,
-): KeyOutcome {
+export function keyOutcome(wire: Wire, nodes: number, payloads: ReadonlyMap<Name, Uint8Array>): KeyOutcome {
   const messages: [Name, string][] = [];
   const keys = new Map<string, number>();
   const primaryKeys = new Map<string, number>();
@@ -53,14 +49,7 @@ export function keyOutcome(
     const primary = answer?.primaryKey ?? "";
     if (primary !== "") primaryKeys.set(primary, (primaryKeys.get(primary) ?? 0) + 1);
   }
-  return {
-    nodes,
-    responses: payloads.size,
-    errors,
-    messages,
-    keys: [...keys],
-    primaryKeys: [...primaryKeys],
-  };
+  return { nodes, responses: payloads.size, errors, messages, keys: [...keys], primaryKeys: [...primaryKeys] };
 }
 
 /** Encodes a response to a key query, with as many keys as fit into `maxBytes`. */
@@ -80,11 +69,7 @@ export function packKeyAnswer(wire: Wire, answer: KeyAnswer, maxBytes: number): 
  * the majority names this node, whose address is `self`. Otherwise this node has lost, and the result is the rival's
  * address, or `self` if no answer names a rival.
  */
-export function nameOwner(
-  wire: Wire,
-  self: Address,
-  payloads: Iterable<Uint8Array>,
-): Address | undefined {
+export function nameOwner(wire: Wire, self: Address, payloads: Iterable<Uint8Array>): Address | undefined {
   const addresses: Address[] = [];
   for (const payload of payloads) {
     const member = wire.unpackConflict(payload);

@@ -4,13 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { MemberRecord } from "../swim/member.ts";
-import {
-  aliveMessage,
-  receiveUser,
-  serfHarness,
-  type SerfHarness,
-  userMessages,
-} from "../harness.fixture.ts";
+import { aliveMessage, receiveUser, serfHarness, type SerfHarness, userMessages } from "../harness.fixture.ts";
 import type { LTime, MemberStatus, SerfState } from "./messages.ts";
 
 function status(harness: SerfHarness, name: string): MemberStatus | undefined {
@@ -48,8 +42,7 @@ function exchange(
 const sentLTime = (harness: SerfHarness, name: string): LTime | undefined =>
   new Map(exchange(harness, {}).statusLTimes).get(name);
 
-const dead = (node: string, from: string) =>
-  ({ type: "dead", node, incarnation: 1, from }) as const;
+const dead = (node: string, from: string) => ({ type: "dead", node, incarnation: 1, from }) as const;
 
 /** Creates a node that has received b's announcement that it is leaving, with Lamport time 5. */
 function harnessAfterLeave(): SerfHarness {
@@ -65,19 +58,11 @@ test("a push/pull contains the time of a leave minus one, as receivers add one",
   receiveUser(harness, { type: "join", ltime: 3, node: "b" });
   assert.equal(sentLTime(harness, "b"), 3);
   receiveUser(harness, { type: "leave", ltime: 5, node: "b", prune: false });
-  assert.equal(
-    sentLTime(harness, "b"),
-    4,
-    "with the time itself, a node that missed the leave would ignore it later",
-  );
+  assert.equal(sentLTime(harness, "b"), 4, "with the time itself, a node that missed the leave would ignore it later");
   harness.receive("b", dead("b", "b"));
   assert.equal(sentLTime(harness, "b"), 4);
   harness.receive("c", dead("c", "c"));
-  assert.equal(
-    sentLTime(harness, "c"),
-    0,
-    "a leave without an intent is later than the last intent",
-  );
+  assert.equal(sentLTime(harness, "c"), 0, "a leave without an intent is later than the last intent");
 });
 
 test("a join intent that arrives before its member is alive does not change the time of the leave", () => {

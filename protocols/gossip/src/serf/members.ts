@@ -68,9 +68,7 @@ const NOTHING: IntentResult = { isNew: false, refute: false, events: [] };
 const INITIAL_ENTRIES: WeakMap<InitialMembers, readonly Entry[]> = new WeakMap();
 
 function initialEntries(initial: InitialMembers): readonly Entry[] {
-  const entries =
-    INITIAL_ENTRIES.get(initial) ??
-    initial.records.map((record) => Object.freeze(joinedEntry(record)));
+  const entries = INITIAL_ENTRIES.get(initial) ?? initial.records.map((record) => Object.freeze(joinedEntry(record)));
   INITIAL_ENTRIES.set(initial, entries);
   return entries;
 }
@@ -141,17 +139,11 @@ export class MemberList {
   }
 
   /** Applies a change that SWIM reports: a member has joined, changed its tags or gone. */
-  onChange(
-    change: "join" | "update" | "leave",
-    record: MemberRecord,
-    now: number,
-  ): readonly MemberEvent[] {
+  onChange(change: "join" | "update" | "leave", record: MemberRecord, now: number): readonly MemberEvent[] {
     if (change === "join") return this.onJoin(record);
     const entry = this.entries.get(record.name);
     if (entry === undefined) return [];
-    return change === "leave"
-      ? this.onGone(entry, record, now)
-      : [this.set({ ...entry, record }, "update")];
+    return change === "leave" ? this.onGone(entry, record, now) : [this.set({ ...entry, record }, "update")];
   }
 
   private onJoin(record: MemberRecord): readonly MemberEvent[] {
@@ -204,8 +196,7 @@ export class MemberList {
     }
     if (ltime <= entry.statusLTime) return NOTHING;
     if (type === "join") {
-      const stays: Partial<Entry> =
-        entry.status === "leaving" ? { status: "alive", prune: false } : {};
+      const stays: Partial<Entry> = entry.status === "leaving" ? { status: "alive", prune: false } : {};
       this.entries.set(node, { ...entry, ...stays, statusLTime: ltime });
       return { ...NOTHING, isNew: true };
     }
@@ -228,12 +219,7 @@ export class MemberList {
   }
 
   /** Keeps the latest intent of an unknown node. Returns whether it is new. */
-  private keepRecent(
-    node: Name,
-    type: RecentIntent["type"],
-    ltime: LTime,
-    receivedAt: number,
-  ): boolean {
+  private keepRecent(node: Name, type: RecentIntent["type"], ltime: LTime, receivedAt: number): boolean {
     const known = this.recentIntents.get(node);
     if (known !== undefined && ltime <= known.ltime) return false;
     this.recentIntents.delete(node);
@@ -269,13 +255,7 @@ export class MemberList {
    * Merges one member's status from a received push/pull.
    * @param left - Whether the sender lists the member as left.
    */
-  mergeStatus(
-    node: Name,
-    ltime: LTime,
-    left: boolean,
-    now: number,
-    isStaying: boolean,
-  ): IntentResult {
+  mergeStatus(node: Name, ltime: LTime, left: boolean, now: number, isStaying: boolean): IntentResult {
     if (ltime >= LTIME_MAX) return NOTHING;
     const isSelf = node === this.config.name;
     const entry = this.entries.get(node);

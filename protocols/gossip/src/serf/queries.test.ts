@@ -3,13 +3,7 @@ import { test } from "node:test";
 
 import { VERSIONS } from "../swim/member.ts";
 import { plainWire } from "../plain-wire.ts";
-import {
-  aliveMessage,
-  userMessages,
-  NOTHING,
-  receiveUser,
-  serfHarness,
-} from "../harness.fixture.ts";
+import { aliveMessage, userMessages, NOTHING, receiveUser, serfHarness } from "../harness.fixture.ts";
 import type { SerfMessage } from "./messages.ts";
 
 const ASK = {
@@ -52,11 +46,7 @@ test("the default timeout of a query grows with the cluster", () => {
   receiveUser(harness, { ...reply, ack: false });
   receiveUser(harness, { ...reply, ack: false });
   assert.equal(harness.outputsOf("queryAck").length, 1);
-  assert.equal(
-    harness.outputsOf("queryResponse").length,
-    1,
-    "the second copy of a response does not count",
-  );
+  assert.equal(harness.outputsOf("queryResponse").length, 1, "the second copy of a response does not count");
   harness.runFor(3200);
   assert.equal(harness.outputsOf("queryDone").length, 1);
   receiveUser(harness, { ...reply, from: "c", ack: false });
@@ -70,11 +60,7 @@ test("a query is delivered once and answered once, before its timeout", () => {
   assert.equal(harness.outputsOf("query").length, 1);
   const answer = { type: "respond", ltime: 4, id: 77, payload: Uint8Array.of(1) } as const;
   assert.equal(harness.responses.get(harness.request(answer))?.type, "done");
-  assert.ok(
-    userMessages(harness, "b").some(
-      (body) => body.type === "queryResponse" && body.payload[0] === 1,
-    ),
-  );
+  assert.ok(userMessages(harness, "b").some((body) => body.type === "queryResponse" && body.payload[0] === 1));
   assert.equal(harness.responses.get(harness.request(answer))?.type, "refused");
   receiveUser(harness, query({ id: 78 }));
   harness.now += 3201;
@@ -84,15 +70,9 @@ test("a query is delivered once and answered once, before its timeout", () => {
 test("a member that does not match the filters gossips the query further without delivering it", () => {
   const harness = serfHarness(["b"], { tags: { role: "db-primary" } });
   receiveUser(harness, query({ id: 1, filters: [{ type: "nodes", names: ["z"] }] }));
-  receiveUser(
-    harness,
-    query({ id: 2, filters: [{ type: "tag", tag: "role", expression: "^web" }] }),
-  );
+  receiveUser(harness, query({ id: 2, filters: [{ type: "tag", tag: "role", expression: "^web" }] }));
   assert.equal(harness.outputsOf("query").length, 0);
-  receiveUser(
-    harness,
-    query({ id: 3, filters: [{ type: "tag", tag: "role", expression: "^db-" }] }),
-  );
+  receiveUser(harness, query({ id: 3, filters: [{ type: "tag", tag: "role", expression: "^db-" }] }));
   receiveUser(harness, query({ id: 4, filters: [{ type: "nodes", names: ["a"] }] }));
   assert.equal(harness.outputsOf("query").length, 2);
   harness.fire("gossip");
@@ -134,10 +114,7 @@ test("a query that is too long or has a reserved name is refused", () => {
   assert.equal(harness.responses.get(long)?.type, "refused");
   const taken = harness.request({ ...ASK, name: "_serf_conflict" });
   assert.equal(harness.responses.get(taken)?.type, "refused");
-  assert.equal(
-    harness.responses.get(harness.request({ ...ASK, name: "_serf_ping" }))?.type,
-    "asked",
-  );
+  assert.equal(harness.responses.get(harness.request({ ...ASK, name: "_serf_ping" }))?.type, "asked");
 });
 
 test("a key operation reaches all members, this node included, and collects their results", () => {
@@ -201,21 +178,8 @@ for (const [mine, theirs, stops] of [
     const { ltime, id } = asked;
     for (let i = 0; i < mine + theirs; i++) {
       const address = i < mine ? "a" : "elsewhere";
-      const payload = plainWire.packConflict({
-        name: "a",
-        address,
-        tags: {},
-        status: "alive",
-        versions: VERSIONS,
-      });
-      receiveUser(harness, {
-        type: "queryResponse",
-        ltime,
-        id,
-        from: `m${i}`,
-        ack: false,
-        payload,
-      });
+      const payload = plainWire.packConflict({ name: "a", address, tags: {}, status: "alive", versions: VERSIONS });
+      receiveUser(harness, { type: "queryResponse", ltime, id, from: `m${i}`, ack: false, payload });
     }
     harness.runFor(7000);
     assert.equal(harness.outputsOf("nameTaken").length, stops ? 1 : 0);
@@ -225,10 +189,7 @@ for (const [mine, theirs, stops] of [
 test("a member responds to a conflict query with the address of the name, unless the name is its own", () => {
   const harness = serfHarness(["b", "c"]);
   const ask = (name: string, id: number) =>
-    receiveUser(
-      harness,
-      query({ id, name: "_serf_conflict", payload: new TextEncoder().encode(name) }),
-    );
+    receiveUser(harness, query({ id, name: "_serf_conflict", payload: new TextEncoder().encode(name) }));
   ask("a", 1);
   assert.deepEqual(userMessages(harness, "b"), []);
   ask("c", 2);

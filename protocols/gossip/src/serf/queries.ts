@@ -13,13 +13,7 @@ import type { SerfConfig } from "./config.ts";
 import { matchesFilters } from "./filter.ts";
 import { INTERNAL } from "./internal-queries.ts";
 import { LamportClock } from "./lamport.ts";
-import {
-  type LTime,
-  LTIME_MAX,
-  type Query,
-  type QueryResponse,
-  type SerfMessage,
-} from "./messages.ts";
+import { type LTime, LTIME_MAX, type Query, type QueryResponse, type SerfMessage } from "./messages.ts";
 import type { QueryRequest, QueryTimer, SerfTimer, SerfVocabulary } from "./vocabulary.ts";
 import { RecentMessages } from "./recent-messages.ts";
 
@@ -82,17 +76,11 @@ export class Queries {
    * Registers a new query of this node. Returns the message to pass to {@link onQuery}, or the reason why the query is
    * refused.
    */
-  begin(
-    ctx: Ctx,
-    swim: Swim,
-    request: QueryRequest,
-    purpose: OpenQuery["purpose"],
-  ): Query | string {
+  begin(ctx: Ctx, swim: Swim, request: QueryRequest, purpose: OpenQuery["purpose"]): Query | string {
     const { config } = this;
     if (this.open.size >= config.queriesMax) return "too many queries are open";
     const { name, payload, filters, ack, relayFactor } = request;
-    const defaultMs =
-      config.gossipIntervalMs * config.queryTimeoutMult * digits(swim.members.known);
+    const defaultMs = config.gossipIntervalMs * config.queryTimeoutMult * digits(swim.members.known);
     const query: Query = {
       type: "query",
       ltime: this.clock.time,

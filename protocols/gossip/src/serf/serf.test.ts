@@ -30,14 +30,7 @@ function deliveredChanges(harness: SerfHarness): readonly unknown[] {
     .flatMap(({ change, members }) => members.map(({ address, tags }) => [change, address, tags]));
 }
 
-const EMPTY_STATE: SerfState = {
-  ltime: 1,
-  statusLTimes: [],
-  left: [],
-  eventLTime: 1,
-  events: [],
-  queryLTime: 1,
-};
+const EMPTY_STATE: SerfState = { ltime: 1, statusLTimes: [], left: [], eventLTime: 1, events: [], queryLTime: 1 };
 
 function exchange(harness: SerfHarness, state: Partial<SerfState>): void {
   const message: PushPull = {
@@ -118,8 +111,7 @@ test("a leave of this node from before a restart is refuted by a join", () => {
 
 test("an operator can turn a failed member into one that left, or remove it", () => {
   const harness = serfHarness(["b", "c"]);
-  for (const node of ["b", "c"])
-    harness.receive("x", { type: "dead", node, incarnation: 1, from: "x" });
+  for (const node of ["b", "c"]) harness.receive("x", { type: "dead", node, incarnation: 1, from: "x" });
   harness.request({ type: "forceLeave", node: "b", prune: false });
   harness.request({ type: "forceLeave", node: "c", prune: true });
   assert.deepEqual(statuses(harness), { a: "alive", b: "left" });
@@ -160,9 +152,7 @@ test("changes within a window are delivered together, without those that were re
   assert.deepEqual(harness.outputsOf("members"), []);
   harness.runFor(1);
   assert.deepEqual(
-    harness
-      .outputsOf("members")
-      .map(({ change, members }) => [change, members.map(({ name }) => name)]),
+    harness.outputsOf("members").map(({ change, members }) => [change, members.map(({ name }) => name)]),
     [["join", ["b", "c"]]],
   );
   harness.outputs = [];
@@ -204,9 +194,7 @@ test("new tags are gossiped and delivered as an update", () => {
   harness.request({ type: "setTags", tags: { role: "db" } });
   harness.receive("b", aliveMessage("b", 2, { meta: plainWire.packTags({ role: "web" }) }));
   assert.deepEqual(
-    harness
-      .outputsOf("members")
-      .map(({ change, members }) => [change, members[0]?.name, members[0]?.tags]),
+    harness.outputsOf("members").map(({ change, members }) => [change, members[0]?.name, members[0]?.tags]),
     [
       ["update", "a", { role: "db" }],
       ["update", "b", { role: "web" }],
@@ -273,8 +261,7 @@ test("of coalescing events with one name only the latest is delivered", () => {
 
 test("an event is gossiped while join intents fill the packets", () => {
   const harness = serfHarness(["b"]);
-  for (let i = 1; i <= 1000; i++)
-    receiveUser(harness, { type: "join", ltime: i, node: `node-${i}` });
+  for (let i = 1; i <= 1000; i++) receiveUser(harness, { type: "join", ltime: i, node: `node-${i}` });
   harness.take();
   harness.request({ type: "userEvent", name: "deploy", payload: NOTHING, coalesce: false });
   for (let round = 0; round < 4; round++) harness.fire("gossip");
@@ -316,11 +303,7 @@ test("a join without replay delivers no past events", () => {
       reply: true,
       join: true,
       members: [],
-      state: {
-        ...EMPTY_STATE,
-        eventLTime: 6,
-        events: [{ ltime: 5, events: [{ name: "old", payload: NOTHING }] }],
-      },
+      state: { ...EMPTY_STATE, eventLTime: 6, events: [{ ltime: 5, events: [{ name: "old", payload: NOTHING }] }] },
     });
     assert.equal(harness.outputsOf("userEvent").length, replay ? 1 : 0);
   }
@@ -363,11 +346,7 @@ test("a restarted node rejoins through the members in its snapshot, and its cloc
     ["b"],
   );
   receiveUser(again, event(41, "deploy"));
-  assert.equal(
-    again.outputsOf("userEvent").length,
-    0,
-    "an event from before the restart is not delivered again",
-  );
+  assert.equal(again.outputsOf("userEvent").length, 0, "an event from before the restart is not delivered again");
 });
 
 test("a restarted node delivers the events that it has missed, and no others", () => {
@@ -379,10 +358,7 @@ test("a restarted node delivers the events that it has missed, and no others", (
   harness.fire("rejoin");
   const [asked] = harness.streams();
   assert.ok(asked?.message.type === "pushPull");
-  const events = [5, 6].map((ltime) => ({
-    ltime,
-    events: [{ name: `event ${ltime}`, payload: NOTHING }],
-  }));
+  const events = [5, 6].map((ltime) => ({ ltime, events: [{ name: `event ${ltime}`, payload: NOTHING }] }));
   harness.receiveStream("b", {
     type: "pushPull",
     exchange: asked.message.exchange,
@@ -446,16 +422,10 @@ test("a restarted node does not reconnect to a member that has left meanwhile", 
 test("a node that left does not rejoin after a restart unless rejoinAfterLeave is set", () => {
   const records = [{ type: "alive", name: "b", address: "b" }, { type: "leave" }] as const;
   for (const rejoinAfterLeave of [false, true]) {
-    const config = serfDefaults(lan({ name: "a", wire: plainWire }), {
-      snapshot: true,
-      rejoinAfterLeave,
-    });
+    const config = serfDefaults(lan({ name: "a", wire: plainWire }), { snapshot: true, rejoinAfterLeave });
     const serf = new Serf(config);
     for (const record of records) serf.recover(record);
-    assert.equal(
-      new Harness<SerfVocabulary, Serf>(serf, serf.swim).timers.has("rejoin"),
-      rejoinAfterLeave,
-    );
+    assert.equal(new Harness<SerfVocabulary, Serf>(serf, serf.swim).timers.has("rejoin"), rejoinAfterLeave);
   }
 });
 

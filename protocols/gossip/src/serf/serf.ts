@@ -34,15 +34,7 @@ import {
   packKeyAnswer,
 } from "./internal-queries.ts";
 import { type IntentResult, type MemberEvent, MemberList } from "./members.ts";
-import type {
-  JoinIntent,
-  KeyOperation,
-  LeaveIntent,
-  Member,
-  Query,
-  SerfMessage,
-  SerfState,
-} from "./messages.ts";
+import type { JoinIntent, KeyOperation, LeaveIntent, Member, Query, SerfMessage, SerfState } from "./messages.ts";
 import type {
   QueryRequest,
   SerfNote,
@@ -304,12 +296,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     // Accept a node that is not in the member list, as long as this node recently heard of its join or leave. This node
     // may have removed it already while other members still list it.
     if (!this.members.hasTraceOf(node)) return refuse(ctx, id, `no member is called ${node}`);
-    const intent: LeaveIntent = {
-      type: "leave",
-      ltime: this.members.clock.increment(),
-      node,
-      prune,
-    };
+    const intent: LeaveIntent = { type: "leave", ltime: this.members.clock.increment(), node, prune };
     this.onIntent(ctx, intent);
     this.broadcast(ctx, intent);
     ctx.replyEagerly(id, { type: "done" });
@@ -423,11 +410,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /** Sends an internal query. Returns the reason if it is refused. */
-  private sendQuery(
-    ctx: Ctx,
-    request: QueryRequest,
-    purpose: OpenQuery["purpose"],
-  ): string | undefined {
+  private sendQuery(ctx: Ctx, request: QueryRequest, purpose: OpenQuery["purpose"]): string | undefined {
     const query = this.queries.begin(ctx, this.swim, request, purpose);
     if (typeof query === "string") return query;
     this.onQuery(ctx, query);

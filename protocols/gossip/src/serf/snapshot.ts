@@ -58,10 +58,7 @@ export class Snapshot {
    * Picks the next member to rejoin through, in round-robin order.
    * @returns The member's address, and whether to pause because all members have been tried.
    */
-  next(
-    name: Name,
-    self: Address,
-  ): { readonly address: Address; readonly pause: boolean } | undefined {
+  next(name: Name, self: Address): { readonly address: Address; readonly pause: boolean } | undefined {
     for (const [member, address] of this.previous) {
       this.previous.delete(member);
       if (member === name || address === self) continue;

@@ -3,45 +3,21 @@
 import type { VocabularyOf } from "@quorate/kernel";
 import type { Address, Name } from "../swim/member.ts";
 import type { Message, SwimNote, SwimRequest, SwimResponse, SwimTimer } from "../swim/messages.ts";
-import type {
-  LTime,
-  UserEvent,
-  QueryFilter,
-  Query,
-  Tags,
-  Member,
-  KeyOperation,
-  KeyAnswer,
-} from "./messages.ts";
+import type { LTime, UserEvent, QueryFilter, Query, Tags, Member, KeyOperation, KeyAnswer } from "./messages.ts";
 
 export type SerfRequest =
   | Exclude<SwimRequest, { readonly type: "setMeta" }>
   | { readonly type: "setTags"; readonly tags: Tags }
-  | {
-      readonly type: "userEvent";
-      readonly name: string;
-      readonly payload: Uint8Array;
-      readonly coalesce: boolean;
-    }
+  | { readonly type: "userEvent"; readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean }
   | QueryRequest
   /** Responds to a query that this node has passed to the application. Each query can be answered only once. */
-  | {
-      readonly type: "respond";
-      readonly ltime: LTime;
-      readonly id: number;
-      readonly payload: Uint8Array;
-    }
+  | { readonly type: "respond"; readonly ltime: LTime; readonly id: number; readonly payload: Uint8Array }
   /** Marks a failed member as having left. With `prune`, the member is removed from the list altogether. */
   | { readonly type: "forceLeave"; readonly node: Name; readonly prune: boolean }
   /** Performs a key operation at every member and collects the results. */
   | { readonly type: "key"; readonly operation: KeyOperation; readonly key: Uint8Array }
   /** The driver reports the result of a `keyRequest` output, which it has performed on this node's keyring. */
-  | {
-      readonly type: "keyDone";
-      readonly ltime: LTime;
-      readonly id: number;
-      readonly answer: KeyAnswer;
-    };
+  | { readonly type: "keyDone"; readonly ltime: LTime; readonly id: number; readonly answer: KeyAnswer };
 
 export interface QueryRequest {
   readonly type: "query";
@@ -62,12 +38,7 @@ export type SerfResponse =
    * The query was sent. Each response follows as an output with this Lamport time and id. A `queryDone` output marks
    * the end.
    */
-  | {
-      readonly type: "asked";
-      readonly ltime: LTime;
-      readonly id: number;
-      readonly timeoutMs: number;
-    }
+  | { readonly type: "asked"; readonly ltime: LTime; readonly id: number; readonly timeoutMs: number }
   | { readonly type: "keys"; readonly outcome: KeyOutcome };
 
 /** Results of a key operation at all members. */
@@ -87,11 +58,7 @@ export type MemberChange = "join" | "leave" | "failed" | "update" | "reap";
 
 export type SerfOutput =
   /** Reports a change of one member, or of several if changes are coalesced. */
-  | {
-      readonly type: "members";
-      readonly change: MemberChange;
-      readonly members: readonly Member[];
-    }
+  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly Member[] }
   | { readonly type: "userEvent"; readonly event: UserEvent }
   /** A query that this node may answer by `respond` before it times out. */
   | { readonly type: "query"; readonly query: Query }
@@ -103,12 +70,7 @@ export type SerfOutput =
       readonly operation: KeyOperation;
       readonly key: Uint8Array;
     }
-  | {
-      readonly type: "queryAck";
-      readonly ltime: LTime;
-      readonly id: number;
-      readonly from: Name;
-    }
+  | { readonly type: "queryAck"; readonly ltime: LTime; readonly id: number; readonly from: Name }
   | {
       readonly type: "queryResponse";
       readonly ltime: LTime;

@@ -106,8 +106,7 @@ test("packets fit their budget, and each message is transmitted exactly as often
         assert.ok(rest >= 0);
         for (const [name, { bytes }] of left) {
           assert.ok(queue.has(name));
-          if (!names(parts).includes(name))
-            assert.ok(bytes + PART_OVERHEAD > rest, "no message that fits is left out");
+          if (!names(parts).includes(name)) assert.ok(bytes + PART_OVERHEAD > rest, "no message that fits is left out");
         }
       }
       assert.equal(queue.size, left.size);

@@ -28,8 +28,7 @@ export class BroadcastQueue {
    * the next one to send.
    */
   private readonly tiers: Broadcast[][] = [];
-  private readonly byKey: Map<string, { readonly tier: number; readonly broadcast: Broadcast }> =
-    new Map();
+  private readonly byKey: Map<string, { readonly tier: number; readonly broadcast: Broadcast }> = new Map();
   private order = 0;
 
   get size(): number {
@@ -58,8 +57,7 @@ export class BroadcastQueue {
   prune(max: number): number {
     const excess = Math.max(0, this.size - max);
     for (let tier = this.tiers.length - 1; tier >= 0 && this.size > max; tier--) {
-      for (const broadcast of this.tiers[tier]!.splice(0, this.size - max))
-        this.byKey.delete(broadcast.key);
+      for (const broadcast of this.tiers[tier]!.splice(0, this.size - max)) this.byKey.delete(broadcast.key);
     }
     return excess;
   }
@@ -105,12 +103,7 @@ export class BroadcastQueue {
  * Finds by binary search where an entry with the length `bytes` and the sequence number `order` belongs among the first
  * `end` entries. Entries are sorted by length, and those of equal length from oldest to newest.
  */
-function countUpTo(
-  entries: readonly Broadcast[],
-  end: number,
-  bytes: number,
-  order: number,
-): number {
+function countUpTo(entries: readonly Broadcast[], end: number, bytes: number, order: number): number {
   let low = 0;
   let high = end;
   while (low < high) {

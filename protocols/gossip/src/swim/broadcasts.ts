@@ -52,12 +52,7 @@ export class Broadcasts {
   }
 
   /** Queues a message of Serf. It replaces an earlier one with the same key. */
-  putUser(
-    ctx: Ctx,
-    queue: "intents" | "queries" | "events",
-    key: string,
-    body: User["body"],
-  ): void {
+  putUser(ctx: Ctx, queue: "intents" | "queries" | "events", key: string, body: User["body"]): void {
     this.putInto(ctx, this[queue], key, { type: "user", body });
   }
 
@@ -95,8 +90,7 @@ export class Broadcasts {
     this.turn = (this.turn + 1) % TURNS;
     // Now and then, fill the packet from the lowest-priority queue first. After many joins or failures, membership
     // messages would otherwise crowd out queries and user events for minutes.
-    const queues =
-      this.turn === 0 ? [events, queries, intents, members] : [members, intents, queries, events];
+    const queues = this.turn === 0 ? [events, queries, intents, members] : [members, intents, queries, events];
     let left = packetBytes - overhead - used;
     for (const queue of queues) {
       const extra = queue === queries || queue === events ? retransmitExtra : 0;

@@ -245,13 +245,7 @@ export function checkConfig(config: SwimConfig): void {
       wrong(field, "be a positive integer");
     }
   }
-  const counted = [
-    "indirectChecks",
-    "pushPullMs",
-    "deadNodeReclaimMs",
-    "gossipToTheDeadMs",
-    "deadMemoryMs",
-  ] as const;
+  const counted = ["indirectChecks", "pushPullMs", "deadNodeReclaimMs", "gossipToTheDeadMs", "deadMemoryMs"] as const;
   for (const field of counted) if (!(config[field] >= 0)) wrong(field, "not be negative");
   if (config.name === "") wrong("name", "not be empty");
   if (config.meta.length > META_BYTES) wrong("meta", `have at most ${META_BYTES} bytes`);

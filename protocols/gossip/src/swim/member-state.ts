@@ -69,13 +69,7 @@ export class MemberStates {
 
   /** Announces this node as alive with `meta`. */
   announce(ctx: Ctx, incarnation: Incarnation, meta: Uint8Array): void {
-    const record: MemberRecord = {
-      ...this.self,
-      address: ctx.self,
-      incarnation,
-      meta,
-      state: "alive",
-    };
+    const record: MemberRecord = { ...this.self, address: ctx.self, incarnation, meta, state: "alive" };
     this.table.put(record, ctx.now);
     this.broadcasts.put(ctx, aliveOf(record));
   }
@@ -144,8 +138,7 @@ export class MemberStates {
     const { self } = this;
     if (message.address !== self.address) return this.conflict(ctx, self, message.address);
     if (message.incarnation < self.incarnation) return;
-    const same =
-      sameBytes(message.meta, self.meta) && sameVersions(message.versions, self.versions);
+    const same = sameBytes(message.meta, self.meta) && sameVersions(message.versions, self.versions);
     if (message.incarnation === self.incarnation && same) return;
     // This alive message is about this node, and dates from before its restart. Override it by announcing the current
     // metadata with a higher incarnation.
@@ -282,8 +275,7 @@ function recordOf(message: Alive, known: MemberRecord | undefined): MemberRecord
     address,
     incarnation,
     meta: known !== undefined && sameBytes(meta, known.meta) ? known.meta : meta,
-    versions:
-      known !== undefined && sameVersions(versions, known.versions) ? known.versions : versions,
+    versions: known !== undefined && sameVersions(versions, known.versions) ? known.versions : versions,
     state: "alive",
   };
 }

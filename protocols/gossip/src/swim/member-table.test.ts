@@ -40,8 +40,7 @@ for (const shared of [0, 3]) {
           assert.equal(table.present, [...plain.values()].filter(isPresent).length);
           for (const entry of plain.values()) assert.equal(table.get(entry.name), entry);
           const changed = new Map(table.differences().map((each) => [each.name, each.record]));
-          for (const each of base.records)
-            if (!changed.has(each.name)) changed.set(each.name, each);
+          for (const each of base.records) if (!changed.has(each.name)) changed.set(each.name, each);
           const kept = [...changed.values()].filter((entry) => entry !== undefined);
           assert.deepEqual(sorted(kept), sorted(plain.values()));
           const bySlot = Array.from({ length: table.slots }, (_, slot) => table.at(slot));

@@ -162,11 +162,7 @@ export interface JoinFailure {
 }
 
 export type SwimResponse =
-  | {
-      readonly type: "joined";
-      readonly contacted: number;
-      readonly failures: readonly JoinFailure[];
-    }
+  | { readonly type: "joined"; readonly contacted: number; readonly failures: readonly JoinFailure[] }
   /** The leave was gossiped; the node may be stopped. */
   | { readonly type: "left" }
   | { readonly type: "done" }
@@ -174,11 +170,7 @@ export type SwimResponse =
   | { readonly type: "refused"; readonly reason: string };
 
 export type SwimOutput =
-  | {
-      readonly type: "member";
-      readonly change: "join" | "update" | "leave";
-      readonly member: MemberRecord;
-    }
+  | { readonly type: "member"; readonly change: "join" | "update" | "leave"; readonly member: MemberRecord }
   /** Another address claims the name of `member`. */
   | { readonly type: "conflict"; readonly member: MemberRecord; readonly claimed: Address }
   | { readonly type: "user"; readonly body: SerfMessage }
@@ -187,12 +179,7 @@ export type SwimOutput =
   /** A push/pull for a join has succeeded. */
   | { readonly type: "joined" }
   /** A member acknowledged a direct ping and sent its coordinate. */
-  | {
-      readonly type: "roundTrip";
-      readonly node: Name;
-      readonly rttMs: number;
-      readonly coordinate: Coordinate;
-    };
+  | { readonly type: "roundTrip"; readonly node: Name; readonly rttMs: number; readonly coordinate: Coordinate };
 
 export type SwimTimer =
   | "probe"
@@ -218,22 +205,13 @@ export type SwimNote =
   /** A member is dead or has left, according to `from`. */
   | { readonly type: "died"; readonly node: Name; readonly from: Name }
   | { readonly type: "health"; readonly score: number }
-  | {
-      readonly type: "conflict";
-      readonly node: Name;
-      readonly mine: Address;
-      readonly theirs: Address;
-    }
+  | { readonly type: "conflict"; readonly node: Name; readonly mine: Address; readonly theirs: Address }
   | { readonly type: "ignored"; readonly what: string; readonly reason: string }
   | { readonly type: "exchangeFailed"; readonly address: Address; readonly reason: string }
   | { readonly type: "mergeRefused"; readonly reason: string }
   /** A name moved to another address. */
   | { readonly type: "reclaimed"; readonly node: Name; readonly address: Address }
-  | {
-      readonly type: "dropped";
-      readonly what: "broadcast" | "query";
-      readonly count: number;
-    };
+  | { readonly type: "dropped"; readonly what: "broadcast" | "query"; readonly count: number };
 
 export type SwimVocabulary = VocabularyOf<{
   Message: Message;

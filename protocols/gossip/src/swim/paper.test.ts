@@ -10,18 +10,8 @@ import { VERSIONS } from "./member.ts";
 import type { Part } from "./messages.ts";
 import { aliveMessage, NOTHING, serfHarness, swimHarness } from "../harness.fixture.ts";
 
-const suspect = (node: string, from: string, incarnation = 1): Part => ({
-  type: "suspect",
-  node,
-  incarnation,
-  from,
-});
-const dead = (node: string, from: string, incarnation = 1): Part => ({
-  type: "dead",
-  node,
-  incarnation,
-  from,
-});
+const suspect = (node: string, from: string, incarnation = 1): Part => ({ type: "suspect", node, incarnation, from });
+const dead = (node: string, from: string, incarnation = 1): Part => ({ type: "dead", node, incarnation, from });
 
 // SWIM §3.1: the failure detector.
 
@@ -64,14 +54,7 @@ test("§3.1 an ack through another member counts", () => {
 test("§3.1 an indirect ping is forwarded to the target, and its ack back", () => {
   const harness = swimHarness(["b", "c"]);
   const source = { name: "b", address: "b" };
-  harness.receive("b", {
-    type: "indirectPing",
-    seq: 7,
-    node: "c",
-    target: "c",
-    nack: true,
-    source,
-  });
+  harness.receive("b", { type: "indirectPing", seq: 7, node: "c", target: "c", nack: true, source });
   const [ping] = harness.parts("ping", "c");
   assert.ok(ping !== undefined && ping.node === "c" && ping.source?.name === "a");
   harness.receive("c", { type: "ack", seq: ping.seq, coordinate: undefined });
@@ -180,9 +163,7 @@ test("§4.2 a suspect refutes with a higher incarnation", () => {
   assert.equal(harness.state("a"), "alive");
   assert.equal(harness.swim.states.self.incarnation, 6);
   harness.fire("gossip");
-  assert.ok(
-    harness.parts("alive").some(({ node, incarnation }) => node === "a" && incarnation === 6),
-  );
+  assert.ok(harness.parts("alive").some(({ node, incarnation }) => node === "a" && incarnation === 6));
 });
 
 test("§4.2 a dead member returns only with a higher incarnation", () => {
@@ -263,11 +244,7 @@ test("local health: the score extends probes, and successful ones decrease it", 
   assert.equal(harness.swim.health, 7, "the score has a maximum");
   const { seq } = harness.probe();
   assert.equal(harness.timers.get("probeEnd")! - harness.now, 8000);
-  assert.equal(
-    harness.timers.get("probeTimeout")! - harness.now,
-    500,
-    "the ping's timeout stays the same",
-  );
+  assert.equal(harness.timers.get("probeTimeout")! - harness.now, 500, "the ping's timeout stays the same");
   harness.receive("b", { type: "ack", seq, coordinate: undefined });
   assert.equal(harness.swim.health, 6);
 });
@@ -281,14 +258,7 @@ test("local health: a refutation increases the score", () => {
 test("an indirect ping without an ack is answered with a nack", () => {
   const harness = swimHarness(["b", "c"]);
   const source = { name: "b", address: "b" };
-  harness.receive("b", {
-    type: "indirectPing",
-    seq: 7,
-    node: "c",
-    target: "c",
-    nack: true,
-    source,
-  });
+  harness.receive("b", { type: "indirectPing", seq: 7, node: "c", target: "c", nack: true, source });
   const [ping] = harness.parts("ping", "c");
   harness.fire(`relay:${ping!.seq}`);
   assert.deepEqual(harness.parts("nack", "b"), [{ type: "nack", seq: 7 }]);

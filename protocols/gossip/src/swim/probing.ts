@@ -72,13 +72,7 @@ export class Probing {
   }
 
   /** Starts a probe, and sets the timers for its direct ping and for its end. */
-  begin(
-    ctx: Ctx,
-    seq: number,
-    { name: node, incarnation }: MemberRecord,
-    timeoutMs: number,
-    durationMs: number,
-  ): void {
+  begin(ctx: Ctx, seq: number, { name: node, incarnation }: MemberRecord, timeoutMs: number, durationMs: number): void {
     this.probe = {
       seq,
       node,

@@ -8,15 +8,7 @@ import { plainWire } from "../plain-wire.ts";
 import { aliveMessage, NOTHING, type SwimHarness, swimHarness } from "../harness.fixture.ts";
 
 function record(name: string, changes: Partial<MemberRecord> = {}): MemberRecord {
-  return {
-    name,
-    address: name,
-    incarnation: 1,
-    meta: NOTHING,
-    versions: VERSIONS,
-    state: "alive",
-    ...changes,
-  };
+  return { name, address: name, incarnation: 1, meta: NOTHING, versions: VERSIONS, state: "alive", ...changes };
 }
 
 function state(...members: readonly MemberRecord[]): PushPull {
@@ -39,11 +31,7 @@ test("a join is answered once the other node's state was merged", () => {
     ["a"],
   );
   assert.equal(harness.responses.get(id), undefined);
-  harness.receiveStream("10.0.0.1:7946", {
-    ...state(record("b"), record("c")),
-    exchange,
-    reply: true,
-  });
+  harness.receiveStream("10.0.0.1:7946", { ...state(record("b"), record("c")), exchange, reply: true });
   assert.deepEqual(harness.responses.get(id), { type: "joined", contacted: 1, failures: [] });
   assert.equal(harness.state("c"), "alive");
 });
@@ -51,9 +39,7 @@ test("a join is answered once the other node's state was merged", () => {
 test("the response to a join lists failed addresses with the reason", () => {
   const harness = swimHarness([]);
   const id = harness.request({ type: "join", addresses: ["p", "q", "r"], replay: false });
-  const [p, q] = harness
-    .streams()
-    .map(({ message }) => (message.type === "pushPull" ? message.exchange : 0));
+  const [p, q] = harness.streams().map(({ message }) => (message.type === "pushPull" ? message.exchange : 0));
   harness.receiveStream("p", { type: "streamError", exchange: p!, text: "no" });
   harness.node.onUnreachable(harness, "r");
   harness.fire(`exchange:${q!}`);

@@ -102,10 +102,7 @@ export function pushPullScale(known: number): number {
  * Explains why two member lists cannot form one cluster: some member uses a protocol version that another does not
  * support. Returns `undefined` if they are compatible.
  */
-export function incompatibility(
-  mine: readonly MemberRecord[],
-  theirs: readonly MemberRecord[],
-): string | undefined {
+export function incompatibility(mine: readonly MemberRecord[], theirs: readonly MemberRecord[]): string | undefined {
   const used = new Set<Versions>();
   // Members that do not state their versions are ignored.
   for (const members of [mine, theirs]) {

@@ -74,7 +74,5 @@ export class Suspicion {
 /** The minimum timeout: suspicionMult * max(1, log10 n) * probe interval. */
 export function suspicionMinMs(config: SwimConfig, known: number): number {
   const scale = Math.max(1, log10(Math.max(1, known)));
-  return Math.floor(
-    (config.suspicionMult * Math.floor(scale * 1000 + 1e-6) * config.probeIntervalMs) / 1000,
-  );
+  return Math.floor((config.suspicionMult * Math.floor(scale * 1000 + 1e-6) * config.probeIntervalMs) / 1000);
 }

@@ -20,14 +20,7 @@ import type { FailureDetector } from "../detector.ts";
 import { digits } from "../logarithm.ts";
 import { firstRefusal } from "./admission.ts";
 import { checkConfig, type SwimConfig } from "./config.ts";
-import {
-  type Address,
-  isPresent,
-  type MemberRecord,
-  META_BYTES,
-  type Name,
-  supports,
-} from "./member.ts";
+import { type Address, isPresent, type MemberRecord, META_BYTES, type Name, supports } from "./member.ts";
 import { MemberStates, wasStalled } from "./member-state.ts";
 import type { MemberTable } from "./member-table.ts";
 import type {
@@ -160,8 +153,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
 
   /** The driver could not open a stream to `address`, or a stream to it broke. */
   onUnreachable(ctx: Ctx, address: Address): void {
-    for (const number of this.exchanges.with(address))
-      this.failExchange(ctx, number, "unreachable");
+    for (const number of this.exchanges.with(address)) this.failExchange(ctx, number, "unreachable");
   }
 
   onRequest(ctx: Ctx, id: RequestId, request: SwimRequest): void {
@@ -220,14 +212,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     for (const helper of randomMembers(ctx, this.states, indirectChecks, isHelper)) {
       const nack = supports(helper, "nack");
       if (nack) nacksExpected++;
-      const ping: IndirectPing = {
-        type: "indirectPing",
-        seq,
-        node,
-        target: target.address,
-        nack,
-        source,
-      };
+      const ping: IndirectPing = { type: "indirectPing", seq, node, target: target.address, nack, source };
       this.sendPart(ctx, helper.address, ping);
     }
     this.probing.probe = { ...probe, nacksExpected, indirect: true };
@@ -424,9 +409,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   /** Merges all of a received state, or nothing. Returns the reason for a refusal. */
   private merge(ctx: Ctx, message: PushPull, ignorePast: boolean): string | undefined {
     const { members, state } = message;
-    const refusal =
-      incompatibility(this.members.all(), members) ??
-      firstRefusal(this.config, this.members, members);
+    const refusal = incompatibility(this.members.all(), members) ?? firstRefusal(this.config, this.members, members);
     if (refusal !== undefined) return refusal;
     for (const record of members) this.states.onRecord(ctx, record);
     if (state !== undefined) ctx.outputEagerly({ type: "state", state, ignorePast });
@@ -474,8 +457,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const { gossipNodes, gossipToTheDeadMs } = this.config;
     const deadSince = ctx.now - gossipToTheDeadMs;
     const isReceiver = (member: MemberRecord) =>
-      isPresent(member) ||
-      (member.state === "dead" && this.members.sinceOf(member.name) >= deadSince);
+      isPresent(member) || (member.state === "dead" && this.members.sinceOf(member.name) >= deadSince);
     for (const member of randomMembers(ctx, this.states, gossipNodes, isReceiver)) {
       const parts: Part[] = [];
       broadcasts.take(parts, 0, this.transmitLimit);

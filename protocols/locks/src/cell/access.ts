@@ -15,12 +15,7 @@ const parsed: WeakMap<FileNode, ReadonlySet<string>> = new WeakMap();
 /**
  * Whether a client has the given right to a file. If the ACL file is missing or unreadable, only the operator has it.
  */
-export function isAllowed(
-  files: Files,
-  { acl }: FileNode,
-  right: Right,
-  principals: readonly string[],
-): boolean {
+export function isAllowed(files: Files, { acl }: FileNode, right: Right, principals: readonly string[]): boolean {
   const name = acl[right];
   if (name === "" || principals.includes(OPERATOR)) return true;
   const list = files.get(`${ACL_DIRECTORY}/${name}`);

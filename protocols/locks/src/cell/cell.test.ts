@@ -227,14 +227,8 @@ test("ACL files give the rights to read, write and change access", () => {
   cell.open("a", 1, "/acl/team", { contents });
   const acl = { read: "", write: "team", change: "admins" };
   cell.open("a", 2, "/shared", { isDirectory: true, acl });
-  const as = (
-    handle: number,
-    principals: readonly string[],
-    more: Partial<OpenOp> = {},
-  ): string => {
-    return cell.code(
-      cell.open("a", handle, "/shared/x", { rights: ["write"], principals, ...more }),
-    );
+  const as = (handle: number, principals: readonly string[], more: Partial<OpenOp> = {}): string => {
+    return cell.code(cell.open("a", handle, "/shared/x", { rights: ["write"], principals, ...more }));
   };
   assert.equal(as(3, ["eve"]), "permission");
   // The file inherits the ACLs of its directory.

@@ -167,8 +167,7 @@ export class Cell implements StateMachine<CellResult> {
       return refused("quota", `a session can have at most ${MOST_HANDLES} handles`);
     }
     const found = this.files.get(path);
-    if (found === undefined && create === "never")
-      return refused("notFound", `${path} does not exist`);
+    if (found === undefined && create === "never") return refused("notFound", `${path} does not exist`);
     if (found !== undefined && create === "must") return refused("exists", `${path} exists`);
     const node = found ?? this.create(op);
     if ("type" in node) return node;
@@ -186,8 +185,7 @@ export class Cell implements StateMachine<CellResult> {
   /** Creates a file and the missing directories above it. */
   private create(op: OpenOp): FileNode | Refused {
     const { path, isDirectory, isEphemeral, contents, principals } = op;
-    if (isDirectory && contents.length > 0)
-      return refused("badRequest", "a directory cannot have contents");
+    if (isDirectory && contents.length > 0) return refused("badRequest", "a directory cannot have contents");
     if (contents.length > FILE_BYTES) return tooLarge();
     if (this.files.size >= MOST_FILES) return refused("quota", "the cell has too many files");
     const missing: string[] = [];
@@ -202,9 +200,7 @@ export class Cell implements StateMachine<CellResult> {
     return this.add({ path, isDirectory, isEphemeral, contents: contents.slice(), acl });
   }
 
-  private add(
-    about: Pick<FileNode, "path" | "isDirectory" | "isEphemeral" | "contents" | "acl">,
-  ): FileNode {
+  private add(about: Pick<FileNode, "path" | "isDirectory" | "isEphemeral" | "contents" | "acl">): FileNode {
     const { revision } = this;
     const node: FileNode = {
       ...about,
@@ -278,8 +274,7 @@ export class Cell implements StateMachine<CellResult> {
       return refused("staleSequencer", `${sequencer} is no longer valid`);
     }
     const right = op.type === "setAcl" ? "change" : "write";
-    if (!rights.includes(right))
-      return refused("permission", `the handle was not opened with the right "${right}"`);
+    if (!rights.includes(right)) return refused("permission", `the handle was not opened with the right "${right}"`);
     switch (op.type) {
       case "set":
         return this.write(node, op.contents, op.generation);
@@ -297,10 +292,7 @@ export class Cell implements StateMachine<CellResult> {
           return refused("busy", `the lock of ${path} is held: release or break it first`);
         }
         if (node.lockDelayMs > 0) {
-          return refused(
-            "busy",
-            `the holder of the lock on ${path} was lost: wait until its lock-delay has passed`,
-          );
+          return refused("busy", `the holder of the lock on ${path} was lost: wait until its lock-delay has passed`);
         }
         this.remove(path);
         this.reap(parentOf(path));
@@ -329,12 +321,7 @@ export class Cell implements StateMachine<CellResult> {
     if (isOutdated(generation, contentGeneration)) return outdated(path);
     const checksum = crc32c(contents);
     // Copy the contents, because they are a view into a larger buffer.
-    this.files.put({
-      ...node,
-      contents: contents.slice(),
-      checksum,
-      contentGeneration: this.revision,
-    });
+    this.files.put({ ...node, contents: contents.slice(), checksum, contentGeneration: this.revision });
     this.events.tellAll(this.handles, path, "contents");
     this.events.tellAll(this.handles, parentOf(path), "childChanged", path);
     return { type: "written", generation: this.revision };
@@ -359,11 +346,7 @@ export class Cell implements StateMachine<CellResult> {
 
   snapshot(): SnapshotSource {
     const { revision, epoch, files, sessions, handles } = this;
-    const rows = {
-      files: files.all(),
-      sessions: [...sessions.values()],
-      handles: handles.values(),
-    };
+    const rows = { files: files.all(), sessions: [...sessions.values()], handles: handles.values() };
     return new RowSnapshotSource(new CellRows({ header: { revision, epoch }, ...rows }));
   }
 
@@ -410,8 +393,5 @@ function isOutdated(wanted: number | undefined, actual: number): boolean {
 }
 
 function outdated(path: string): CellResult {
-  return refused(
-    "staleGeneration",
-    `${path} has changed since the given generation: read it again`,
-  );
+  return refused("staleGeneration", `${path} has changed since the given generation: read it again`);
 }

@@ -1,17 +1,6 @@
 /** The commands of a cell. Their numeric tags are stored on disk: add new ones, but never renumber them. */
 
-import {
-  bool,
-  bytes,
-  type Codec,
-  list,
-  oneOf,
-  option,
-  struct,
-  text,
-  uint,
-  union,
-} from "@quorate/kernel";
+import { bool, bytes, type Codec, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
 
 import {
   type Acl,

@@ -74,9 +74,7 @@ export class Files {
     let change = attributesChecksum(after) - attributesChecksum(before);
     // Checksum the contents only if they changed, so that locking a large file does not read all of it.
     if (after?.contents !== before?.contents) {
-      change +=
-        crc32c(after?.contents ?? ROOT_NODE.contents) -
-        crc32c(before?.contents ?? ROOT_NODE.contents);
+      change += crc32c(after?.contents ?? ROOT_NODE.contents) - crc32c(before?.contents ?? ROOT_NODE.contents);
     }
     this.checksum = (this.checksum + change) >>> 0;
   }

@@ -57,10 +57,7 @@ export class Handles {
   }
 
   /** Returns up to `count` handles of a lock, holders first and then waiters, along with the total number of both. */
-  queueOf(
-    path: string,
-    count: number,
-  ): { readonly first: readonly Handle[]; readonly length: number } {
+  queueOf(path: string, count: number): { readonly first: readonly Handle[]; readonly length: number } {
     const [holders, waiting] = [this.holders.get(path), this.waiting.get(path)];
     const first: Handle[] = [];
     for (const keys of [holders, waiting]) {
@@ -113,8 +110,7 @@ export class Handles {
 
   private count(before: Handle | undefined, after: Handle | undefined): void {
     this.bytes += sizeOf(after) - sizeOf(before);
-    this.checksum =
-      (this.checksum + checksumOf(handleCodec, after) - checksumOf(handleCodec, before)) >>> 0;
+    this.checksum = (this.checksum + checksumOf(handleCodec, after) - checksumOf(handleCodec, before)) >>> 0;
   }
 
   private unlist(handle: Handle | undefined, key: string): void {

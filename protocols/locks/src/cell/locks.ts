@@ -24,10 +24,7 @@ export interface LockState {
 /**
  * Whether a sequencer is still valid: its lock is held in the same mode and generation (the paper's CheckSequencer).
  */
-export function isCurrent(
-  { files, handles }: Pick<LockState, "files" | "handles">,
-  text: string,
-): boolean {
+export function isCurrent({ files, handles }: Pick<LockState, "files" | "handles">, text: string): boolean {
   const sequencer = parseSequencer(text);
   if (sequencer === undefined) return false;
   const { path, generation, mode } = sequencer;
@@ -35,21 +32,14 @@ export function isCurrent(
   return files.get(path)?.lockGeneration === generation && holder?.mode === mode;
 }
 
-export function acquire(
-  state: LockState,
-  handle: Handle,
-  mode: LockMode,
-  isPatient: boolean,
-): CellResult {
+export function acquire(state: LockState, handle: Handle, mode: LockMode, isPatient: boolean): CellResult {
   const { files, handles, events, revision } = state;
   const { path } = handle;
   if (handle.lock === "held") {
-    if (handle.mode !== mode)
-      return refused("badRequest", `this handle already holds the ${handle.mode} lock`);
+    if (handle.mode !== mode) return refused("badRequest", `this handle already holds the ${handle.mode} lock`);
     return { type: "held", generation: files.get(path)!.lockGeneration };
   }
-  if (handle.lock === "waiting")
-    return refused("badRequest", "this handle is already waiting for the lock");
+  if (handle.lock === "waiting") return refused("badRequest", "this handle is already waiting for the lock");
   // A new request may not overtake waiting ones, or the first of them might starve.
   if (handles.waitingCount(path) === 0 && isFree(state, path, mode)) {
     return hold(state, { ...handle, mode });

@@ -41,13 +41,7 @@ export class ModelCell {
     return [...this.files]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([path, { text, isDelayed, holders, waiting }]) => {
-        return {
-          path,
-          text,
-          isDelayed,
-          holders: names(holders).toSorted(),
-          waiting: names(waiting),
-        };
+        return { path, text, isDelayed, holders: names(holders).toSorted(), waiting: names(waiting) };
       });
   }
 

@@ -38,11 +38,7 @@ export const REFUSALS = [
 ] as const;
 export type RefusalCode = (typeof REFUSALS)[number];
 
-export type Refused = {
-  readonly type: "refused";
-  readonly code: RefusalCode;
-  readonly reason: string;
-};
+export type Refused = { readonly type: "refused"; readonly code: RefusalCode; readonly reason: string };
 
 export type CellResult =
   | { readonly type: "done" }

@@ -24,8 +24,7 @@ export function sequencerText({ mode, generation, path }: Sequencer): string {
  * parseSequencer("exclusive@17/locks/backup")?.generation; // 17
  */
 export function parseSequencer(text: string): Sequencer | undefined {
-  const [, mode, digits = "", path = ""] =
-    /^(shared|exclusive)@(\d{1,15})(\/.*)$/s.exec(text) ?? [];
+  const [, mode, digits = "", path = ""] = /^(shared|exclusive)@(\d{1,15})(\/.*)$/s.exec(text) ?? [];
   if (mode !== "shared" && mode !== "exclusive") return undefined;
   return { mode, generation: Number(digits), path };
 }

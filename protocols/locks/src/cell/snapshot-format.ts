@@ -1,23 +1,9 @@
 /** Snapshots of a cell: a header, then one row for each file, session and handle. */
 
 import { type RowSink, type RowSource, unknownRow } from "@quorate/consensus";
-import {
-  type Codec,
-  MalformedInput,
-  type Reader,
-  struct,
-  uint,
-  type Writer,
-} from "@quorate/kernel";
+import { type Codec, MalformedInput, type Reader, struct, uint, type Writer } from "@quorate/kernel";
 
-import {
-  type FileNode,
-  type Handle,
-  handleCodec,
-  nodeCodec,
-  sessionCodec,
-  type SessionRecord,
-} from "./records.ts";
+import { type FileNode, type Handle, handleCodec, nodeCodec, sessionCodec, type SessionRecord } from "./records.ts";
 
 const FORMAT = 1;
 /** The row kinds. The numbers are stored on disk, so never change them. */

@@ -26,12 +26,7 @@ export interface KeepAlive {
 /** Calls that change nothing. `principals` are the client's authenticated names. */
 export type Read =
   /** The contents of a file. With a session the client may cache the answer. */
-  | {
-      readonly type: "get";
-      readonly path: string;
-      readonly session: string;
-      readonly principals: readonly string[];
-    }
+  | { readonly type: "get"; readonly path: string; readonly session: string; readonly principals: readonly string[] }
   | { readonly type: "list"; readonly path: string; readonly principals: readonly string[] }
   | { readonly type: "lock"; readonly path: string }
   | { readonly type: "check"; readonly sequencer: string };
@@ -60,22 +55,12 @@ export type Notice =
 
 export type Answer =
   | CellResult
-  | {
-      readonly type: "begun";
-      readonly session: string;
-      readonly epoch: number;
-      readonly leaseMs: number;
-    }
+  | { readonly type: "begun"; readonly session: string; readonly epoch: number; readonly leaseMs: number }
   /**
    * The answer to a KeepAlive. The lease lasts for `leaseMs` from when the request arrived. `notices` holds cache
    * invalidations and events, and `seen` is the sequence number of the last one.
    */
-  | {
-      readonly type: "renewed";
-      readonly leaseMs: number;
-      readonly notices: readonly Notice[];
-      readonly seen: number;
-    }
+  | { readonly type: "renewed"; readonly leaseMs: number; readonly notices: readonly Notice[]; readonly seen: number }
   /** There is a new master. The client empties its cache, and repeats the call with the new epoch. */
   | { readonly type: "failover"; readonly epoch: number }
   | {

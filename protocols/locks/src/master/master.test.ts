@@ -94,12 +94,7 @@ class TestMaster {
   }
 }
 
-function keepAlive(
-  session: string,
-  seen: number,
-  leftMs: number = 10_000,
-  epoch: number = 1,
-): KeepAlive {
+function keepAlive(session: string, seen: number, leftMs: number = 10_000, epoch: number = 1): KeepAlive {
   return { type: "keepAlive", session, epoch, seen, leftMs };
 }
 

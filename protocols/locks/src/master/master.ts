@@ -77,8 +77,7 @@ export class Master {
    */
   private readonly opening: MultiMap<string, OpenOp> = new MultiMap();
   /** Calls that wait for a lock, by session and handle. */
-  private readonly waiting: Map<string, { readonly call: number; readonly until: number }> =
-    new Map();
+  private readonly waiting: Map<string, { readonly call: number; readonly until: number }> = new Map();
   /** The session of each KeepAlive call that is being held, in order of arrival. */
   private readonly keepAlives: Map<number, string> = new Map();
   /**

@@ -15,23 +15,19 @@ const ABSENT = `
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   });`;
 
-test(
-  "a request to a node that accepts no connection fails in time",
-  { timeout: 10_000 },
-  async (t) => {
-    const worker = new Worker(ABSENT, { eval: true });
-    t.after(() => worker.terminate());
-    const [port] = (await once(worker, "message")) as [number];
-    // Fill the listen backlog. The operating system completes a few connections on its own, and then no more.
-    const sockets = Array.from({ length: 8 }, () => {
-      return net.connect({ host: "127.0.0.1", port }).on("error", () => {});
-    });
-    t.after(() => {
-      for (const socket of sockets) socket.destroy();
-    });
-    await once(sockets[0]!, "connect");
-    const client = new JsonClient(undefined);
-    t.after(() => client.close());
-    await assert.rejects(client.send(`127.0.0.1:${port}`, "/", undefined, 50), /does not answer/);
-  },
-);
+test("a request to a node that accepts no connection fails in time", { timeout: 10_000 }, async (t) => {
+  const worker = new Worker(ABSENT, { eval: true });
+  t.after(() => worker.terminate());
+  const [port] = (await once(worker, "message")) as [number];
+  // Fill the listen backlog. The operating system completes a few connections on its own, and then no more.
+  const sockets = Array.from({ length: 8 }, () => {
+    return net.connect({ host: "127.0.0.1", port }).on("error", () => {});
+  });
+  t.after(() => {
+    for (const socket of sockets) socket.destroy();
+  });
+  await once(sockets[0]!, "connect");
+  const client = new JsonClient(undefined);
+  t.after(() => client.close());
+  await assert.rejects(client.send(`127.0.0.1:${port}`, "/", undefined, 50), /does not answer/);
+});

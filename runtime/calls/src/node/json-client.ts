@@ -3,13 +3,7 @@
 import http from "node:http";
 import https from "node:https";
 
-import {
-  type Attempt,
-  checkServerIdentity,
-  netOptions,
-  parseAddress,
-  resolver,
-} from "@quorate/net";
+import { type Attempt, checkServerIdentity, netOptions, parseAddress, resolver } from "@quorate/net";
 
 export interface TextResponse {
   readonly status: number;
@@ -45,9 +39,7 @@ export class JsonClient {
     this.keepAlive = keepAlive;
     this.responseBytes = responseBytes;
     this.agent =
-      tls === undefined
-        ? new http.Agent({ keepAlive })
-        : new https.Agent({ keepAlive, checkServerIdentity, ...tls });
+      tls === undefined ? new http.Agent({ keepAlive }) : new https.Agent({ keepAlive, checkServerIdentity, ...tls });
   }
 
   /**
@@ -76,10 +68,7 @@ export class JsonClient {
         });
         response.on("error", reject);
         response.on("end", () => {
-          resolve({
-            status: response.statusCode ?? 0,
-            text: Buffer.concat(chunks).toString("utf8"),
-          });
+          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString("utf8") });
         });
       });
     });
@@ -89,13 +78,7 @@ export class JsonClient {
    * Works like {@link send}, but returns the response as a stream for the caller to read. `idleMs` limits each pause in
    * the stream.
    */
-  open(
-    endpoint: string,
-    path: string,
-    body: object,
-    idleMs: number,
-    headers?: Headers,
-  ): Promise<http.IncomingMessage> {
+  open(endpoint: string, path: string, body: object, idleMs: number, headers?: Headers): Promise<http.IncomingMessage> {
     return new Promise((resolve, reject) => {
       const request = this.begin(endpoint, path, body, headers);
       request.on("error", reject).on("response", resolve);

@@ -47,8 +47,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   const because = (reason: string, absent: boolean): NoAnswer => {
     return { type: "noAnswer", reason, absent };
   };
-  if (code === "ABORT_ERR" || code === "ETIMEDOUT")
-    return because(`no answer within ${timeoutMs} ms`, true);
+  if (code === "ABORT_ERR" || code === "ETIMEDOUT") return because(`no answer within ${timeoutMs} ms`, true);
   if (code === "ECONNREFUSED") return because("connection refused", true);
   if (code === "ENOENT") return because("no such socket", true);
   if (code === "ENOTFOUND") return because("unknown host", true);
@@ -88,8 +87,7 @@ export function notConnected(
   isFinal: boolean = false,
 ): NodeFailure {
   const { reason, absent } = noAnswer(error, attempt);
-  if (codeOf(error) === "EPROTONOSUPPORT")
-    return new NodeFailure("absent", reason, { isFinal: true });
+  if (codeOf(error) === "EPROTONOSUPPORT") return new NodeFailure("absent", reason, { isFinal: true });
   // A DNS lookup that took too long is never a final failure, because its result may arrive in time for the next
   // attempt.
   if (codeOf(error) === SLOW_LOOKUP) return new NodeFailure("absent", reason);

@@ -105,12 +105,7 @@ export class GrpcConnection {
       return dial(endpoint, timeoutMs).then((session) => new GrpcConnection(session, dropping));
     }
     const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
-    const socketOptions = {
-      ...tls,
-      ...attempt.options,
-      checkServerIdentity,
-      signal: dropping.signal,
-    };
+    const socketOptions = { ...tls, ...attempt.options, checkServerIdentity, signal: dropping.signal };
     const session = http2.connect(`${tls === undefined ? "http" : "https"}://${endpoint}`, {
       ...socketOptions,
       settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
@@ -190,12 +185,7 @@ export class GrpcConnection {
     const stream = this.begin(path, options);
     if (stream === undefined) {
       const ended = Promise.resolve(UNSENT);
-      return {
-        send: () => {},
-        cancel: () => {},
-        responses: messagesOf(undefined, response),
-        ended,
-      };
+      return { send: () => {}, cancel: () => {}, responses: messagesOf(undefined, response), ended };
     }
     this.watch(stream);
     return {
@@ -221,10 +211,7 @@ export class GrpcConnection {
   }
 
   /** Opens the HTTP/2 stream for a call. Returns undefined if the connection accepts no more calls. */
-  private begin(
-    path: string,
-    { metadata, isBackground = false }: CallOptions,
-  ): TransportStream | undefined {
+  private begin(path: string, { metadata, isBackground = false }: CallOptions): TransportStream | undefined {
     if (!this.isOpen) return undefined;
     const stream = this.session.request({
       ":method": "POST",

@@ -3,14 +3,7 @@ import { after, before, test } from "node:test";
 import { GrpcServer } from "../server/server.ts";
 import { encodeHeaders } from "./hpack-encoder.ts";
 import { flag, frameType, Http2Code, preface, setting } from "./protocol.ts";
-import {
-  frameBytes,
-  grpcHeaders,
-  prefixed,
-  RawClient,
-  settings,
-  uint32,
-} from "./raw-client.fixture.ts";
+import { frameBytes, grpcHeaders, prefixed, RawClient, settings, uint32 } from "./raw-client.fixture.ts";
 
 const { endHeaders, endStream } = flag;
 const errors: unknown[] = [];
@@ -348,10 +341,7 @@ reset("10.5.1: a header list that is too large", Http2Code.enhanceYourCalm, (cli
   // A large field is inserted into the dynamic table once, and then referenced repeatedly.
   client.frame(frameType.headers, 0, 1, large.subarray(0, 16_000));
   client.frame(frameType.continuation, 0, 1, large.subarray(16_000));
-  const field = Buffer.concat([
-    Buffer.of(0x40, 1, 0x61, 0x7f, 0xa1, 0x1e),
-    Buffer.alloc(4000, 0x78),
-  ]);
+  const field = Buffer.concat([Buffer.of(0x40, 1, 0x61, 0x7f, 0xa1, 0x1e), Buffer.alloc(4000, 0x78)]);
   const bomb = Buffer.concat([field, Buffer.alloc(8000, 0xbe)]);
   client.frame(frameType.continuation, endHeaders, 1, bomb);
 });

@@ -37,11 +37,7 @@ export interface ConnectionHost extends OutboundHost {
   /** The heap budget that the open streams of all connections share. */
   readonly streamHeap: SharedBudget;
   /** Creates the stream for a request whose headers are valid. Returns undefined to refuse the request. */
-  openStream(
-    connection: Http2Connection,
-    id: number,
-    headers: HeaderBlock,
-  ): Http2Stream | undefined;
+  openStream(connection: Http2Connection, id: number, headers: HeaderBlock): Http2Stream | undefined;
   /** Called when the connection's socket has closed. */
   onConnectionClosed(connection: Http2Connection): void;
   /** Reports an unexpected exception. */
@@ -185,14 +181,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (this.shutdownState === "final" && this.streams.size === 0 && this.reading) this.leave();
   }
 
-  onFrame(
-    type: number,
-    flags: number,
-    id: number,
-    chunk: Buffer,
-    start: number,
-    end: number,
-  ): void {
+  onFrame(type: number, flags: number, id: number, chunk: Buffer, start: number, end: number): void {
     if (this.fragments.id !== 0) {
       if (type !== frameType.continuation || id !== this.fragments.id) {
         throw protocolError("a header block was interrupted");

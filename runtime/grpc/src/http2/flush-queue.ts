@@ -53,9 +53,7 @@ export class FlushQueue {
     if (bytes > outputBufferBytes) {
       // A pooled buffer that is too small is dropped, so that the pool adapts to the size in demand.
       const pooled = this.largePool.pop();
-      return pooled !== undefined && pooled.length >= bytes
-        ? pooled
-        : Buffer.allocUnsafeSlow(bytes);
+      return pooled !== undefined && pooled.length >= bytes ? pooled : Buffer.allocUnsafeSlow(bytes);
     }
     // When many connections have output at once, allocate only the bytes that each one needs. With a full-size buffer
     // each, one event sent to 10,000 connections would allocate 650 MB.

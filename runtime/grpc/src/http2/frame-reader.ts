@@ -78,20 +78,13 @@ export class FrameReader {
   private lengthAt(chunk: Buffer, at: number): number {
     const length = (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!;
     if (length > this.maxFrame) {
-      throw new ConnectionError(
-        Http2Code.frameSizeError,
-        `a frame of ${length} bytes is too large`,
-      );
+      throw new ConnectionError(Http2Code.frameSizeError, `a frame of ${length} bytes is too large`);
     }
     return length;
   }
 
   private emit(chunk: Buffer, at: number, end: number): void {
-    const id =
-      ((chunk[at + 5]! & 0x7f) << 24) |
-      (chunk[at + 6]! << 16) |
-      (chunk[at + 7]! << 8) |
-      chunk[at + 8]!;
+    const id = ((chunk[at + 5]! & 0x7f) << 24) | (chunk[at + 6]! << 16) | (chunk[at + 7]! << 8) | chunk[at + 8]!;
     this.sink.onFrame(chunk[at + 3]!, chunk[at + 4]!, id, chunk, at + frameHeaderBytes, end);
   }
 }

@@ -5,14 +5,7 @@ import { GrpcServer } from "../server/server.ts";
 import { encodeHeaders } from "./hpack-encoder.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
 import { ConnectionError, flag, frameType, preface } from "./protocol.ts";
-import {
-  frameBytes,
-  grpcHeaders,
-  prefixed,
-  RawClient,
-  settings,
-  uint32,
-} from "./raw-client.fixture.ts";
+import { frameBytes, grpcHeaders, prefixed, RawClient, settings, uint32 } from "./raw-client.fixture.ts";
 
 const errors: unknown[] = [];
 const server = new GrpcServer({ onError: (error) => errors.push(error) });
@@ -77,10 +70,7 @@ test("random frames cause an error or are accepted, and never damage the server"
 });
 
 test("mutated frames cause an error or are accepted, and never damage the server", async () => {
-  const changes = fc.array(fc.tuple(fc.nat(sound.length - 1), fc.nat(255)), {
-    minLength: 1,
-    maxLength: 4,
-  });
+  const changes = fc.array(fc.tuple(fc.nat(sound.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 });
   await fc.assert(
     fc.asyncProperty(changes, async (list) => {
       const spoiled = Buffer.from(sound);
@@ -101,14 +91,7 @@ class Recorder implements FrameSink {
   readonly reading = true;
   readonly frames: string[] = [];
 
-  onFrame(
-    type: number,
-    flags: number,
-    id: number,
-    chunk: Buffer,
-    start: number,
-    end: number,
-  ): void {
+  onFrame(type: number, flags: number, id: number, chunk: Buffer, start: number, end: number): void {
     this.frames.push(`${type} ${flags} ${id} ${chunk.toString("hex", start, end)}`);
   }
 }

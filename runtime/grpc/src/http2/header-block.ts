@@ -118,8 +118,7 @@ export class HeaderBlock {
         return;
       case fieldKind.contentLength:
         this.malformed ||=
-          !/^\d{1,15}$/.test(value) ||
-          (this.contentLength >= 0 && this.contentLength !== Number(value));
+          !/^\d{1,15}$/.test(value) || (this.contentLength >= 0 && this.contentLength !== Number(value));
         this.contentLength = Number(value);
         this.fields.push(field);
         return;

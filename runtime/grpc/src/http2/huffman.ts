@@ -46,12 +46,7 @@ buildAutomaton();
  * Decodes `source[start, end)` to the start of `target`, and returns the number of bytes written. `target` must be at
  * least 8/5 as long as the input. Throws a COMPRESSION_ERROR for the end-of-string symbol or for wrong padding.
  */
-export function decodeHuffman(
-  source: Uint8Array,
-  start: number,
-  end: number,
-  target: Uint8Array,
-): number {
+export function decodeHuffman(source: Uint8Array, start: number, end: number, target: Uint8Array): number {
   let state = 0;
   let length = 0;
   for (let i = start; i < end; i++) {

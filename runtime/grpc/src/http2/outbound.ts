@@ -418,11 +418,7 @@ export class Outbound implements Flushable {
   private pump(): void {
     if (this.pumping || this.head === this.line.length) return;
     this.pumping = true;
-    while (
-      this.head < this.line.length &&
-      this.window > 0 &&
-      this.length + this.writingBytes < this.transportLimit
-    ) {
+    while (this.head < this.line.length && this.window > 0 && this.length + this.writingBytes < this.transportLimit) {
       this.sendQueued(this.line[this.head++]!);
       if (this.head >= 1024) {
         this.line = this.line.slice(this.head);
@@ -477,14 +473,7 @@ export class Outbound implements Flushable {
 }
 
 /** Writes a frame header and returns the position of its payload. */
-function layHeader(
-  out: Uint8Array,
-  at: number,
-  length: number,
-  type: number,
-  flags: number,
-  id: number,
-): number {
+function layHeader(out: Uint8Array, at: number, length: number, type: number, flags: number, id: number): number {
   out[at] = length >>> 16;
   out[at + 1] = length >>> 8;
   out[at + 2] = length;
@@ -509,13 +498,7 @@ function layFrame(out: Uint8Array, at: number, frame: Uint8Array, id: number): n
 }
 
 /** Writes an uncompressed gRPC message with its prefix of five bytes, and returns the position after it. */
-function layMessage(
-  out: Uint8Array,
-  at: number,
-  message: Uint8Array,
-  start: number,
-  end: number,
-): number {
+function layMessage(out: Uint8Array, at: number, message: Uint8Array, start: number, end: number): number {
   const length = end - start;
   out[at] = 0;
   out[at + 1] = length >>> 24;

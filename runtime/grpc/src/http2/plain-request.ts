@@ -109,8 +109,7 @@ class PlainResponse extends Writable implements HttpResponse {
 
   override _write(bytes: Buffer, _encoding: string, onSent: () => void): void {
     const { stream } = this;
-    if (!stream.closed && stream.request.method !== "HEAD")
-      stream.owner.outbound.bytes(stream, bytes);
+    if (!stream.closed && stream.request.method !== "HEAD") stream.owner.outbound.bytes(stream, bytes);
     if (stream.queuedBytes > 0) this.onSent = onSent;
     else onSent();
   }

@@ -78,10 +78,7 @@ export class RawClient {
   }
 
   /** Connects and exchanges SETTINGS. */
-  static async open(
-    port: number,
-    ...pairs: readonly (readonly [number, number])[]
-  ): Promise<RawClient> {
+  static async open(port: number, ...pairs: readonly (readonly [number, number])[]): Promise<RawClient> {
     const client = new RawClient(port);
     client.send(preface, settings(...pairs));
     await client.expect(frameType.settings);

@@ -24,12 +24,7 @@ export function encodeSettings(limits: Http2Limits): Buffer {
  * Applies the peer's SETTINGS to the sending side. Returns the amount by which every open stream's flow-control window
  * must be adjusted.
  */
-export function applySettings(
-  outbound: Outbound,
-  chunk: Buffer,
-  start: number,
-  end: number,
-): number {
+export function applySettings(outbound: Outbound, chunk: Buffer, start: number, end: number): number {
   let widenBy = 0;
   for (let at = start; at < end; at += 6) {
     const value = chunk.readUInt32BE(at + 2);

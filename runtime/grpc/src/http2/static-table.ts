@@ -67,8 +67,6 @@ const entries: readonly (readonly [name: string, value?: string])[] = [
 ];
 
 /** The static table's fields. The RFC numbers them from 1, so its entry n is at index n - 1. */
-export const staticTable: readonly Field[] = entries.map(([name, value = ""]) =>
-  makeField(name, value),
-);
+export const staticTable: readonly Field[] = entries.map(([name, value = ""]) => makeField(name, value));
 
 export const firstDynamicIndex = 62;

@@ -60,19 +60,13 @@ export function compile(
 function build(source: string, environment: Environment): unknown {
   const { codecs, noBytes, tooDeep } = environment;
   // oxlint-disable-next-line typescript/no-implied-eval -- See the essay: the source is made of our own descriptions.
-  const factory = new Function(
-    "codecs",
-    "noBytes",
-    "tooDeep",
-    `"use strict"; return ${source}`,
-  ) as (...values: unknown[]) => unknown;
+  const factory = new Function("codecs", "noBytes", "tooDeep", `"use strict"; return ${source}`) as (
+    ...values: unknown[]
+  ) => unknown;
   return factory(codecs, noBytes, tooDeep);
 }
 
-function listItems(
-  fields: Readonly<Record<string, Field<unknown>>>,
-  environment: Environment,
-): Item[] {
+function listItems(fields: Readonly<Record<string, Field<unknown>>>, environment: Environment): Item[] {
   const items: Item[] = [];
   const add = (place: string, member: string | undefined, field: Field<unknown>): void => {
     const source = field.codec;
@@ -171,9 +165,7 @@ function encodeStep({ place, member, field, codec }: Item): string {
     `const e = w.length; codecs[${codec}]().encode(${value}, w);
      w.uint32(w.length - e); w.uint32(${tagOf(number, 2)});`;
   const single = (value: string): string =>
-    shape === "nested"
-      ? nested(value)
-      : `w.${scalar}(${value}); w.uint32(${tagOf(number, wireType(scalar))});`;
+    shape === "nested" ? nested(value) : `w.${scalar}(${value}); w.uint32(${tagOf(number, wireType(scalar))});`;
   if (member !== undefined) {
     return `{ const n = ${place};
       if (n !== undefined && n.type === ${member}) { ${single("n.value")} } }`;

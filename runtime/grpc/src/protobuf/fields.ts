@@ -8,15 +8,7 @@
 import type { Writer } from "./writer.ts";
 
 /** The kinds of scalars. Reader and Writer have one method each, with the same name. */
-export type ScalarKind =
-  | "bytes"
-  | "string"
-  | "bool"
-  | "int32"
-  | "uint32"
-  | "int64"
-  | "uint64"
-  | "id64";
+export type ScalarKind = "bytes" | "string" | "bool" | "int32" | "uint32" | "int64" | "uint64" | "id64";
 
 /** A field of type T. Created by the functions below. */
 export interface Field<T> {
@@ -94,18 +86,8 @@ export function enumeration<T extends number = number>(number: number): Field<T>
 }
 
 /** A nested message. */
-export function nested<T>(
-  number: number,
-  codec: MessageCodec<T> | (() => MessageCodec<T>),
-): Field<T | undefined> {
-  return {
-    shape: "nested",
-    number,
-    scalar: "bytes",
-    fallback: undefined,
-    codec,
-    members: undefined,
-  };
+export function nested<T>(number: number, codec: MessageCodec<T> | (() => MessageCodec<T>)): Field<T | undefined> {
+  return { shape: "nested", number, scalar: "bytes", fallback: undefined, codec, members: undefined };
 }
 
 /** A repeated field: of scalars, packed as in proto3, or of nested messages. */
@@ -118,17 +100,8 @@ export function repeated<T>(field: Field<T>): Field<readonly Exclude<T, undefine
 }
 
 /** A oneof of scalars and nested messages. */
-export function oneof<M extends Readonly<Record<string, Field<unknown>>>>(
-  members: M,
-): Field<OneOf<M> | undefined> {
-  return {
-    shape: "oneof",
-    number: 0,
-    scalar: "bytes",
-    fallback: undefined,
-    codec: undefined,
-    members,
-  };
+export function oneof<M extends Readonly<Record<string, Field<unknown>>>>(members: M): Field<OneOf<M> | undefined> {
+  return { shape: "oneof", number: 0, scalar: "bytes", fallback: undefined, codec: undefined, members };
 }
 
 function scalar<T>(number: number, kind: ScalarKind, fallback: T): Field<T> {

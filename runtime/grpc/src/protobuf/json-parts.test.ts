@@ -8,9 +8,7 @@ import { message } from "./message.ts";
 
 const pair = message("demo.Pair", { keyBytes: bytes(1), size: int64(2) });
 const list = message("demo.List", { pairs: repeated(nested(1, pair)), more: bool(2) });
-const choice = message("demo.Choice", {
-  kind: oneof({ one: nested(1, pair), all: nested(2, list) }),
-});
+const choice = message("demo.Choice", { kind: oneof({ one: nested(1, pair), all: nested(2, list) }) });
 const sample = message("demo.Sample", {
   first: nested(1, pair),
   choices: repeated(nested(2, choice)),
@@ -28,12 +26,7 @@ test("a message gives the same JSON wherever its parts end between fields", () =
   const value = sample.create({
     first: one,
     choices: [
-      {
-        kind: {
-          type: "all",
-          value: { pairs: [one, empty, pair.create({ keyBytes })], more: true },
-        },
-      },
+      { kind: { type: "all", value: { pairs: [one, empty, pair.create({ keyBytes })], more: true } } },
       { kind: { type: "one", value: pair.create({ keyBytes }) } },
       { kind: { type: "all", value: { pairs: [pair.create({ keyBytes })], more: false } } },
     ],

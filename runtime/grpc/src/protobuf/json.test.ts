@@ -2,17 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { ProtobufError } from "./error.ts";
-import {
-  bool,
-  bytes,
-  enumeration,
-  id64,
-  int64,
-  nested,
-  oneof,
-  repeated,
-  string,
-} from "./fields.ts";
+import { bool, bytes, enumeration, id64, int64, nested, oneof, repeated, string } from "./fields.ts";
 import { fromJson, type JsonNames, toJson } from "./json.ts";
 import { message } from "./message.ts";
 

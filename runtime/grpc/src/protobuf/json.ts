@@ -39,9 +39,7 @@ function write(codec: MessageCodec<object>, value: object, names: JsonNames): Js
     } else if (field.shape === "repeated" || field.shape === "repeatedNested") {
       const list = content as readonly unknown[];
       if (list.length === 0) continue;
-      json[names.nameOf(codec.name, name)] = list.map((each) =>
-        one(codec, name, field, each, names),
-      );
+      json[names.nameOf(codec.name, name)] = list.map((each) => one(codec, name, field, each, names));
     } else if (!isDefault(content)) {
       json[names.nameOf(codec.name, name)] = one(codec, name, field, content, names);
     }

@@ -25,9 +25,7 @@ export class Reader {
 
   /** Starts reading `bytes[start, end)`. */
   open(bytes: Uint8Array, start: number, end: number): void {
-    this.buffer = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     this.at = start;
     this.limit = end;
   }

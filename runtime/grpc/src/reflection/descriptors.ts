@@ -149,9 +149,7 @@ export function describe(methods: readonly DescribedMethod[], names: JsonNames):
       serverStreaming: serverStreams,
     });
   }
-  const files = new Map(
-    Array.from(packages, ([name, content]) => [fileOf(name), encodeFile(name, content)]),
-  );
+  const files = new Map(Array.from(packages, ([name, content]) => [fileOf(name), encodeFile(name, content)]));
   return { files, symbols };
 }
 
@@ -182,11 +180,7 @@ function fieldsOf(codec: MessageCodec<object>) {
   const fields = Object.entries(codec.fields).flatMap(([name, field]) => {
     if (field.members === undefined) return [{ name, field, index: -1 }];
     const index = oneofs.push(name) - 1;
-    return Object.entries(field.members).map(([each, member]) => ({
-      name: each,
-      field: member,
-      index,
-    }));
+    return Object.entries(field.members).map(([each, member]) => ({ name: each, field: member, index }));
   });
   return { fields, oneofs };
 }

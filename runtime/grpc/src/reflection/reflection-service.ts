@@ -13,23 +13,12 @@ import { type DescribedMethod, describe, type Descriptors } from "./descriptors.
 
 const request = message("grpc.reflection.v1.ServerReflectionRequest", {
   host: string(1),
-  question: oneof({
-    fileByFilename: string(3),
-    fileContainingSymbol: string(4),
-    listServices: string(7),
-  }),
+  question: oneof({ fileByFilename: string(3), fileContainingSymbol: string(4), listServices: string(7) }),
 });
-const files = message("grpc.reflection.v1.FileDescriptorResponse", {
-  fileDescriptorProto: repeated(bytes(1)),
-});
+const files = message("grpc.reflection.v1.FileDescriptorResponse", { fileDescriptorProto: repeated(bytes(1)) });
 const service = message("grpc.reflection.v1.ServiceResponse", { name: string(1) });
-const services = message("grpc.reflection.v1.ListServiceResponse", {
-  service: repeated(nested(1, service)),
-});
-const fault = message("grpc.reflection.v1.ErrorResponse", {
-  errorCode: int32(1),
-  errorMessage: string(2),
-});
+const services = message("grpc.reflection.v1.ListServiceResponse", { service: repeated(nested(1, service)) });
+const fault = message("grpc.reflection.v1.ErrorResponse", { errorCode: int32(1), errorMessage: string(2) });
 const response = message("grpc.reflection.v1.ServerReflectionResponse", {
   validHost: string(1),
   originalRequest: nested(2, request),
@@ -43,11 +32,7 @@ const response = message("grpc.reflection.v1.ServerReflectionResponse", {
 type Answer = NonNullable<ReturnType<typeof response.decode>["answer"]>;
 
 /** Registers the service, which describes `methods`. */
-export function serveReflection(
-  server: GrpcServer,
-  methods: readonly DescribedMethod[],
-  names: JsonNames,
-): void {
+export function serveReflection(server: GrpcServer, methods: readonly DescribedMethod[], names: JsonNames): void {
   // The descriptors are built when the first client asks for them.
   let descriptors: Descriptors | undefined;
   const open = (call: ServerCall): CallHandler => ({
@@ -78,11 +63,7 @@ function listOf(methods: readonly DescribedMethod[]): Answer {
 /**
  * Answers a request for a descriptor file. All other files are included, since the requested file may depend on them.
  */
-function answerOf(
-  { files: all, symbols }: Descriptors,
-  type: string | undefined,
-  name: string,
-): Answer {
+function answerOf({ files: all, symbols }: Descriptors, type: string | undefined, name: string): Answer {
   const file = type === "fileByFilename" ? name : symbols.get(name);
   const found = all.get(file ?? "");
   if (found === undefined) {

@@ -154,14 +154,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   /** The status was sent or queued. */
   private ended = false;
 
-  constructor(
-    host: CallHost,
-    route: Route,
-    owner: StreamOwner,
-    id: number,
-    window: number,
-    headers: HeaderBlock,
-  ) {
+  constructor(host: CallHost, route: Route, owner: StreamOwner, id: number, window: number, headers: HeaderBlock) {
     super(owner, id, window, headers.contentLength);
     this.host = host;
     this.route = route;
@@ -401,10 +394,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   private accepts(compressed: number, length: number): boolean {
     const limit = this.host.maxMessageBytes;
     if (length > limit) {
-      this.abort(
-        Status.resourceExhausted,
-        `grpc: received message larger than max (${length} vs. ${limit})`,
-      );
+      this.abort(Status.resourceExhausted, `grpc: received message larger than max (${length} vs. ${limit})`);
       return false;
     }
     if (compressed === 0) return true;

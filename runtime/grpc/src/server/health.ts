@@ -26,9 +26,7 @@ interface HealthCheckResponse {
   readonly status: number;
 }
 
-const request: MessageCodec<HealthCheckRequest> = message("grpc.health.v1.HealthCheckRequest", {
-  service: string(1),
-});
+const request: MessageCodec<HealthCheckRequest> = message("grpc.health.v1.HealthCheckRequest", { service: string(1) });
 
 const response: MessageCodec<HealthCheckResponse> = message("grpc.health.v1.HealthCheckResponse", {
   status: enumeration(1),

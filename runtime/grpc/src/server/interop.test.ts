@@ -24,16 +24,11 @@ const { ca, cert, key } = localCredentials();
 
 const errors: unknown[] = [];
 const handled: string[] = [];
-const http = new HttpConnections({
-  handler: (request, response) => void response.end(`plain ${request.url}`),
-});
+const http = new HttpConnections({ handler: (request, response) => void response.end(`plain ${request.url}`) });
 const server = new GrpcServer({
   maxMessageBytes: 1_000_000,
   onError: (error) => errors.push(error),
-  observer: {
-    onStarted: () => {},
-    onHandled: (method, code) => handled.push(`${method} ${code}`),
-  },
+  observer: { onStarted: () => {}, onHandled: (method, code) => handled.push(`${method} ${code}`) },
   onHttp1: (incoming, first) => http.accept(incoming, first),
   onHttpRequest: async (request, response) => {
     response.writeHead(200, {}).write(`${request.method} ${request.url} `);
@@ -97,11 +92,7 @@ after(async () => {
   http.close();
 });
 
-function open(
-  on: ClientHttp2Session,
-  path: string,
-  headers: OutgoingHttpHeaders = {},
-): ClientHttp2Stream {
+function open(on: ClientHttp2Session, path: string, headers: OutgoingHttpHeaders = {}): ClientHttp2Stream {
   return on.request({
     ":method": "POST",
     ":path": path,
@@ -325,9 +316,7 @@ test("HTTP/2 requests that are not gRPC get status 415 if the host has no handle
   const strict = new GrpcServer();
   const address = await strict.listen({ host: "127.0.0.1", port: 0 });
   const other = connect(`http://127.0.0.1:${address.port}`);
-  const [headers] = (await once(other.request({ ":path": "/" }), "response")) as [
-    Record<string, unknown>,
-  ];
+  const [headers] = (await once(other.request({ ":path": "/" }), "response")) as [Record<string, unknown>];
   assert.equal(headers[":status"], 415);
   other.close();
   await strict.close(1000);

@@ -3,13 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType, Http2Code, preface } from "../http2/protocol.ts";
-import {
-  frameBytes,
-  grpcHeaders,
-  prefixed,
-  RawClient,
-  settings,
-} from "../http2/raw-client.fixture.ts";
+import { frameBytes, grpcHeaders, prefixed, RawClient, settings } from "../http2/raw-client.fixture.ts";
 import { endUnread, type ServerCall } from "./call.ts";
 import { Deadlines, parseTimeout, type Timed } from "./deadlines.ts";
 import { Health, HealthService } from "./health.ts";
@@ -161,17 +155,13 @@ test("the health service answers, and notifies watchers of changes", async () =>
   const health = new HealthService(server);
   const client = await RawClient.open(port);
   const to = (method: string): readonly (readonly [string, string])[] =>
-    grpcHeaders.map(([name, value]) => [
-      name,
-      name === ":path" ? `/grpc.health.v1.Health/${method}` : value,
-    ]);
+    grpcHeaders.map(([name, value]) => [name, name === ":path" ? `/grpc.health.v1.Health/${method}` : value]);
   client.call(1, Buffer.alloc(0), to("Check"));
   assert.equal((await client.response(1)).body.toString("hex"), "00000000020801");
   client.call(3, Buffer.from("0a0161", "hex"), to("Check"));
   assert.equal((await client.response(3)).status, String(Status.notFound));
   client.call(5, Buffer.from("0a0161", "hex"), to("Watch"));
-  const next = async (): Promise<string> =>
-    (await client.expect(frameType.data, 5)).payload.toString("hex", 5);
+  const next = async (): Promise<string> => (await client.expect(frameType.data, 5)).payload.toString("hex", 5);
   assert.equal(await next(), "0803");
   health.set("a", Health.serving);
   assert.equal(await next(), "0801");
@@ -213,8 +203,7 @@ test("the message of a unary call counts against the server's memory until the c
   for (const id of [1, 3]) {
     client.headers(id, flag.endHeaders);
     for (let i = 0; i < 15; i++) {
-      const piece =
-        i === 0 ? prefixed(Buffer.alloc(150_000)).subarray(0, 10_005) : Buffer.alloc(10_000);
+      const piece = i === 0 ? prefixed(Buffer.alloc(150_000)).subarray(0, 10_005) : Buffer.alloc(10_000);
       client.frame(frameType.data, 0, id, piece);
     }
   }

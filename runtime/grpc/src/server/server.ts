@@ -29,13 +29,7 @@ import { sniff, type Sniffed } from "../http2/sniff.ts";
 import type { Http2Stream } from "../http2/stream.ts";
 import { FlushQueue } from "../http2/flush-queue.ts";
 import { ProtobufError } from "../protobuf/error.ts";
-import {
-  type CallHost,
-  type Route,
-  Http2Call,
-  type StreamHandler,
-  type UnaryHandler,
-} from "./call.ts";
+import { type CallHost, type Route, Http2Call, type StreamHandler, type UnaryHandler } from "./call.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type CallPlan, planCall } from "./plan.ts";
 import type { StatusCode } from "./status.ts";
@@ -194,11 +188,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
     else this.options.onHttp1(incoming, first);
   }
 
-  openStream(
-    connection: Http2Connection,
-    id: number,
-    headers: HeaderBlock,
-  ): Http2Stream | undefined {
+  openStream(connection: Http2Connection, id: number, headers: HeaderBlock): Http2Stream | undefined {
     // The cast is safe because only this function sets `memo`.
     const plan = (headers.memo ??= planCall(headers, this.routes, this.services)) as CallPlan;
     if (plan.route === undefined) return this.openOther(connection, id, headers, plan);
@@ -242,12 +232,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /** Opens a stream for a request without a route: either a gRPC call of an unknown method, or plain HTTP. */
-  private openOther(
-    connection: Http2Connection,
-    id: number,
-    headers: HeaderBlock,
-    plan: CallPlan,
-  ): Http2Stream {
+  private openOther(connection: Http2Connection, id: number, headers: HeaderBlock, plan: CallPlan): Http2Stream {
     const window = this.limits.streamWindow;
     if (plan.httpStatus === 0) {
       const call = new Http2Call(this, unknownRoute, connection, id, window, headers);

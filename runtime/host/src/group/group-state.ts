@@ -53,9 +53,7 @@ function labelsOf({ values }: StateMachine<unknown>): OnLost {
   // Note which damaged values are already obsolete, because the snapshot does not need them. Do this now: a value that
   // only becomes obsolete after the snapshot was opened may still belong in it.
   const known = [...(values?.lost.all ?? [])];
-  const obsolete = new Set(
-    known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])),
-  );
+  const obsolete = new Set(known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])));
   return (ref) => {
     const { lost } = values!;
     if (lost.isAwaited(ref)) return undefined;

@@ -37,23 +37,10 @@ import { HostError } from "../errors.ts";
 import { groupState, type OpenGroupState } from "./group-state.ts";
 import { LatencySamples } from "./latency.ts";
 import { LogClock, type TimeSource } from "./log-clock.ts";
-import {
-  diskIdIn,
-  namedConfiguration,
-  nameOf,
-  replacementIn,
-  withDiskIds,
-  withNames,
-} from "../members/disk-ids.ts";
+import { diskIdIn, namedConfiguration, nameOf, replacementIn, withDiskIds, withNames } from "../members/disk-ids.ts";
 import { type GroupLog, NamedLog } from "./named-log.ts";
 import { defragment } from "../values/defragment.ts";
-import {
-  damageOf,
-  type ScrubStep,
-  type ValueDamage,
-  type Verified,
-  verifyValues,
-} from "../values/verify.ts";
+import { damageOf, type ScrubStep, type ValueDamage, type Verified, verifyValues } from "../values/verify.ts";
 
 /**
  * How fresh a read must be.
@@ -67,8 +54,7 @@ import {
 export type ReadLevel = "linearizable" | "lease" | "local" | "stale";
 
 /** Explains to clients and operators why a member does not answer while {@link Group.hasCaughtUp} is false. */
-export const NOT_CAUGHT_UP =
-  "it has not caught up with a majority since its start, so its state may be out of date";
+export const NOT_CAUGHT_UP = "it has not caught up with a majority since its start, so its state may be out of date";
 
 export interface GroupStatus {
   readonly name: string;
@@ -114,10 +100,9 @@ export interface Member {
   readonly priority: number;
 }
 
-type GroupDriver<Result> = Pick<
-  Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>,
-  "request" | "now"
-> & { readonly fault?: string };
+type GroupDriver<Result> = Pick<Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>, "request" | "now"> & {
+  readonly fault?: string;
+};
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 
@@ -319,10 +304,7 @@ export class Group<Result> {
 
   /** Transfers leadership to `to`, by default to the best suited member. Resolves to the new leader. */
   async transfer(to?: NodeId, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<NodeId> {
-    const response = await this.ask(
-      { type: "transfer", to: to && diskIdIn(this.disks, to) },
-      timeoutMs,
-    );
+    const response = await this.ask({ type: "transfer", to: to && diskIdIn(this.disks, to) }, timeoutMs);
     if (response.type === "transferred") return nameOf(response.leader);
     throw failure(response);
   }
@@ -338,10 +320,7 @@ export class Group<Result> {
    */
   async reconfigure(
     changes: readonly MembershipChange[],
-    {
-      timeoutMs = DEFAULT_TIMEOUT_MS,
-      basedOn,
-    }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
+    { timeoutMs = DEFAULT_TIMEOUT_MS, basedOn }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
   ): Promise<readonly Member[]> {
     const ofDisks = changes.map((change) => withDiskIds(this.disks, change));
     const response = await this.ask({ type: "reconfigure", changes: ofDisks, basedOn }, timeoutMs);

@@ -117,13 +117,7 @@ test("quiet groups, and those that are switched off, do not keep the log of a bu
     });
     const replica = { checkpointBytes: 20_000, keepBytes: 1000 };
     const groups = ids.map((id) => {
-      return node!.replicate({
-        id,
-        name: `group ${id}`,
-        machine: new Journal(),
-        log: LOG,
-        replica,
-      });
+      return node!.replicate({ id, name: `group ${id}`, machine: new Journal(), log: LOG, replica });
     });
     await node.start();
     return groups;

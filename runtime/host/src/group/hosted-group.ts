@@ -94,12 +94,7 @@ export interface Surroundings {
  * Types of events that are logged at most once a minute. Some of them could be triggered by every message from a peer,
  * and others repeat for as long as there is no quorum.
  */
-const PER_MESSAGE: ReadonlySet<string> = new Set([
-  "batchRejected",
-  "campaigning",
-  "engineDiffers",
-  "quorumsDiffer",
-]);
+const PER_MESSAGE: ReadonlySet<string> = new Set(["batchRejected", "campaigning", "engineDiffers", "quorumsDiffer"]);
 
 type Dropped = Extract<VirtualLogNote, { type: "dropped" }>;
 

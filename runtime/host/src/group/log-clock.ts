@@ -43,8 +43,7 @@ export class LogClock {
     const wallMs = this.source.wallMs();
     if (this.baseMs === undefined && logMs <= wallMs) return wallMs;
     const monotonicMs = this.source.now();
-    const continuedMs =
-      this.baseMs === undefined ? 0 : this.baseMs + Math.floor((monotonicMs - this.sinceMs) * RATE);
+    const continuedMs = this.baseMs === undefined ? 0 : this.baseMs + Math.floor((monotonicMs - this.sinceMs) * RATE);
     if (wallMs >= Math.max(logMs, continuedMs)) {
       this.baseMs = undefined;
       return wallMs;

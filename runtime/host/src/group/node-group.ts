@@ -9,16 +9,7 @@ import type { Group, GroupStatus } from "./group.ts";
 import type { GroupState } from "./group-state.ts";
 
 /** The properties that are copied from a worker thread's group to the main thread. They must be plain data. */
-const FIELDS = [
-  "id",
-  "name",
-  "members",
-  "disks",
-  "generation",
-  "appliedIndex",
-  "hasEnded",
-  "idleMs",
-] as const;
+const FIELDS = ["id", "name", "members", "disks", "generation", "appliedIndex", "hasEnded", "idleMs"] as const;
 const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex"] as const;
 /** The methods that the main thread forwards to a group in a worker thread. */
 export const METHODS = [
@@ -64,8 +55,7 @@ export interface SavedState extends GroupState {
   };
 }
 
-export interface NodeGroup
-  extends Fields, Pick<AnyGroup, GroupMethod | "status" | "isLeader" | "isStopped"> {
+export interface NodeGroup extends Fields, Pick<AnyGroup, GroupMethod | "status" | "isLeader" | "isStopped"> {
   readonly latencies: Pick<AnyGroup["latencies"], "take">;
   /** Listens to the group's outputs. If the group is in a worker thread, only the types in {@link OUTPUTS} arrive. */
   listen(listener: (output: ReplicaOutput) => void): () => void;

@@ -39,10 +39,7 @@ export class QuietGroups {
     }
   }
 
-  private async ask(
-    id: number,
-    group: Pick<Group<unknown>, "checkpoint"> | undefined,
-  ): Promise<void> {
+  private async ask(id: number, group: Pick<Group<unknown>, "checkpoint"> | undefined): Promise<void> {
     this.asked.add(id);
     // Ignore a failure. The next checkpoint of an active group triggers another attempt.
     await group?.checkpoint().catch(() => {});

@@ -12,8 +12,9 @@ import { type Codec, decode, MalformedInput } from "@quorate/kernel";
 import { HostError } from "../errors.ts";
 
 /** The codec for the records of every replicated group. */
-export const groupRecordCodec: Codec<ReplicaVocabulary<VirtualLogVocabulary, unknown>["Record"]> =
-  replicaRecordCodec(virtualLogRecordCodec(engines));
+export const groupRecordCodec: Codec<ReplicaVocabulary<VirtualLogVocabulary, unknown>["Record"]> = replicaRecordCodec(
+  virtualLogRecordCodec(engines),
+);
 
 /**
  * Decodes a record that was recovered from the log.

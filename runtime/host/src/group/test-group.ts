@@ -44,11 +44,7 @@ export class TestGroup<Result> {
       {
         self: "n1",
         founders: ["n1"],
-        log: {
-          append: () => ++this.records,
-          flush: () => this.hosted.onDurable(this.records),
-          checkpoint: () => {},
-        },
+        log: { append: () => ++this.records, flush: () => this.hosted.onDurable(this.records), checkpoint: () => {} },
         transport: { send: () => {} },
         turn: { whenDrained: defer, atEnd: defer },
         clock: new ClusterClock("n1"),

@@ -40,13 +40,7 @@ class Cluster {
   async start(name: string): Promise<Group<number>> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => assert.fail(String(error));
-    const node = new Node({
-      name,
-      members: this.addresses,
-      listen: ANY_PORT,
-      dataDir,
-      onFatal,
-    });
+    const node = new Node({ name, members: this.addresses, listen: ANY_PORT, dataDir, onFatal });
     const log = { electionMs: 600, heartbeatMs: 60 };
     const { engine } = this;
     const group = node.replicate({ id: 1, name: "count", machine: new Journal(), engine, log });
@@ -155,10 +149,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       cluster.damage("n1", 1_000, 0.4);
       await assert.rejects(cluster.start("n1"), (error: unknown) => {
         assert.ok(error instanceof HostError);
-        assert.match(
-          error.message,
-          /^\d+ entries of count are damaged.*restore a copy of the whole data directory/,
-        );
+        assert.match(error.message, /^\d+ entries of count are damaged.*restore a copy of the whole data directory/);
         return true;
       });
     }));

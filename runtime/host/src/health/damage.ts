@@ -12,10 +12,7 @@ import type { NodeGroup } from "../group/node-group.ts";
  */
 export function checkDamage(records: number, groups: readonly NodeGroup[], logger: Logger): void {
   if (records > 0) {
-    logger.warn(
-      { records },
-      "the log has damaged records; their entries are fetched from other members",
-    );
+    logger.warn({ records }, "the log has damaged records; their entries are fetched from other members");
   }
   for (const { name, log } of groups) {
     const entries = log.damaged?.size ?? 0;

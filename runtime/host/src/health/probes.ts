@@ -47,9 +47,7 @@ export class Probes implements Receiver {
   /** The median of the last round trips to each connected peer, in milliseconds. */
   get roundTripsMs(): ReadonlyMap<NodeId, number> {
     const connected = [...this.recent].filter(([peer]) => this.isUp(peer));
-    return new Map(
-      connected.map(([peer, all]) => [peer, all.toSorted((a, b) => a - b)[all.length >> 1]!]),
-    );
+    return new Map(connected.map(([peer, all]) => [peer, all.toSorted((a, b) => a - b)[all.length >> 1]!]));
   }
 
   /** For each member with a wrong clock, how many milliseconds that clock is ahead. Negative if it is behind. */

@@ -12,12 +12,7 @@ test("a lost quorum is one warning a minute, another when the missing voters cha
     ["c", "no answer"],
   ]);
   const groups = [{ status: () => status }];
-  const watch = new QuorumWatch({
-    name: "a",
-    logger: { warn: log, info: log },
-    groups,
-    linkProblems,
-  });
+  const watch = new QuorumWatch({ name: "a", logger: { warn: log, info: log }, groups, linkProblems });
   const after = (checks: number): readonly string[] => {
     for (let count = 0; count < checks; count++) watch.check();
     return lines.splice(0);
@@ -28,9 +23,7 @@ test("a lost quorum is one warning a minute, another when the missing voters cha
   assert.deepEqual(after(60), [lost]);
   assert.deepEqual(after(1), [lost]);
   linkProblems.delete("b");
-  assert.deepEqual(after(5), [
-    "etcd has no leader: this node reaches 2 of 3 voters; c is missing (no answer)",
-  ]);
+  assert.deepEqual(after(5), ["etcd has no leader: this node reaches 2 of 3 voters; c is missing (no answer)"]);
   status.leader = "b";
   assert.deepEqual(after(5), ["etcd has a leader again"]);
 });

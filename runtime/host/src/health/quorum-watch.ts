@@ -9,11 +9,7 @@ import type { Logger } from "@quorate/net/logging";
 
 /** What the watch reads from a group. */
 interface WatchedGroup {
-  status(): {
-    readonly name: string;
-    readonly leader: NodeId | undefined;
-    readonly voters: readonly NodeId[];
-  };
+  status(): { readonly name: string; readonly leader: NodeId | undefined; readonly voters: readonly NodeId[] };
 }
 
 interface WatchedNode {

@@ -126,11 +126,7 @@ export class Scrub implements ScrubStatus {
     }
     for (const path of damaged) {
       if (!this.damagedFiles.includes(path)) logger.info({ path }, `${path} was replaced`);
-      else
-        logger.error(
-          { path },
-          `${path} is still damaged, so this node may fail to start again: see quorate doctor`,
-        );
+      else logger.error({ path }, `${path} is still damaged, so this node may fail to start again: see quorate doctor`);
     }
   }
 

@@ -70,10 +70,7 @@ const REJECTED_MS = 200;
 export interface AdmissionOptions {
   readonly founders: readonly NodeId[];
   readonly groups: () => readonly NodeGroup[];
-  readonly transport: Pick<
-    Transport,
-    "register" | "send" | "links" | "identity" | "changeIdentity"
-  >;
+  readonly transport: Pick<Transport, "register" | "send" | "links" | "identity" | "changeIdentity">;
   readonly logger: Logger;
   readonly dataDir: string;
   /** Ids of the groups that have records on this disk. If there are none, the disk has never voted. */
@@ -257,9 +254,7 @@ export class Admission implements Receiver {
   }
 
   private get hasMajority(): boolean {
-    const confirmations = new Map(
-      [...this.confirmations].map(([peer, { voters }]) => [peer, voters]),
-    );
+    const confirmations = new Map([...this.confirmations].map(([peer, { voters }]) => [peer, voters]));
     return isConfirmed({ self: this.self, founders: this.options.founders, confirmations });
   }
 

@@ -27,11 +27,7 @@ interface Announcement {
 /** The id that marks announcements on the transport. Group ids start at 1, so it cannot collide with theirs. */
 const CHANNEL = 0;
 const portsCodec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
-const announcementCodec = struct<Announcement>({
-  ports: portsCodec,
-  clientUrls: list(text),
-  alias: text,
-});
+const announcementCodec = struct<Announcement>({ ports: portsCodec, clientUrls: list(text), alias: text });
 
 export class AnnouncedPorts implements Receiver {
   readonly ports: Map<NodeId, Ports> = new Map();

@@ -10,13 +10,7 @@
  */
 
 import { type Configuration, members, type MembershipChange, traitsOf } from "@quorate/consensus";
-import {
-  type Codec,
-  type DiskState,
-  type NodeId,
-  type Reader,
-  text as textCodec,
-} from "@quorate/kernel";
+import { type Codec, type DiskState, type NodeId, type Reader, text as textCodec } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
 
@@ -77,10 +71,7 @@ export function isReplaced(diskId: NodeId, groups: readonly GroupDisks[]): boole
  * Returns the membership change that replaces a member's current disk with the disk `id`. The new disk starts as a
  * learner, and votes once it has caught up. Returns an empty list if the replacement is already done or is impossible.
  */
-export function replacementIn(
-  configuration: Configuration,
-  id: NodeId,
-): readonly MembershipChange[] {
+export function replacementIn(configuration: Configuration, id: NodeId): readonly MembershipChange[] {
   const { voters, learners, promotable, removed } = configuration;
   const former = diskIdIn(configuration, nameOf(id));
   const isMember = voters.includes(former) || learners.includes(former);
@@ -94,10 +85,7 @@ export function replacementIn(
 }
 
 /** Rewrites a membership change so that it refers to the members' current disk ids instead of their names. */
-export function withDiskIds(
-  configuration: Configuration,
-  change: MembershipChange,
-): MembershipChange {
+export function withDiskIds(configuration: Configuration, change: MembershipChange): MembershipChange {
   const idOf = (name: NodeId): NodeId => diskIdIn(configuration, name);
   if (change.type === "replace") return { ...change, voters: change.voters.map(idOf) };
   return { ...change, node: idOf(change.node) };
@@ -159,8 +147,7 @@ export class DiskRouting implements SharedTransport {
   send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent?: boolean): void {
     const { ownTag, transport } = this;
     const theirTag = tagOf(to);
-    if (ownTag === "" && theirTag === "")
-      return transport.send(to, group, codec, message, isUrgent);
+    if (ownTag === "" && theirTag === "") return transport.send(to, group, codec, message, isUrgent);
     const tagged: Codec<M> = {
       read: (reader) => codec.read(reader),
       write(writer, value) {

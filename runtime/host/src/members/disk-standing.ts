@@ -12,15 +12,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
-import {
-  crc32c,
-  decode,
-  earlierRuns,
-  encode,
-  type Lineage,
-  lineageFields,
-  struct,
-} from "@quorate/kernel";
+import { crc32c, decode, earlierRuns, encode, type Lineage, lineageFields, struct } from "@quorate/kernel";
 import { DataDirectory, isLockName, replaceFile, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
@@ -120,10 +112,7 @@ export function markFounded(dataDir: string, group: number): void {
  * @param kept - Names of the caller's own files that stay valid without the data. They are copied instead of moved.
  * @returns The subdirectory, or undefined if the directory is not rejected or another process still uses it.
  */
-export async function setAsideIfRejected(
-  dataDir: string,
-  kept: readonly string[] = [],
-): Promise<string | undefined> {
+export async function setAsideIfRejected(dataDir: string, kept: readonly string[] = []): Promise<string | undefined> {
   if (rejectionOf(dataDir) === undefined) return undefined;
   if ((await DataDirectory.userOf(dataDir)) !== undefined) return undefined;
   const mark = path.join(dataDir, REJECTED);

@@ -133,13 +133,7 @@ function parse(text: string): Disks | undefined {
 
 function diskState(value: unknown): SeenDisk | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const {
-    directory,
-    starts,
-    start,
-    position,
-    isRolledBack,
-  }: Partial<Record<keyof SeenDisk, unknown>> = value;
+  const { directory, starts, start, position, isRolledBack }: Partial<Record<keyof SeenDisk, unknown>> = value;
   if (typeof directory !== "string" || typeof start !== "string") return undefined;
   if (typeof starts !== "number" || typeof position !== "number") return undefined;
   return { directory, starts, start, position, ...(isRolledBack === true && { isRolledBack }) };

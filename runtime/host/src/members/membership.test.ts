@@ -106,10 +106,7 @@ function pause(): Promise<void> {
   });
 }
 
-async function withCluster(
-  engine: EngineName,
-  run: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
+async function withCluster(engine: EngineName, run: (cluster: Cluster) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-members-"));
   const cluster = new Cluster(directory, engine);
   try {
@@ -149,8 +146,7 @@ test("an earlier change does not shorten the time of a removed node to receive i
 for (const engine of ["raft", "paxos", "zab"] as const) {
   test(`${engine}: a fourth node joins, catches up from a snapshot, votes, and replaces a removed one`, async () => {
     await withCluster(engine, async (cluster) => {
-      for (let i = 0; i < 100; i++)
-        await cluster.group("n1").execute(bytes(`line ${i} ${"x".repeat(80)}`));
+      for (let i = 0; i < 100; i++) await cluster.group("n1").execute(bytes(`line ${i} ${"x".repeat(80)}`));
       await cluster.start("n4");
       const address = cluster.address("n4");
       await cluster.reconfigure("n2", { type: "add", node: "n4", as: "voter", address });

@@ -39,9 +39,7 @@ export function addressesOf(
   groups: readonly Configured[],
   configured: ReadonlyMap<NodeId, Address>,
 ): ReadonlyMap<NodeId, Address> {
-  const configurations = groups
-    .map(({ log }) => log.configuration)
-    .filter(({ voters }) => voters.length > 0);
+  const configurations = groups.map(({ log }) => log.configuration).filter(({ voters }) => voters.length > 0);
   // A set removes the duplicates, since most groups have the same members.
   const named = new Set(configurations.flatMap(members));
   // On a new disk, also include the members from the node's settings. The empty logs list only the cluster's initial
@@ -79,9 +77,7 @@ export function otherVoters(
  */
 export function departureOf(node: NodeId, groups: readonly Configured[]): Departure {
   const former = groups.filter(({ log }) => log.configuration.removed.includes(node));
-  const isMember = groups.some(
-    (group) => !former.includes(group) && members(group.log.configuration).includes(node),
-  );
+  const isMember = groups.some((group) => !former.includes(group) && members(group.log.configuration).includes(node));
   if (former.length === 0 || isMember) return undefined;
   // An uncommitted removal may be reverted.
   const isCertain = former.every(({ log }) => log.configurationIndex <= log.commitIndex);

@@ -53,12 +53,7 @@ test("the address of a member is looked up once, not once for each group", () =>
     ["n2", LOCAL],
   ]);
   const groups = Array.from({ length: 100 }, () => groupOf(["n1", "n2"]));
-  const peers = new PeerAddresses({
-    self: "n1",
-    groups: () => groups,
-    configured,
-    ports: new Map(),
-  });
+  const peers = new PeerAddresses({ self: "n1", groups: () => groups, configured, ports: new Map() });
   assert.deepEqual([...peers.current.keys()], ["n2"]);
   assert.equal(configured.reads, 2);
 });

@@ -22,8 +22,7 @@ async function open(blocks: Blocks, onChange: () => void = () => {}) {
     write: (index, block) => (void inner.write(index, block), onChange()),
     // Delete the newest blocks first, so that a crash in between leaves a gap.
     deleteBefore(end) {
-      for (const index of [...blocks.keys()].toReversed())
-        if (index < end && blocks.delete(index)) onChange();
+      for (const index of [...blocks.keys()].toReversed()) if (index < end && blocks.delete(index)) onChange();
     },
   })({
     onRecord: (group, bytes) => void recovered.get(group)!.push(bytes[0]!),
@@ -62,16 +61,11 @@ test("a crash after any write or deletion recovers the old records or the whole 
     assert.equal(restarted.second, first === "1 2 3 4" ? "" : "9");
     states.add(first);
     // The records of an interrupted checkpoint must not become part of the next checkpoint.
-    await new Promise<void>((completed) =>
-      restarted.log.checkpoint(1, Object.assign([record(20)], { completed })),
-    );
+    await new Promise<void>((completed) => restarted.log.checkpoint(1, Object.assign([record(20)], { completed })));
     await restarted.log.close();
     assert.equal((await open(crash)).first, "20");
   }
-  assert.ok(
-    states.has("1 2 3 4 5 6 7") && states.has("11 12 13 14 15 16 17 18 6 7 8"),
-    [...states].join(),
-  );
+  assert.ok(states.has("1 2 3 4 5 6 7") && states.has("11 12 13 14 15 16 17 18 6 7 8"), [...states].join());
 });
 
 test("a changed, missing or misplaced block prevents the start", async () => {
@@ -83,8 +77,5 @@ test("a changed, missing or misplaced block prevents the start", async () => {
   await assert.rejects(open(without(1)), /block 1 is missing/);
   await assert.rejects(open(without(2)), /block 2 is missing/);
   await assert.rejects(open(new Map(blocks).set(2, blocks.get(3)!)), /block 2 cannot be read/);
-  await assert.rejects(
-    open(new Map(blocks).set(3, blocks.get(3)!.with(100, 255))),
-    /checksum is wrong/,
-  );
+  await assert.rejects(open(new Map(blocks).set(3, blocks.get(3)!.with(100, 255))), /checksum is wrong/);
 });

@@ -8,16 +8,7 @@
  * old blocks deleted.
  */
 
-import {
-  bytes,
-  type Codec,
-  crc32c,
-  MalformedInput,
-  Reader,
-  uint,
-  union,
-  Writer,
-} from "@quorate/kernel";
+import { bytes, type Codec, crc32c, MalformedInput, Reader, uint, union, Writer } from "@quorate/kernel";
 import { soon } from "@quorate/net/turn";
 import type { CheckpointItem, Visitor } from "@quorate/storage";
 
@@ -38,19 +29,9 @@ const SLICE_MS = 3;
  */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
-  | {
-      readonly type: "piece";
-      readonly group: number;
-      readonly begin: number;
-      readonly record: Uint8Array;
-    }
+  | { readonly type: "piece"; readonly group: number; readonly begin: number; readonly record: Uint8Array }
   /** The last entry of a checkpoint, which makes it valid. `keepFrom` is the first block that any group still needs. */
-  | {
-      readonly type: "commit";
-      readonly group: number;
-      readonly begin: number;
-      readonly keepFrom: number;
-    };
+  | { readonly type: "commit"; readonly group: number; readonly begin: number; readonly keepFrom: number };
 
 const entryCodec: Codec<Entry> = union<Entry>({
   record: [1, { group: uint, record: bytes }],

@@ -20,8 +20,6 @@ test("the portable host bundles for a browser without a module of Node or of ano
     [],
   );
   // Only `soon` and `unref` may use Node's APIs, because they check first that the API exists.
-  const uses = outputFiles[0]!.text.match(
-    /\bsetImmediate\(|\.unref\(|\bBuffer\b|\bprocess\.(?:env|nextTick)/g,
-  );
+  const uses = outputFiles[0]!.text.match(/\bsetImmediate\(|\.unref\(|\bBuffer\b|\bprocess\.(?:env|nextTick)/g);
   assert.deepEqual(uses?.toSorted(), [".unref(", "setImmediate("]);
 });

@@ -43,10 +43,7 @@ const nodeDefaults = () => import("@quorate/host/node-defaults");
  * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its resources.
  * @throws HostError `configuration`, which names the wrong option.
  */
-export async function createHost(
-  options: HostOptions,
-  onFatal: (error: unknown) => void,
-): Promise<Host> {
+export async function createHost(options: HostOptions, onFatal: (error: unknown) => void): Promise<Host> {
   if (options.transport !== undefined || options.storage !== undefined) {
     return createPortableNode(options, onFatal, true);
   }
@@ -65,48 +62,29 @@ export async function createPortableNode(
   isPersistent: boolean,
 ): Promise<PortableNode> {
   const settings = settingsOf(options, onFatal, isPersistent);
-  const storage =
-    settings.storage ?? (settings.dataDir === undefined ? memoryStorage() : undefined);
+  const storage = settings.storage ?? (settings.dataDir === undefined ? memoryStorage() : undefined);
   const transport = settings.transport ?? (await nodeDefaults()).tcpTransport(settings);
   const openLog = storage ? blockLog(storage) : (await nodeDefaults()).diskLog(settings);
-  return new PortableNode({
-    ...settings,
-    transport,
-    openLog,
-    isPersistent,
-    isVolatile: storage?.isVolatile === true,
-  });
+  return new PortableNode({ ...settings, transport, openLog, isPersistent, isVolatile: storage?.isVolatile === true });
 }
 
-function settingsOf(
-  options: HostOptions,
-  onFatal: Settings["onFatal"],
-  isPersistent: boolean,
-): Settings {
+function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersistent: boolean): Settings {
   const { name, members: given, transport, storage, dataDir } = options;
   check(typeof name === "string" && name !== "", "`name` must be the name of this member");
   check(Object(given) === given, '`members` must list the members: { a: "10.0.0.1:7001", … }');
-  const entries = Array.isArray(given)
-    ? given.map((each: string) => [each, ""] as const)
-    : Object.entries(given);
+  const entries = Array.isArray(given) ? given.map((each: string) => [each, ""] as const) : Object.entries(given);
   check(
     entries.flat().every((each) => typeof each === "string"),
     "the names and addresses in `members` must be strings",
   );
   const members = new Map<string, string>(entries);
-  check(
-    members.has(name),
-    `${name} is not among the \`members\` ${[...members.keys()].join(", ")}`,
-  );
+  check(members.has(name), `${name} is not among the \`members\` ${[...members.keys()].join(", ")}`);
   const founders = [...new Set(options.founders ?? members.keys())].toSorted();
   check(founders.length > 0, "`founders` must name at least one member");
   if (transport !== undefined) {
     checkMethods("transport", transport, ["open", "send", "close"]);
     const unused = (["listen", "secret", "tls"] as const).find((key) => options[key] !== undefined);
-    check(
-      unused === undefined,
-      `\`${unused}\` is an option of TCP, and has no effect with \`transport\``,
-    );
+    check(unused === undefined, `\`${unused}\` is an option of TCP, and has no effect with \`transport\``);
   }
   if (storage !== undefined) checkMethods("storage", storage, ["read", "write", "deleteBefore"]);
   const places = Number(storage !== undefined) + Number(dataDir !== undefined);
@@ -122,10 +100,7 @@ function settingsOf(
 
 function checkMethods<T>(option: string, value: T, methods: readonly (keyof T & string)[]): void {
   const missing = methods.filter((method) => typeof value?.[method] !== "function");
-  check(
-    missing.length === 0,
-    `\`${option}\` must be an object with the methods ${missing.join(", ")}`,
-  );
+  check(missing.length === 0, `\`${option}\` must be an object with the methods ${missing.join(", ")}`);
 }
 
 /** @throws HostError unless the condition holds. */

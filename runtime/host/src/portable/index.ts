@@ -9,14 +9,7 @@ export type { GroupOptions } from "../group/hosted-group.ts";
 export { createHost, createPortableNode, type Host } from "./create-host.ts";
 export { indexedDbStorage } from "./indexed-db-storage.ts";
 export { memoryStorage } from "./memory-storage.ts";
-export {
-  type Endpoint,
-  HOST_OPTIONS,
-  type HostOptions,
-  type Log,
-  type Storage,
-  type Transport,
-} from "./options.ts";
+export { type Endpoint, HOST_OPTIONS, type HostOptions, type Log, type Storage, type Transport } from "./options.ts";
 export { broadcastChannelTransport, messagePortTransport, type Port } from "./port-transports.ts";
 export {
   type WebSocketLike,

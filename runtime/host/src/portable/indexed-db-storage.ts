@@ -5,14 +5,9 @@ import type { Storage } from "./options.ts";
 /** The parts of IndexedDB and Web Locks that are used here. This package is compiled without the types of the DOM. */
 interface Browser {
   readonly indexedDB?: { open(name: string, version: number): Request<Database> };
-  readonly IDBKeyRange: Record<
-    "lowerBound" | "upperBound",
-    (key: number, isOpen: boolean) => object
-  >;
+  readonly IDBKeyRange: Record<"lowerBound" | "upperBound", (key: number, isOpen: boolean) => object>;
   readonly navigator?: {
-    readonly locks?: {
-      request(name: string, options: object, hold: () => Promise<void>): Promise<void>;
-    };
+    readonly locks?: { request(name: string, options: object, hold: () => Promise<void>): Promise<void> };
   };
 }
 
@@ -62,8 +57,7 @@ const browser = globalThis as unknown as Browser;
  * const storage = indexedDbStorage("notes-a");
  */
 export function indexedDbStorage(name: string): Storage {
-  if (typeof name !== "string" || name === "")
-    throw new TypeError("indexedDbStorage needs the name of a database");
+  if (typeof name !== "string" || name === "") throw new TypeError("indexedDbStorage needs the name of a database");
   let database: Database | undefined;
   let unlock: (() => void) | undefined;
   const change = (action: (store: Store) => void): Promise<void> => {
@@ -80,8 +74,7 @@ export function indexedDbStorage(name: string): Storage {
   return {
     async open() {
       const { indexedDB } = browser;
-      if (indexedDB === undefined)
-        throw new Error("this runtime has no IndexedDB: use `dataDir` or another `storage`");
+      if (indexedDB === undefined) throw new Error("this runtime has no IndexedDB: use `dataDir` or another `storage`");
       unlock = await lock(name);
       const request = indexedDB.open(name, 1);
       request.addEventListener("upgradeneeded", () => request.result.createObjectStore(STORE));
@@ -108,8 +101,7 @@ export function indexedDbStorage(name: string): Storage {
     },
     // Unlike `put`, `add` fails if the key exists. That stops a second writer on pages that have no Web Locks.
     write: (index, block) => change((store) => store.add(block, index)),
-    deleteBefore: (index) =>
-      change((store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
+    deleteBefore: (index) => change((store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
     close() {
       database?.close();
       unlock?.();
@@ -127,22 +119,16 @@ function lock(name: string): Promise<() => void> {
   if (locks === undefined) return Promise.resolve(() => {});
   return new Promise((resolve, reject) => {
     const hold = () => new Promise<void>((release) => resolve(release));
-    locks
-      .request(`quorate ${name}`, { signal: AbortSignal.timeout(LOCK_MS) }, hold)
-      .catch((cause: unknown) => {
-        const advice = "close that one, or give each member a database of its own";
-        reject(
-          new Error(`another tab or worker is using the database ${name}: ${advice}`, { cause }),
-        );
-      });
+    locks.request(`quorate ${name}`, { signal: AbortSignal.timeout(LOCK_MS) }, hold).catch((cause: unknown) => {
+      const advice = "close that one, or give each member a database of its own";
+      reject(new Error(`another tab or worker is using the database ${name}: ${advice}`, { cause }));
+    });
   });
 }
 
 function resultOf<T>(request: Request<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     request.addEventListener("success", () => resolve(request.result));
-    request.addEventListener("error", () =>
-      reject(request.error ?? new Error("IndexedDB has failed")),
-    );
+    request.addEventListener("error", () => reject(request.error ?? new Error("IndexedDB has failed")));
   });
 }

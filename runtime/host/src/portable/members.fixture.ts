@@ -34,12 +34,7 @@ export async function startMember(t: TestContext, options: HostOptions): Promise
   const stop = () => host.stop({ graceMs: 1 });
   atEnd(t, stop);
   await host.start().catch((error: unknown) => errors.push(error));
-  return {
-    group,
-    errors,
-    stop,
-    write: (word = "word") => group.execute(utf8(word), { timeoutMs: 30_000 }),
-  };
+  return { group, errors, stop, write: (word = "word") => group.execute(utf8(word), { timeoutMs: 30_000 }) };
 }
 
 /** A storage whose blocks a test can copy and damage. */

@@ -15,8 +15,7 @@ export function memoryStorage(): Storage {
   return {
     isVolatile: true,
     open() {
-      if (isOpen)
-        throw new Error("this storage is in use: call memoryStorage() once for each member");
+      if (isOpen) throw new Error("this storage is in use: call memoryStorage() once for each member");
       isOpen = true;
     },
     read: () => blocks.entries(),

@@ -86,12 +86,10 @@ export function diskLog(settings: Settings): OpenLog {
   return async ({ onRecord, onDurable, onFailure }) => {
     const owner = { clusterId: portableId(settings), nodeId: settings.name };
     const directory = await DataDirectory.open({ path: settings.dataDir ?? "", ...owner });
-    const wal = await directory
-      .openWal({ onDurable, onFailure }, onRecord)
-      .catch(async (error: unknown) => {
-        await directory.close();
-        throw error;
-      });
+    const wal = await directory.openWal({ onDurable, onFailure }, onRecord).catch(async (error: unknown) => {
+      await directory.close();
+      throw error;
+    });
     return {
       get durablePosition() {
         return wal.durablePosition;
@@ -130,13 +128,9 @@ function tcpOptions(settings: Settings): {
 } {
   const { name, secret, tls } = settings;
   const members = new Map(
-    Array.from(settings.members, ([member, text]) => [
-      member,
-      addressOf(`the address of ${member}`, text),
-    ]),
+    Array.from(settings.members, ([member, text]) => [member, addressOf(`the address of ${member}`, text)]),
   );
-  const listen =
-    settings.listen === undefined ? members.get(name)! : addressOf("`listen`", settings.listen);
+  const listen = settings.listen === undefined ? members.get(name)! : addressOf("`listen`", settings.listen);
   if (secret !== undefined) {
     check(tls === undefined, "pass either `secret` or `tls`, not both");
     check(
@@ -146,10 +140,7 @@ function tcpOptions(settings: Settings): {
     return { members, listen, tls: sharedKeyTls(secret) };
   }
   if (tls) {
-    check(
-      Boolean(tls.cert && tls.key && tls.ca),
-      "`tls` needs `cert`, `key` and `ca` in PEM format",
-    );
+    check(Boolean(tls.cert && tls.key && tls.ca), "`tls` needs `cert`, `key` and `ca` in PEM format");
     return { members, listen, tls };
   }
   check(

@@ -116,10 +116,7 @@ export interface HostOptions {
    * Certificates in PEM format for mutual TLS. Each member's certificate has its name as a DNS name in `subjectAltName`.
    * `false` allows plain TCP between machines, where anybody who reaches the port can act as a member.
    */
-  readonly tls?:
-    | { readonly cert: string; readonly key: string; readonly ca: string }
-    | false
-    | undefined;
+  readonly tls?: { readonly cert: string; readonly key: string; readonly ca: string } | false | undefined;
   /** A storage to use instead of the write-ahead log in `dataDir`. */
   readonly storage?: Storage | undefined;
   /** The directory for the write-ahead log. It belongs to this member alone, and is created if it does not exist. */

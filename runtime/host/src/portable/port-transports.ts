@@ -22,9 +22,7 @@ export type Port = {
  * const ofA = messagePortTransport({ b: port1 });
  * const ofB = messagePortTransport({ a: port2 });
  */
-export function messagePortTransport(
-  ports: Readonly<Record<string, Port>> | ReadonlyMap<string, Port>,
-): Transport {
+export function messagePortTransport(ports: Readonly<Record<string, Port>> | ReadonlyMap<string, Port>): Transport {
   if (Object(ports) !== ports || "postMessage" in ports) {
     throw new TypeError("messagePortTransport needs a port for each other member: { b: port, … }");
   }
@@ -72,8 +70,7 @@ export function messagePortTransport(
  * const transport = broadcastChannelTransport("notes");
  */
 export function broadcastChannelTransport(name: string): Transport {
-  if (typeof name !== "string")
-    throw new TypeError("broadcastChannelTransport needs a name that all members share");
+  if (typeof name !== "string") throw new TypeError("broadcastChannelTransport needs a name that all members share");
   let channel: InstanceType<typeof BroadcastChannel> | undefined;
   let self = "";
   return {
@@ -81,8 +78,7 @@ export function broadcastChannelTransport(name: string): Transport {
       self = endpoint.name;
       channel = new BroadcastChannel(name);
       channel.addEventListener("message", (event) => {
-        const data: readonly unknown[] =
-          "data" in event && Array.isArray(event.data) ? event.data : [];
+        const data: readonly unknown[] = "data" in event && Array.isArray(event.data) ? event.data : [];
         const [from, to, message] = data;
         if (to !== self || typeof from !== "string" || !isBytes(message)) return;
         endpoint.receive(from, message);

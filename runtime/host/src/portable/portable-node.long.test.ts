@@ -42,22 +42,11 @@ class Tabs {
     this.transports.set(name, inner);
     const send = (to: string, frame: Uint8Array): void => {
       if (this.isolated.has(name) || this.isolated.has(to)) return;
-      this.sent.push({
-        from: name,
-        to,
-        frame,
-        resend: () => this.transports.get(name)!.send(to, frame),
-      });
+      this.sent.push({ from: name, to, frame, resend: () => this.transports.get(name)!.send(to, frame) });
       inner.send(to, frame);
     };
     const storage = { ...storageIn(this.blocks.get(name)!), isVolatile: this.isVolatile };
-    return startMember(this.t, {
-      name,
-      members: NAMES,
-      transport: { ...inner, send },
-      storage,
-      ...options,
-    });
+    return startMember(this.t, { name, members: NAMES, transport: { ...inner, send }, storage, ...options });
   }
 
   /** Resolves when each of three members has executed a command. */
@@ -70,20 +59,13 @@ class Tabs {
   /** Resolves when `from` has sent `count` more frames to `to`, which takes several rounds of hello messages. */
   async sends(from: string, to: string, count: number): Promise<void> {
     const known = this.sent.length;
-    await until(
-      () =>
-        this.sent.slice(known).filter((each) => each.from === from && each.to === to).length >=
-        count,
-    );
+    await until(() => this.sent.slice(known).filter((each) => each.from === from && each.to === to).length >= count);
   }
 }
 
 async function isRefusedForLostData({ errors }: TestMember, finding: RegExp): Promise<void> {
   const error = await until("the member stops", () => errors[0]);
-  assert.ok(
-    error instanceof HostError && error.data.code === "refused" && error.data.isDataLost,
-    String(error),
-  );
+  assert.ok(error instanceof HostError && error.data.code === "refused" && error.data.isDataLost, String(error));
   assert.match(error.message, finding);
 }
 
@@ -171,10 +153,7 @@ describe("a portable node", { concurrency: 3 }, () => {
     await Promise.all([a.stop(), b.stop()]);
     for (const name of ["a", "b"]) tabs.blocks.delete(name);
     const empty = await Promise.all(["a", "b"].map((name) => tabs.start(name)));
-    await assert.rejects(
-      empty[0]!.group.execute(Uint8Array.of(1), { timeoutMs: 2000 }),
-      /no answer/,
-    );
+    await assert.rejects(empty[0]!.group.execute(Uint8Array.of(1), { timeoutMs: 2000 }), /no answer/);
     tabs.isolated.clear();
     await assert.rejects(empty[1]!.group.read("linearizable", 2000), /no answer/);
   });
@@ -253,12 +232,7 @@ describe("a portable node", { concurrency: 3 }, () => {
           if (++calls === 5) throw new Error("thrown");
           return calls === 10 ? Promise.reject(new Error("rejected")) : inner.send(to, frame);
         };
-        return startMember(t, {
-          name,
-          members: NAMES,
-          transport: { ...inner, send },
-          storage: memoryStorage(),
-        });
+        return startMember(t, { name, members: NAMES, transport: { ...inner, send }, storage: memoryStorage() });
       }),
     );
     for (const [i, member] of members.entries()) assert.equal(await member.write(), i);
@@ -276,10 +250,7 @@ describe("a portable node", { concurrency: 3 }, () => {
     },
     "another transport and the write-ahead log": (t) => {
       const directory = temporaryDirectory(t);
-      return (name) => ({
-        transport: broadcastChannelTransport(directory),
-        dataDir: path.join(directory, name),
-      });
+      return (name) => ({ transport: broadcastChannelTransport(directory), dataDir: path.join(directory, name) });
     },
   };
   for (const [title, variant] of Object.entries(variants)) {
@@ -287,15 +258,12 @@ describe("a portable node", { concurrency: 3 }, () => {
       const [host, optionsOf] = [ownAddress(), variant(t)];
       const members = Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`]));
       for (const expected of [0, 3]) {
-        const all = await Promise.all(
-          NAMES.map((name) => startMember(t, { name, members, ...optionsOf(name) })),
-        );
+        const all = await Promise.all(NAMES.map((name) => startMember(t, { name, members, ...optionsOf(name) })));
         assert.deepEqual(
           all.flatMap(({ errors }) => errors),
           [],
         );
-        for (const [i, member] of all.entries())
-          assert.equal(await member.write("x".repeat(3000)), expected + i);
+        for (const [i, member] of all.entries()) assert.equal(await member.write("x".repeat(3000)), expected + i);
         await Promise.all(all.map((member) => member.stop()));
       }
     });

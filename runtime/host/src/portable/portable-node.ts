@@ -115,8 +115,7 @@ export class PortableNode {
       founders,
       isPersistent: options.isPersistent,
       isVolatile: options.isVolatile,
-      voters: () =>
-        this.groups.flatMap(({ log }) => (log.lastIndex > 0 ? log.configuration.voters : [])),
+      voters: () => this.groups.flatMap(({ log }) => (log.lastIndex > 0 ? log.configuration.voters : [])),
       isReplaced: (diskId) => isReplaced(diskId, this.groups),
       onEstablished: () => this.startGroups(),
       send: (to, frame) => this.send(to, frame),
@@ -228,9 +227,7 @@ export class PortableNode {
     this.connect(this.currentMembers());
     let timer: NodeJS.Timeout | undefined;
     const delayMs = this.reachable.size > 1 ? ANSWER_MS : 0;
-    await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() =>
-      clearTimeout(timer),
-    );
+    await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() => clearTimeout(timer));
     this.wake = undefined;
     this.explainWait();
   }
@@ -262,17 +259,14 @@ export class PortableNode {
   /** Swaps a member's new storage into the group in place of its lost one. If that fails, the next tick tries again. */
   private replaceDisks(group: Group<unknown>): void {
     const { logger } = this.options;
-    const id = this.sessions.connectedDisks.find(
-      (each) => replacementIn(group.disks, each).length > 0,
-    );
+    const id = this.sessions.connectedDisks.find((each) => replacementIn(group.disks, each).length > 0);
     if (id === undefined || this.replacing.has(group)) return;
     this.replacing.add(group);
     const peer = nameOf(id);
     void group
       .replaceDisk(id)
       .then(
-        () =>
-          logger.warn({ peer }, `${peer} has a new storage, and votes again once it has caught up`),
+        () => logger.warn({ peer }, `${peer} has a new storage, and votes again once it has caught up`),
         (err: unknown) => logger.debug({ peer, err }, "cannot record a new storage yet"),
       )
       .finally(() => this.replacing.delete(group));
@@ -293,8 +287,7 @@ export class PortableNode {
     if (id === BOOK) return this.book.recover(record);
     const hosted = this.hosted.get(id);
     if (hosted !== undefined) return hosted.recover(record);
-    const reason =
-      "this storage holds the data of another kind of process. Give each member a storage of its own";
+    const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
     throw new HostError({ code: "configuration", reason });
   }
 
@@ -357,9 +350,7 @@ export class PortableNode {
   }
 
   private currentMembers(): ReadonlyMap<NodeId, string> {
-    const added = [...this.reported].filter(
-      ([peer]) => departureOf(peer, this.groups) === undefined,
-    );
+    const added = [...this.reported].filter(([peer]) => departureOf(peer, this.groups) === undefined);
     return new Map([[this.name, this.options.members.get(this.name)!], ...added, ...this.members]);
   }
 
@@ -387,9 +378,7 @@ export class PortableNode {
   }
 
   private onReported(from: NodeId, reported: readonly { member: NodeId; address: string }[]): void {
-    const unknown = reported.filter(
-      ({ member }) => !this.reachable.has(member) && !this.reported.has(member),
-    );
+    const unknown = reported.filter(({ member }) => !this.reachable.has(member) && !this.reported.has(member));
     for (const { member, address } of unknown) this.reported.set(member, address);
     if (unknown.length === 0) return;
     this.options.logger.debug({ peer: from, members: unknown }, "learned of other members");
@@ -404,8 +393,7 @@ export class PortableNode {
   }
 
   private onRefused(peer: NodeId, { reason, text }: Refusal): void {
-    if (reason === "unknownNode" && this.isJoining)
-      return this.options.logger.debug({ peer }, text);
+    if (reason === "unknownNode" && this.isJoining) return this.options.logger.debug({ peer }, text);
     const isDataLost = reason === "replacedDirectory" || reason === "outdatedDirectory";
     if (isDataLost && !this.book.isEstablished && this.groups.length > 0) {
       this.options.logger.warn(
@@ -422,10 +410,8 @@ export class PortableNode {
     const isProven = reason === "outdatedDirectory" || (isDataLost && !this.book.isEstablished);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     if (!isProven && !this.refusals.refuse(peer, reason, voters)) return;
-    if (reason === "removedNode")
-      return this.fail(new HostError({ code: "removed", node: this.name }));
-    if (!isDataLost)
-      return this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
+    if (reason === "removedNode") return this.fail(new HostError({ code: "removed", node: this.name }));
+    if (!isDataLost) return this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
     this.book.rejection = text;
     this.book.save();
     this.fail(this.lostData(text, peer));
@@ -436,22 +422,14 @@ export class PortableNode {
       this.groups.length > 0
         ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
         : `Start ${this.name} with its latest storage, or start a new cluster`;
-    return new HostError({
-      code: "refused",
-      peer,
-      reason: `${finding}. ${advice}`,
-      isDataLost: true,
-    });
+    return new HostError({ code: "refused", peer, reason: `${finding}. ${advice}`, isDataLost: true });
   }
 
   private fail(error: unknown): void {
     if (this.state === "stopped") return;
     this.failure = error;
     this.halt();
-    this.options.logger.error(
-      { err: error },
-      error instanceof Error ? error.message : String(error),
-    );
+    this.options.logger.error({ err: error }, error instanceof Error ? error.message : String(error));
     // If `start` is still running, it throws the error instead.
     if (this.wake === undefined) this.options.onFatal(error);
   }
@@ -478,8 +456,7 @@ export class PortableNode {
       this.log?.close(),
     ]);
     for (const result of closed) {
-      if (result.status === "rejected")
-        this.options.logger.error({ err: result.reason as unknown }, "cannot close");
+      if (result.status === "rejected") this.options.logger.error({ err: result.reason as unknown }, "cannot close");
     }
   }
 }

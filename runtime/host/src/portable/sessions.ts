@@ -58,13 +58,7 @@ const WAITING_TICKS = 100;
 const GRACE_TICKS = 10;
 
 /** The reasons for a refusal. `transport/handshake.ts` uses the same ones, and explains them. */
-const REASONS = [
-  "cluster",
-  "unknownNode",
-  "replacedDirectory",
-  "outdatedDirectory",
-  "removedNode",
-] as const;
+const REASONS = ["cluster", "unknownNode", "replacedDirectory", "outdatedDirectory", "removedNode"] as const;
 
 export interface Refusal {
   readonly reason: (typeof REASONS)[number];
@@ -96,12 +90,7 @@ type Frame =
   | ({ readonly type: "refusal"; readonly to: string } & Refusal)
   | { readonly type: "position"; readonly from: string; readonly position: number }
   /** The header of a process's message. The message's own bytes follow it. */
-  | {
-      readonly type: "message";
-      readonly from: string;
-      readonly to: string;
-      readonly group: number;
-    };
+  | { readonly type: "message"; readonly from: string; readonly to: string; readonly group: number };
 
 /**
  * The frame type numbers also serve as the protocol version: a release that changes a frame's layout uses new numbers.
@@ -201,17 +190,13 @@ export class Sessions implements SharedTransport {
    */
   get awaited(): readonly NodeId[] {
     if (this.isEstablished) return [];
-    return this.options.founders.filter(
-      (each) => each !== this.book.name && !this.sessions.get(each)?.isAdmittedThere,
-    );
+    return this.options.founders.filter((each) => each !== this.book.name && !this.sessions.get(each)?.isAdmittedThere);
   }
 
   /** The disk ids of the members with which messages are exchanged. */
   get connectedDisks(): readonly NodeId[] {
     return [...this.sessions].flatMap(([node, session]) => {
-      return session.hello !== undefined && this.isOpen(session)
-        ? [diskIdOf({ node, disk: session.hello.disk })]
-        : [];
+      return session.hello !== undefined && this.isOpen(session) ? [diskIdOf({ node, disk: session.hello.disk })] : [];
     });
   }
 
@@ -236,8 +221,7 @@ export class Sessions implements SharedTransport {
     for (const peer of this.sessions.keys()) if (!peers.includes(peer)) this.sessions.delete(peer);
     for (const peer of peers) {
       const session = { admitted: "", admitting: "", isAdmittedThere: false };
-      if (!this.sessions.has(peer))
-        this.sessions.set(peer, { ...session, waiting: [], waitingBytes: 0 });
+      if (!this.sessions.has(peer)) this.sessions.set(peer, { ...session, waiting: [], waitingBytes: 0 });
     }
     this.establish();
     for (const [peer, session] of this.sessions) this.greet(peer, session);
@@ -249,8 +233,7 @@ export class Sessions implements SharedTransport {
     for (const [peer, session] of this.sessions) {
       // Repeat the hello on every tick at first. Right after a start, the transport is probably still connecting and
       // has dropped it.
-      if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere))
-        this.greet(peer, session);
+      if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere)) this.greet(peer, session);
       if (session.isAdmittedThere && (isHelloDue || position !== this.reportedPosition)) {
         this.transmit(peer, { type: "position", from: this.book.disk.start, position });
       }
@@ -274,12 +257,7 @@ export class Sessions implements SharedTransport {
     const { writer } = this;
     writer.length = 0;
     if (this.isOpen(session)) {
-      frameCodec.write(writer, {
-        type: "message",
-        from: this.book.disk.start,
-        to: session.admitted,
-        group,
-      });
+      frameCodec.write(writer, { type: "message", from: this.book.disk.start, to: session.admitted, group });
       codec.write(writer, message);
       this.options.send(to, writer.finish());
     } else if (session.waitingBytes < WAITING_BYTES) {
@@ -307,11 +285,7 @@ export class Sessions implements SharedTransport {
       // Ignore the frame. Either the sender has restarted since it sent the frame, or this member has refused its
       // handshake.
     } else if (frame.type === "position") {
-      this.onPosition(
-        diskIdOf({ node: from, disk: session.hello!.disk }),
-        frame.from,
-        frame.position,
-      );
+      this.onPosition(diskIdOf({ node: from, disk: session.hello!.disk }), frame.from, frame.position);
     } else if (frame.to === start && this.isEstablished) {
       this.options.onMessage(from, frame.group, reader);
     }
@@ -328,8 +302,7 @@ export class Sessions implements SharedTransport {
 
   private onHello(from: NodeId, hello: Hello): void {
     const refusal = this.judge(from, hello);
-    if (refusal !== undefined)
-      return this.transmit(from, { type: "refusal", to: hello.disk.start, ...refusal });
+    if (refusal !== undefined) return this.transmit(from, { type: "refusal", to: hello.disk.start, ...refusal });
     const session = this.sessions.get(from);
     if (session === undefined) return;
     const { start } = hello.disk;
@@ -361,17 +334,13 @@ export class Sessions implements SharedTransport {
     const { book, options } = this;
     if (cluster !== book.cluster) {
       const difference = `${from} belongs to the cluster ${cluster}, and ${book.name} to ${book.cluster}`;
-      return {
-        reason: "cluster",
-        text: `${difference}. All members need the same \`founders\` and \`cluster\``,
-      };
+      return { reason: "cluster", text: `${difference}. All members need the same \`founders\` and \`cluster\`` };
     }
     const stranger = options.refusalOf(from);
     if (stranger !== undefined) return stranger;
     const id = diskIdOf({ node: from, disk: hello.disk });
     const subject = `the storage of ${from}`;
-    if (options.isReplaced(id))
-      return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
+    if (options.isReplaced(id)) return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
     const seen = book.known.get(id);
     if (!options.isPersistent || seen === undefined || !hasLostData(hello, seen)) return undefined;
     // The sender has lost its in-memory storage. Accept it anyway if this member is new too, because this member has
@@ -379,14 +348,8 @@ export class Sessions implements SharedTransport {
     // any that did rely on those votes will refuse.
     if (!book.isEstablished && hello.isVolatile) return undefined;
     return seen.directory === hello.disk.directory
-      ? {
-          reason: "outdatedDirectory",
-          text: `${subject} was set back to an older copy, and has lost votes`,
-        }
-      : {
-          reason: "replacedDirectory",
-          text: `${subject} was emptied or replaced, and has lost its votes`,
-        };
+      ? { reason: "outdatedDirectory", text: `${subject} was set back to an older copy, and has lost votes` }
+      : { reason: "replacedDirectory", text: `${subject} was emptied or replaced, and has lost its votes` };
   }
 
   private record(diskId: NodeId, { disk }: Hello): void {
@@ -442,28 +405,11 @@ export class Sessions implements SharedTransport {
     }
   }
 
-  private greet(
-    peer: NodeId,
-    { admitted, isAdmittedThere }: Session,
-    wantsAnswer = !isAdmittedThere,
-  ): void {
+  private greet(peer: NodeId, { admitted, isAdmittedThere }: Session, wantsAnswer = !isAdmittedThere): void {
     const { cluster, disk, earlier } = this.book;
-    const members = Array.from(this.options.members(), ([member, address]) => ({
-      member,
-      address,
-    }));
+    const members = Array.from(this.options.members(), ([member, address]) => ({ member, address }));
     const [isVolatile, voters] = [this.options.isVolatile, this.options.voters()];
-    this.transmit(peer, {
-      type: "hello",
-      isVolatile,
-      voters,
-      cluster,
-      disk,
-      earlier,
-      admitted,
-      wantsAnswer,
-      members,
-    });
+    this.transmit(peer, { type: "hello", isVolatile, voters, cluster, disk, earlier, admitted, wantsAnswer, members });
   }
 
   private transmit(to: NodeId, frame: Frame): void {

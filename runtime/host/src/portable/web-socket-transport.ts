@@ -20,10 +20,7 @@ export type WebSocketLike = {
   readonly bufferedAmount: number;
   send(data: Uint8Array<ArrayBuffer>): void;
   close(): void;
-  addEventListener(
-    type: "open" | "message" | "close" | "error",
-    listener: (event: object) => void,
-  ): void;
+  addEventListener(type: "open" | "message" | "close" | "error", listener: (event: object) => void): void;
 };
 
 export interface WebSocketOptions {
@@ -52,8 +49,7 @@ const PROBE_MS = 10_000;
  * const transport = webSocketTransport("wss://example.com/relay");
  */
 export function webSocketTransport(options: string | WebSocketOptions = {}): Transport {
-  const { url: shared, connect = builtIn() } =
-    typeof options === "string" ? { url: options } : options;
+  const { url: shared, connect = builtIn() } = typeof options === "string" ? { url: options } : options;
   const connections = new Map<string, RelayConnection>();
   let urls = new Map<string, string>();
   let endpoint: Endpoint;
@@ -74,9 +70,7 @@ export function webSocketTransport(options: string | WebSocketOptions = {}): Tra
   return {
     open: (own) => void (endpoint = own),
     setMembers(addresses) {
-      urls = new Map(
-        Array.from(addresses, ([member, address]) => [member, urlOf(member, address)]),
-      );
+      urls = new Map(Array.from(addresses, ([member, address]) => [member, urlOf(member, address)]));
       retain(new Set(urls.values()));
       for (const url of urls.values()) {
         if (connections.has(url)) continue;
@@ -131,16 +125,13 @@ class RelayConnection {
     this.socket = socket;
     this.hasHeard = true;
     socket.binaryType = "arraybuffer";
-    socket.addEventListener("open", () =>
-      this.send(this.endpoint.name, Uint8Array.of(Number(this.isHome))),
-    );
+    socket.addEventListener("open", () => this.send(this.endpoint.name, Uint8Array.of(Number(this.isHome))));
     socket.addEventListener("message", (event) => {
       if (socket !== this.socket) return;
       this.hasHeard = true;
       this.retryMs = FIRST_RETRY_MS;
       const frame = parse(event);
-      if (frame !== undefined && frame.name !== "")
-        this.endpoint.receive(frame.name, frame.message);
+      if (frame !== undefined && frame.name !== "") this.endpoint.receive(frame.name, frame.message);
     });
     // Listen for `error` too, because not every runtime emits `close` after a failed attempt.
     for (const type of ["close", "error"] as const) {

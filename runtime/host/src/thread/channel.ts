@@ -36,16 +36,7 @@ export interface PlainError {
 }
 
 /** The properties of an error that the other thread gets. */
-const ERROR_FIELDS = [
-  "name",
-  "message",
-  "stack",
-  "code",
-  "data",
-  "isPermanent",
-  "address",
-  "inUse",
-];
+const ERROR_FIELDS = ["name", "message", "stack", "code", "data", "isPermanent", "address", "inUse"];
 
 export interface ChannelOptions {
   readonly port: Pick<MessagePort, "postMessage"> & {
@@ -101,9 +92,7 @@ export class Channel {
   plain(thrown: unknown): PlainError {
     const error = thrown instanceof Error ? thrown : new Error(String(thrown));
     const names = ERROR_FIELDS.filter((name) => name in error);
-    const fields = Object.fromEntries(
-      names.map((name) => [name, Reflect.get(error, name) as unknown]),
-    );
+    const fields = Object.fromEntries(names.map((name) => [name, Reflect.get(error, name) as unknown]));
     return { kind: this.options.errors.findIndex((each) => error instanceof each), fields };
   }
 

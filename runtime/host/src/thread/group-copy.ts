@@ -7,13 +7,7 @@ import type { ReplicaOutput } from "@quorate/consensus";
 
 import { HostError } from "../errors.ts";
 import type { GroupStatus } from "../group/group.ts";
-import {
-  type GroupFacts,
-  type GroupMethod,
-  type GroupOutput,
-  METHODS,
-  type NodeGroup,
-} from "../group/node-group.ts";
+import { type GroupFacts, type GroupMethod, type GroupOutput, METHODS, type NodeGroup } from "../group/node-group.ts";
 import type { Far } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 
@@ -82,9 +76,7 @@ export class GroupCopy {
       const timer = setTimeout(expire, afterMs);
       this.far
         .call("askGroup", id, method, parameters)
-        .then(resolve, (error: unknown) =>
-          reject(error instanceof HostError ? error : stopped(false)),
-        )
+        .then(resolve, (error: unknown) => reject(error instanceof HostError ? error : stopped(false)))
         .finally(() => clearTimeout(timer));
     });
   }

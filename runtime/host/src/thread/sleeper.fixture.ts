@@ -31,6 +31,4 @@ machine.apply = (command, ...rest) => {
   return apply(command, ...rest);
 };
 const group = node.replicate({ ...plan, id: 1, name: "sleeper", machine });
-channel.serve<SleeperMethods>({
-  sleep: (ms) => group.execute(Buffer.from(`${ms}`), { timeoutMs: 60_000 }),
-});
+channel.serve<SleeperMethods>({ sleep: (ms) => group.execute(Buffer.from(`${ms}`), { timeoutMs: 60_000 }) });

@@ -5,14 +5,7 @@
  */
 
 import type { ReplicaVocabulary, VirtualLogVocabulary } from "@quorate/consensus";
-import {
-  type Checkpoint,
-  MalformedInput,
-  type NodeId,
-  Reader,
-  type Vocabulary,
-  Writer,
-} from "@quorate/kernel";
+import { type Checkpoint, MalformedInput, type NodeId, Reader, type Vocabulary, Writer } from "@quorate/kernel";
 import { PeerWarnings, Turn } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 import { Registry } from "prom-client";
@@ -115,10 +108,7 @@ export class ThreadNode implements ServiceNode {
         return environment().isClockUnchecked;
       },
     };
-    this.metrics = {
-      registry: new Registry(),
-      noted: (group, type) => far.tell("noted", group, type),
-    };
+    this.metrics = { registry: new Registry(), noted: (group, type) => far.tell("noted", group, type) };
     channel.serve(this.methods());
   }
 
@@ -168,14 +158,7 @@ export class ThreadNode implements ServiceNode {
 
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V> {
     const { name: self, transport, turn, fail: onFatal } = this;
-    const hosted = new HostedProcess<V>({
-      ...options,
-      self,
-      log: this.log(),
-      transport,
-      turn,
-      onFatal,
-    });
+    const hosted = new HostedProcess<V>({ ...options, self, log: this.log(), transport, turn, onFatal });
     this.hosted.set(options.group, hosted);
     this.far.tell("add", options.group, undefined);
     return hosted.driver;

@@ -30,9 +30,7 @@ export interface ThreadSurroundings {
     readonly metrics: NodeMetrics;
     readonly warnings: PeerWarnings;
   };
-  readonly log: Omit<SharedLog, "checkpoint"> & {
-    checkpoint(id: number, records: CheckpointRecords): void;
-  };
+  readonly log: Omit<SharedLog, "checkpoint"> & { checkpoint(id: number, records: CheckpointRecords): void };
   readonly transport: SharedTransport;
   /** @throws HostError if the id is in use. */
   readonly add: (id: number, hosted: Hosted, group: NodeGroup | undefined) => void;
@@ -109,10 +107,7 @@ export class ThreadProcesses {
    */
   poll(): Promise<void> {
     const { peers, hasFirstDisk, clock } = this.surroundings.node;
-    const time = {
-      clockOffsetMs: clock.wallMs() - processMs(),
-      isClockUnchecked: clock.isUnchecked,
-    };
+    const time = { clockOffsetMs: clock.wallMs() - processMs(), isClockUnchecked: clock.isUnchecked };
     return this.far.call("poll", { peers, hasFirstDisk, ...time }).catch(() => {});
   }
 

@@ -16,13 +16,7 @@ const ELECTION_MS = 1500;
 /** Starts a thread with a group on the node. */
 async function startThread(t: TestContext, node: Node, founders: string[], engine: EngineName) {
   const log = { electionMs: ELECTION_MS, heartbeatMs: 100 };
-  const workerData: SleeperPlan = {
-    name: node.name,
-    founders,
-    dataDir: temporaryDirectory(t),
-    engine,
-    log,
-  };
+  const workerData: SleeperPlan = { name: node.name, founders, dataDir: temporaryDirectory(t), engine, log };
   const worker = new Worker(new URL("sleeper.fixture.js", import.meta.url), { workerData });
   const channel = new Channel({ port: worker, errors: [], onError: assert.ifError });
   const processes = node.hostThread({ channel, onFailure: assert.ifError, onStopped: () => {} });
@@ -39,12 +33,7 @@ async function start(t: TestContext, names: string[], engine: EngineName) {
   const directory = temporaryDirectory(t);
   const members = new Map(names.map((name) => [name, { host: "127.0.0.1", port: 0 }]));
   const nodes = names.map((name) => {
-    return new Node({
-      name,
-      members,
-      dataDir: path.join(directory, name),
-      onFatal: assert.ifError,
-    });
+    return new Node({ name, members, dataDir: path.join(directory, name), onFatal: assert.ifError });
   });
   const [sleep] = await Promise.all(nodes.map((node) => startThread(t, node, names, engine)));
   for (const node of nodes) {

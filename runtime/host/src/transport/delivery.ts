@@ -61,8 +61,7 @@ export class Delivery {
       this.idleReports = 0;
       return hasBacklog ? "arriving" : undefined;
     }
-    const isBlocked =
-      ++this.idleReports >= BLOCKED_REPORTS && nowMs - this.progressAt >= BLOCKED_MS;
+    const isBlocked = ++this.idleReports >= BLOCKED_REPORTS && nowMs - this.progressAt >= BLOCKED_MS;
     return isBlocked ? "blocked" : undefined;
   }
 }

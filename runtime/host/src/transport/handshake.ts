@@ -105,11 +105,7 @@ export const HANDSHAKE_BYTES = 16_384;
 /** Timeout for a connection, handshake included. */
 export const HANDSHAKE_MS = 5000;
 
-const presentCodec = struct<Omit<Identity, "earlier">>({
-  node: text,
-  cluster: text,
-  disk: diskStateCodec,
-});
+const presentCodec = struct<Omit<Identity, "earlier">>({ node: text, cluster: text, disk: diskStateCodec });
 
 function writeEarlier(writer: Writer, { earlier = [] }: Identity): void {
   lineageFields.earlier.write(writer, earlier);
@@ -234,14 +230,10 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   }
   // Check the settings before the disk, because checking the disk also records it. A new member that is rejected for
   // its settings thus leaves no record, and may try again with a fresh data directory.
-  if (members.has(node))
-    return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
+  if (members.has(node)) return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
   switch (departure(node)) {
     case "certain":
-      return refuse(
-        "removedNode",
-        `${node} was removed from the cluster, according to ${own.node}`,
-      );
+      return refuse("removedNode", `${node} was removed from the cluster, according to ${own.node}`);
     case "pending":
       return refuse("leavingNode", `the removal of ${node} is not committed on ${own.node} yet`);
     case undefined:
@@ -264,11 +256,7 @@ function checkSettings(hello: Hello, { own, settings }: Acceptor): Refused | und
  * @param isProven - Whether the member's identity is proven, either by a certificate or because this node dialled the
  *   member's address. The directory's state is recorded only in that case.
  */
-export function checkDisk(
-  identity: Identity,
-  known: KnownDisks,
-  isProven: boolean,
-): Refused | undefined {
+export function checkDisk(identity: Identity, known: KnownDisks, isProven: boolean): Refused | undefined {
   const { node, disk, earlier = [] } = identity;
   const id = diskIdOf(identity);
   const subject = `the data directory of ${node}`;
@@ -284,10 +272,7 @@ export function checkDisk(
     return refuse("replacedDirectory", `${subject} was wiped or replaced, and has lost its votes`);
   }
   if (isProven && seen.isRolledBack !== true) known.set(id, { ...seen, isRolledBack: true });
-  return refuse(
-    "outdatedDirectory",
-    `${subject} was set back to an older copy, and has lost votes`,
-  );
+  return refuse("outdatedDirectory", `${subject} was set back to an older copy, and has lost votes`);
 }
 
 function refuse(reason: Refusal, why: string): Refused {

@@ -362,8 +362,7 @@ export class Link {
       if (answer.type !== "refused") this.explain(replaced!.text, true);
       else {
         const at = socket.remoteAddress ?? "its address";
-        if (isStranger(answer.reason))
-          this.explain(`another node answers at ${at}: ${answer.text}`, true);
+        if (isStranger(answer.reason)) this.explain(`another node answers at ${at}: ${answer.text}`, true);
         else this.explain(`it rejects this node: ${answer.text}`);
         this.options.onRefused(answer);
       }

@@ -20,8 +20,7 @@ export interface PeerLogin {
 /** The two ends sign different secrets, so that neither can simply send the other's signature back. */
 type End = "dialler" | "acceptor";
 
-export const WRONG_LOGIN =
-  "it has no valid login: its user is unknown here, or its password is wrong";
+export const WRONG_LOGIN = "it has no valid login: its user is unknown here, or its password is wrong";
 
 /** Returns the frame with which this end logs in. */
 export function loginFrame(login: PeerLogin, socket: Socket, own: End): Uint8Array {

@@ -20,11 +20,7 @@ export interface PeerPort {
  * Passes a connection to `onMember` or `onHttp`, depending on its first byte. A hello always begins with 0, the top
  * byte of its length.
  */
-export function dispatch(
-  incoming: Incoming,
-  onMember: (incoming: Incoming) => void,
-  onHttp: PeerPort["onHttp"],
-): void {
+export function dispatch(incoming: Incoming, onMember: (incoming: Incoming) => void, onHttp: PeerPort["onHttp"]): void {
   if (onHttp === undefined) return onMember(incoming);
   const { socket } = incoming;
   socket.once("data", (first) => {

@@ -32,11 +32,7 @@ class End {
   constructor(node: string, peers: ReadonlyMap<string, Address>, tls?: PeerTls) {
     this.transport = new Transport({
       tls,
-      identity: {
-        node,
-        cluster: "c",
-        disk: freshDisk(node),
-      },
+      identity: { node, cluster: "c", disk: freshDisk(node) },
       settings: () => [],
       listen: LOOPBACK,
       peers: peers.keys(),
@@ -105,11 +101,7 @@ test("a node receives the durable position of the member that it dials", async (
       member.position = position;
       await until(() => other.disks.get("n1")?.position === position);
     }
-    assert.equal(
-      member.disks.size,
-      0,
-      "a hello without a certificate does not authenticate its sender",
-    );
+    assert.equal(member.disks.size, 0, "a hello without a certificate does not authenticate its sender");
   } finally {
     await Promise.all([other.transport.close(), member.transport.close()]);
   }
@@ -172,9 +164,7 @@ test("an answer counts for the member that was dialled, whatever name it contain
   const identity = { node: "n3", cluster: "c", disk: freshDisk("n1") };
   const writer = new Writer();
   const frame = beginFrame(writer);
-  writer.raw(
-    encode(answerCodec, { type: "welcome", version: NEWEST_VERSION, identity, settings: [] }),
-  );
+  writer.raw(encode(answerCodec, { type: "welcome", version: NEWEST_VERSION, identity, settings: [] }));
   endFrame(writer, frame);
   const answer = writer.finish();
   const member = createServer((socket) => socket.end(answer)).listen(0, "127.0.0.1");

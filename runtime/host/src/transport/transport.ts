@@ -11,15 +11,7 @@
 import net from "node:net";
 import tls from "node:tls";
 
-import {
-  type Codec,
-  decode,
-  MalformedInput,
-  type NodeId,
-  Reader,
-  uint,
-  Writer,
-} from "@quorate/kernel";
+import { type Codec, decode, MalformedInput, type NodeId, Reader, uint, Writer } from "@quorate/kernel";
 import {
   type Address,
   beginFrame,
@@ -300,8 +292,7 @@ export class Transport {
     if (position === this.reportedPosition && ++this.quietIntervals < QUIET_INTERVALS) return;
     this.quietIntervals = 0;
     this.reportedPosition = position;
-    for (const connection of this.inbound.keys())
-      connection.offer(positionFrame(position, connection));
+    for (const connection of this.inbound.keys()) connection.offer(positionFrame(position, connection));
   }
 
   private differencesTo(peer: NodeId, { answer }: Link): readonly string[] {
@@ -332,9 +323,7 @@ export class Transport {
         const { certificates } = this;
         const target = { ...netOptions(address), ...attempt.options };
         if (certificates === undefined) return net.connect(target, connected);
-        const byName = isHostTls(certificates)
-          ? {}
-          : { servername: givenName(peer), checkServerIdentity };
+        const byName = isHostTls(certificates) ? {} : { servername: givenName(peer), checkServerIdentity };
         return tls.connect({ ...certificates, ...target, ...byName }, connected);
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
@@ -346,10 +335,7 @@ export class Transport {
       onMessage: (body) => this.receive(peer, body),
       onDown: (refused) => onPeer(peer, refused ? "unreachable" : "down"),
       onFault: (fault) => {
-        warnings.warn(
-          peer,
-          `cannot communicate with it at ${formatAddress(link.address)}: ${fault}`,
-        );
+        warnings.warn(peer, `cannot communicate with it at ${formatAddress(link.address)}: ${fault}`);
       },
       onRefused: (answer) => onRefused(peer, answer),
     });
@@ -387,11 +373,7 @@ export class Transport {
   }
 
   /** Answers a hello. Returns its sender if it was accepted. */
-  private greet(
-    { socket }: Incoming,
-    connection: FramedConnection<Uint8Array>,
-    body: Uint8Array,
-  ): NodeId | undefined {
+  private greet({ socket }: Incoming, connection: FramedConnection<Uint8Array>, body: Uint8Array): NodeId | undefined {
     const hello = decode(helloCodec, body);
     if (hello.magic.length !== MAGIC.length || !hello.magic.every((byte, i) => byte === MAGIC[i])) {
       throw new MalformedInput("not a Quorate node");
@@ -411,21 +393,8 @@ export class Transport {
     const isMeant = hello.to === identity.node && hello.identity.cluster === identity.cluster;
     const refused =
       (isProven && isMeant ? checkIdentity(socket, node, host, certificates) : undefined) ??
-      judge(hello, {
-        own: identity,
-        settings,
-        formerClusters,
-        members,
-        known,
-        departure,
-        isProven,
-      });
-    const answer: Answer = refused ?? {
-      type: "welcome",
-      version: NEWEST_VERSION,
-      identity,
-      settings,
-    };
+      judge(hello, { own: identity, settings, formerClusters, members, known, departure, isProven });
+    const answer: Answer = refused ?? { type: "welcome", version: NEWEST_VERSION, identity, settings };
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);

@@ -80,10 +80,7 @@ export class Database {
   }
 
   /** Writes and then deletes, in one durable transaction. @throws StorageError */
-  async commit(
-    written: readonly (readonly [ValueRef, Buffer])[],
-    deleted: readonly ValueRef[] = [],
-  ): Promise<void> {
+  async commit(written: readonly (readonly [ValueRef, Buffer])[], deleted: readonly ValueRef[] = []): Promise<void> {
     const { lmdb, path } = this;
     const bytes = written.reduce((sum, [, { length }]) => sum + length, 0);
     if (bytes > 0 && freeBytes(dirname(path)) < 2 * bytes + SPARE_BYTES) {

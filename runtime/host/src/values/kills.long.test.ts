@@ -5,14 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import {
-  assertWrites,
-  databases,
-  KEYS,
-  lastWrite,
-  started,
-  VALUE_BYTES,
-} from "./shelf-node.fixture.ts";
+import { assertWrites, databases, KEYS, lastWrite, started, VALUE_BYTES } from "./shelf-node.fixture.ts";
 
 test("a process that is killed at any step between log, values and checkpoint loses and leaks nothing", async (t) => {
   const dataDir = temporaryDirectory(t);

@@ -33,12 +33,10 @@ async function stored(t: TestContext) {
   return { dataDir, name: file.name, mdb: path.join(dataDir, "values", `1-${file.name}-1.mdb`) };
 }
 
-const range = (from: number, to: number) =>
-  Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
 const DAMAGES: Readonly<Record<string, (bytes: Buffer) => Buffer>> = {
-  "a wrong byte": (bytes) =>
-    bytes.fill(0, bytes.indexOf("value 50;"), bytes.indexOf("value 50;") + 1),
+  "a wrong byte": (bytes) => bytes.fill(0, bytes.indexOf("value 50;"), bytes.indexOf("value 50;") + 1),
   "a lost end": (bytes) => bytes.subarray(0, bytes.length / 2),
   "a lost header": (bytes) => bytes.fill(0, 0, 8192),
   "lost pages": (bytes) => bytes.fill(0, 8192),

@@ -211,9 +211,7 @@ export class LmdbFile implements ValueFile {
   }
 
   private get isCommitDue(): boolean {
-    return (
-      this.buffer.bytes >= FLUSH_BYTES || this.buffer.firstRef <= this.urgentRef || this.mayChange
-    );
+    return this.buffer.bytes >= FLUSH_BYTES || this.buffer.firstRef <= this.urgentRef || this.mayChange;
   }
 
   /**

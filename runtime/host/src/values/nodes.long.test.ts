@@ -15,15 +15,7 @@ import { readSurvivor, writeMember } from "../founding.ts";
 import { Node } from "../node.ts";
 import { Channel } from "../thread/channel.ts";
 import { endThread } from "../thread/end-thread.ts";
-import {
-  addShelf,
-  assertWrites,
-  databases,
-  KEYS,
-  started,
-  VALUE_BYTES,
-  write,
-} from "./shelf-node.fixture.ts";
+import { addShelf, assertWrites, databases, KEYS, started, VALUE_BYTES, write } from "./shelf-node.fixture.ts";
 import type { ShelfMethods } from "./shelf-thread.fixture.ts";
 
 test("a member gets values from the others when it has fallen behind, and when one of its own is damaged", async (t) => {
@@ -60,9 +52,7 @@ test("a member gets values from the others when it has fallen behind, and when o
   assert.throws(() => damaged.shelf.get(7), /is damaged/);
   await until(() => damaged.shelf.values.lost.all.size === 0);
   await assertWrites(damaged, keys - 1, keys);
-  await until("the value is repaired in its file", () =>
-    fs.readFileSync(file!).includes(Buffer.from(write(7, keys))),
-  );
+  await until("the value is repaired in its file", () => fs.readFileSync(file!).includes(Buffer.from(write(7, keys))));
 });
 
 test("a full disk stops the group, which has all acknowledged values when there is space again", async (t) => {
@@ -75,13 +65,11 @@ test("a full disk stops the group, which has all acknowledged values when there 
   const first = await started(t, dataDir, { onThrown });
   const values = path.join(dataDir, "values");
   fs.mkdirSync(values);
-  const mount = (options: string) =>
-    spawnSync("mount", ["-t", "tmpfs", "-o", options, "none", values]);
+  const mount = (options: string) => spawnSync("mount", ["-t", "tmpfs", "-o", options, "none", values]);
   if (mount("size=3m").status !== 0) return t.skip("mounting needs root");
   atEnd(t, () => void spawnSync("umount", ["-l", values]));
   let last = -1;
-  while (await first.group.execute(write(last + 1, 250)).then(Number.isInteger, () => false))
-    last++;
+  while (await first.group.execute(write(last + 1, 250)).then(Number.isInteger, () => false)) last++;
   assert.match(String(thrown), /no space left to write .*\.mdb/);
   mount("remount,size=200m");
   const resumed = addShelf(first.node);
@@ -139,10 +127,7 @@ test("no cluster begins with a node that has lost values, and the error names th
   await former.group.defragment();
   await former.node.stop();
   const read = () => readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
-  const refusal = {
-    name: "HostError",
-    message: /^shelf cannot be recovered .* key \d is damaged: .* --omit-damaged$/,
-  };
+  const refusal = { name: "HostError", message: /^shelf cannot be recovered .* key \d is damaged: .* --omit-damaged$/ };
 
   const [file] = databases(from);
   const bytes = fs.readFileSync(file!);

@@ -30,14 +30,7 @@ export function shelfNode(
   const onFatal = (error: unknown): void => {
     throw error;
   };
-  const node = new Node({
-    name: "n1",
-    members,
-    dataDir,
-    segmentBytes: 1 << 18,
-    onFatal,
-    ...options,
-  });
+  const node = new Node({ name: "n1", members, dataDir, segmentBytes: 1 << 18, onFatal, ...options });
   return addShelf(node);
 }
 
@@ -80,11 +73,7 @@ export function databases(dataDir: string): readonly string[] {
 }
 
 /** Asserts that the shelf holds the latest writes up to number `last`. */
-export async function assertWrites(
-  { group, shelf }: ShelfNode,
-  last: number,
-  keys: number = KEYS,
-): Promise<void> {
+export async function assertWrites({ group, shelf }: ShelfNode, last: number, keys: number = KEYS): Promise<void> {
   await group.read("linearizable");
   for (let n = last; n >= 0 && n > last - keys; n--) {
     assert.deepEqual(shelf.get(n % keys), write(n, keys));

@@ -23,9 +23,7 @@ export class ValueCache {
   }
 
   has(file: string, ref: ValueRef): boolean {
-    return (
-      this.young.get(file)?.values.has(ref) === true || this.old.get(file)?.values.has(ref) === true
-    );
+    return this.young.get(file)?.values.has(ref) === true || this.old.get(file)?.values.has(ref) === true;
   }
 
   get(file: string, ref: ValueRef): Uint8Array | undefined {

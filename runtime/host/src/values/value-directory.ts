@@ -29,9 +29,7 @@ export interface ValueDirectoryOptions {
 }
 
 /** Returns the function that opens a group's values in this data directory, for `Surroundings.valuesOf`. */
-export function valuesIn(
-  dataDir: string,
-): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
+export function valuesIn(dataDir: string): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
   return (options) => new ValueDirectory({ ...options, dataDir });
 }
 
@@ -70,8 +68,7 @@ export class ValueDirectory implements ValueDisk {
     let database: Database | undefined;
     try {
       for (const copy of copies) {
-        for (const end of ["", LOCK_SUFFIX])
-          fs.rmSync(this.pathOf(name, copy) + end, { force: true });
+        for (const end of ["", LOCK_SUFFIX]) fs.rmSync(this.pathOf(name, copy) + end, { force: true });
       }
       database = new Database(path);
       return this.add(name, { database, number });

@@ -50,10 +50,7 @@ export async function verifyValues(values: Values | undefined, step: ScrubStep):
   return { count: refs.length, bytes, next: after === undefined ? undefined : { after, until } };
 }
 
-export function damageOf(
-  values: Values,
-  { found, repaired }: Pick<ValueDamage, "found" | "repaired">,
-): ValueDamage {
+export function damageOf(values: Values, { found, repaired }: Pick<ValueDamage, "found" | "repaired">): ValueDamage {
   const labels: string[] = [];
   let unavailable = 0;
   for (const { status, label } of values.lost.all.values()) {

@@ -57,11 +57,7 @@ test("one long message does not make a client a slow one, but a backlog behind i
 });
 
 test("clients that do not read cannot fill the memory together", () => {
-  const buffers = {
-    partial: new SharedBudget(MB),
-    unsent: new SharedBudget(100 * MB),
-    backlogBytes: 16 * MB,
-  };
+  const buffers = { partial: new SharedBudget(MB), unsent: new SharedBudget(100 * MB), backlogBytes: 16 * MB };
   const clients = Array.from({ length: 20 }, () => connect(buffers));
   const document = new Uint8Array(10 * MB);
   for (const { client, read } of clients) {

@@ -73,8 +73,7 @@ export class ClientSocket {
     if (this.unsentBytes > 0) this.keep(this.socket.writableLength);
     const { unsentBytes } = this;
     const { unsent, backlogBytes } = this.buffers;
-    const fits =
-      unsentBytes + frames.length <= SHORT_BYTES || unsent.allows(frames.length, unsentBytes);
+    const fits = unsentBytes + frames.length <= SHORT_BYTES || unsent.allows(frames.length, unsentBytes);
     if (unsentBytes - this.longestBytes > backlogBytes || !fits) {
       return this.close(TOO_SLOW, "the client reads too slowly");
     }

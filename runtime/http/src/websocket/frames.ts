@@ -12,12 +12,7 @@ const EXTENDED_64 = 127;
 const FRAME_HEAD_BYTES = 10;
 
 /** Writes a frame's header, and returns the position of its payload. */
-function writeFrameHead(
-  frames: Buffer,
-  at: number,
-  type: keyof typeof FIRST_BYTE,
-  length: number,
-): number {
+function writeFrameHead(frames: Buffer, at: number, type: keyof typeof FIRST_BYTE, length: number): number {
   frames[at] = FIRST_BYTE[type];
   if (length < EXTENDED_16) {
     frames[at + 1] = length;

@@ -11,10 +11,7 @@ import { WebSocketPort, type WebSocketPortOptions } from "./websocket-port.ts";
 const pages = { origins: ["https://app.example"], remedy: "ask" };
 
 /** The first thing that a client from this origin receives. */
-async function greeting(
-  origin: string,
-  options: Partial<WebSocketPortOptions> = {},
-): Promise<string> {
+async function greeting(origin: string, options: Partial<WebSocketPortOptions> = {}): Promise<string> {
   const sockets = new WebSocketPort({
     pages,
     messageBytes: 100,

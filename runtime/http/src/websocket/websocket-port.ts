@@ -73,9 +73,7 @@ export class WebSocketPort {
    */
   adopt(connection: object, request: UpgradeRequest): ClientSocket | undefined {
     if (!isWebSocket(connection) || !("socket" in request)) {
-      throw new TypeError(
-        "expected a WebSocket of the ws package, version 8.4 or later, and its HTTP request",
-      );
+      throw new TypeError("expected a WebSocket of the ws package, version 8.4 or later, and its HTTP request");
     }
     if (connection.readyState !== WebSocket.OPEN) return undefined;
     connection.binaryType = "nodebuffer";
@@ -94,11 +92,7 @@ export class WebSocketPort {
     for (const connection of this.server.clients) connection.terminate();
   }
 
-  private clientOf(
-    connection: WebSocket,
-    socket: Socket,
-    refusal: string | undefined,
-  ): ClientSocket | undefined {
+  private clientOf(connection: WebSocket, socket: Socket, refusal: string | undefined): ClientSocket | undefined {
     const client = new ClientSocket(connection, socket, this.buffers);
     if (refusal !== undefined) {
       client.close(this.options.forbiddenCode ?? FORBIDDEN, refusal);
@@ -111,7 +105,5 @@ export class WebSocketPort {
 
 /** Recognizes a WebSocket by its methods, because the application's `ws` may be another installation than ours. */
 function isWebSocket(value: object): value is WebSocket {
-  return ["on", "ping", "pause", "terminate"].every(
-    (name) => typeof Reflect.get(value, name) === "function",
-  );
+  return ["on", "ping", "pause", "terminate"].every((name) => typeof Reflect.get(value, name) === "function");
 }

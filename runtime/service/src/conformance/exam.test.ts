@@ -31,10 +31,7 @@ const LARGE = 2;
 const LARGE_BYTES = 1 << 20;
 
 /** Serves requests of one byte; the first byte of an answer is the outcome. */
-async function start(
-  { group, timeoutMs, clock }: GatewayHost<number, Journal>,
-  bug?: Bug,
-): Promise<Gateway> {
+async function start({ group, timeoutMs, clock }: GatewayHost<number, Journal>, bug?: Bug): Promise<Gateway> {
   const calls = new GroupCalls(group, {
     timeoutMs: bug === "a call waits for ever" ? 1e9 : timeoutMs,
     clock,

@@ -6,12 +6,7 @@ import { inspect } from "node:util";
 
 export type ServerErrorData =
   /** A setting has an invalid value; `source` is its flag, variable or key in the file. */
-  | {
-      readonly code: "setting";
-      readonly source: string;
-      readonly value: unknown;
-      readonly allowed: string;
-    }
+  | { readonly code: "setting"; readonly source: string; readonly value: unknown; readonly allowed: string }
   /** A required setting is missing, or a flag is unknown. */
   | { readonly code: "usage"; readonly reason: string }
   /** Settings contradict each other, or a file that they name is unusable. */

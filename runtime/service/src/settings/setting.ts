@@ -35,10 +35,7 @@ type Kind<T> = Pick<Setting<T>, "allowed" | "parse">;
 
 /** A text setting that is valid if `test` returns true. */
 export function text(allowed: string, test: (text: string) => boolean): Kind<string> {
-  return {
-    allowed,
-    parse: (value) => (typeof value === "string" && test(value) ? { value } : { reason: "" }),
-  };
+  return { allowed, parse: (value) => (typeof value === "string" && test(value) ? { value } : { reason: "" }) };
 }
 
 /** A setting that `read` parses from text; `read` returns undefined for invalid text. */
@@ -68,19 +65,10 @@ export function wholeNumber(unit: string, least: number, most: number): Kind<num
 }
 
 export function oneOf<T extends string>(choices: readonly T[]): Kind<T> {
-  return parsedText(`one of ${choices.join(", ")}`, (text) =>
-    choices.find((choice) => choice === text),
-  );
+  return parsedText(`one of ${choices.join(", ")}`, (text) => choices.find((choice) => choice === text));
 }
 
-const SWITCH: Readonly<Record<string, boolean>> = {
-  true: true,
-  yes: true,
-  1: true,
-  false: false,
-  no: false,
-  0: false,
-};
+const SWITCH: Readonly<Record<string, boolean>> = { true: true, yes: true, 1: true, false: false, no: false, 0: false };
 
 /** A flag without an argument, off by default. */
 export function toggle(description: string): Setting<boolean> {

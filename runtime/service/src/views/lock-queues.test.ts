@@ -21,9 +21,7 @@ function lockOf(locks: LockQueues) {
 
 function described(locks: LockQueues): string {
   const { mode, holders, waiters } = lockOf(locks);
-  return [mode, ...[holders, waiters].map((all) => all.map(({ name }) => name).join(" "))].join(
-    ", ",
-  );
+  return [mode, ...[holders, waiters].map((all) => all.map(({ name }) => name).join(" "))].join(", ");
 }
 
 test("the oldest participant holds a lock, in whatever order a snapshot contains them", () => {

@@ -41,11 +41,7 @@ export class LockQueues {
   }
 
   /** Describes a lock from {@link names}, with its oldest participants. */
-  describe(
-    name: string,
-    isShared: (entry: string) => boolean,
-    participantOf: (entry: string) => Participant,
-  ): Lock {
+  describe(name: string, isShared: (entry: string) => boolean, participantOf: (entry: string) => Participant): Lock {
     const queue = this.queues.get(name)!;
     if (queue.last === Infinity) {
       const sorted = [...queue.entries].toSorted((a, b) => a[1] - b[1]);

@@ -23,8 +23,6 @@ export function previewOf(bytes: number, read: () => Uint8Array): Preview {
   const stream = bytes > TEXT_BYTES;
   const text = new TextDecoder().decode(value.subarray(0, TEXT_BYTES), { stream });
   if (!NO_TEXT.test(text)) return { bytes, text: stream ? `${text}…` : text };
-  const hex = Array.from(value.subarray(0, HEX_BYTES), (byte) =>
-    byte.toString(16).padStart(2, "0"),
-  );
+  const hex = Array.from(value.subarray(0, HEX_BYTES), (byte) => byte.toString(16).padStart(2, "0"));
   return { bytes, hex: hex.join(" ") + (bytes > HEX_BYTES ? " …" : "") };
 }

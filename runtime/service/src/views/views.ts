@@ -76,10 +76,7 @@ export function view<T>(
   run: (body: T, client: ViewClient) => Promise<OperationOutcome>,
 ): View {
   const path = `/views/${group}/${name}`;
-  return {
-    path,
-    run: (body, client) => operation(path, schema, (valid) => run(valid, client)).run(body),
-  };
+  return { path, run: (body, client) => operation(path, schema, (valid) => run(valid, client)).run(body) };
 }
 
 export function lockView<Reader>(group: string, source: LockSource<Reader>): View {
@@ -92,11 +89,7 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
   const watches = new Set<Watch<Reader>>();
   const begin = (reader: Reader, path: string): Watch<Reader> | Refused => {
     if (watches.size === WATCHES) {
-      return refused(
-        503,
-        "unavailable",
-        `this node already serves the maximum of ${WATCHES} watches for status pages`,
-      );
+      return refused(503, "unavailable", `this node already serves the maximum of ${WATCHES} watches for status pages`);
     }
     const watch = source.watch(reader, path);
     if (!isRefused(watch)) watches.add(watch);
@@ -114,9 +107,7 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
       return read(source, client, (reader) => {
         const value = source.value(reader, path);
         // Copy the value, because further commands may change it before the response is sent.
-        return isRefused(value)
-          ? value
-          : { type: "stream" as const, body: Buffer.from(value.subarray(0, bytes)) };
+        return isRefused(value) ? value : { type: "stream" as const, body: Buffer.from(value.subarray(0, bytes)) };
       });
     }),
     view(group, "watch", atPath, async ({ path }, client) => {

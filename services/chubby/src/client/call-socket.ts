@@ -79,10 +79,7 @@ export class CallSocket {
     });
     socket.on("message", (data: Buffer) => this.onMessage(data));
     socket.on("unexpected-response", (_request, { statusCode = 0 }) => {
-      const what =
-        statusCode === 404
-          ? "does not run the service chubby"
-          : `answers with status ${statusCode}`;
+      const what = statusCode === 404 ? "does not run the service chubby" : `answers with status ${statusCode}`;
       this.end(new Error(`${endpoint} ${what}`));
     });
     socket.on("error", (error) => this.end(error));

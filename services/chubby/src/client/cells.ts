@@ -14,9 +14,7 @@ import type { AcquireOptions, FileContents, OpenFile } from "./open-file.ts";
 export const LOCAL = "local";
 
 /** The parts of a name such as `/ls/eu/config`; undefined for a path without a cell. */
-export function parseCellName(
-  name: string,
-): { readonly cell: string; readonly path: string } | undefined {
+export function parseCellName(name: string): { readonly cell: string; readonly path: string } | undefined {
   const [, cell, path = "/"] = /^\/ls\/([^/]+)(\/.*)?$/s.exec(name) ?? [];
   return cell === undefined ? undefined : { cell, path };
 }

@@ -169,11 +169,7 @@ test("a lock that is granted while the session is in jeopardy is returned when i
   const cell = (await setUp(t)).client();
   const file = await cell.open("/x", { create: "may" });
   const calls = t.mock.method(cell, "call");
-  t.mock.getter(
-    Reflect.get(cell, "live") as LiveSession,
-    "isValid",
-    () => calls.mock.callCount() > 1,
-  );
+  t.mock.getter(Reflect.get(cell, "live") as LiveSession, "isValid", () => calls.mock.callCount() > 1);
   assert.ok((await file.acquire()).isHeld);
 });
 
@@ -393,12 +389,7 @@ test("events tell of changes and of other clients that want a lock", async (t) =
   await other.write("text");
   assert.equal(await other.tryAcquire(), undefined);
   while (!events.includes("lockConflict /d/x")) await pause(5);
-  assert.deepEqual(events, [
-    "childAdded /d/x",
-    "contents /d/x",
-    "childChanged /d/x",
-    "lockConflict /d/x",
-  ]);
+  assert.deepEqual(events, ["childAdded /d/x", "contents /d/x", "childChanged /d/x", "lockConflict /d/x"]);
 });
 
 test("ACLs apply to clients with tokens", async (t) => {

@@ -262,11 +262,7 @@ export class Chubby {
    * await cell.open("/services/primary", { create: "may" }); // the file must exist
    * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
    */
-  async writeAsHolder(
-    lock: HeldLock,
-    path: string,
-    contents: Uint8Array | string,
-  ): Promise<boolean> {
+  async writeAsHolder(lock: HeldLock, path: string, contents: Uint8Array | string): Promise<boolean> {
     let file: OpenFile | undefined;
     try {
       file = await this.open(path);
@@ -376,10 +372,7 @@ export class Chubby {
   }
 
   private fileFor(path: string, options: OpenOptions): LockFile {
-    const used = this.locks.get(path) ?? {
-      opening: this.open(path, { create: "may", ...options }),
-      calls: 0,
-    };
+    const used = this.locks.get(path) ?? { opening: this.open(path, { create: "may", ...options }), calls: 0 };
     used.calls++;
     if (this.locks.get(path) === used) return used;
     this.locks.set(path, used);

@@ -40,11 +40,7 @@ export function isRead(call: string): boolean {
  * outcome is unknown: an earlier try may have succeeded, and its result was lost with the session.
  */
 export function refusal(call: string, reason: ChubbyReason, message: string): ChubbyError {
-  return new ChubbyError(
-    reason,
-    message,
-    reason === "expired" && !isRead(call) ? "unknown" : "never",
-  );
+  return new ChubbyError(reason, message, reason === "expired" && !isRead(call) ? "unknown" : "never");
 }
 
 export function closed(outcome: CallOutcome = "never"): ChubbyError {

@@ -24,12 +24,7 @@ export class HeldLock {
    * @param isCertain - Returns whether the session's lease is valid now.
    * @internal
    */
-  constructor(
-    sequencer: string,
-    generation: number,
-    isCertain: () => boolean,
-    release: () => Promise<void>,
-  ) {
+  constructor(sequencer: string, generation: number, isCertain: () => boolean, release: () => Promise<void>) {
     this.sequencer = sequencer;
     this.generation = generation;
     this.isCertain = isCertain;

@@ -1,12 +1,6 @@
 /** Keeps a client's session alive by sending KeepAlives, and reports changes of its state. */
 
-import {
-  type HandleEvent,
-  longestHoldMs,
-  Session,
-  type SessionSettings,
-  type SessionState,
-} from "@quorate/locks";
+import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
 
 import type { WakingClock } from "./clock.ts";
 import type { MasterClient } from "./master-client.ts";
@@ -71,13 +65,7 @@ export class LiveSession {
       return { body: {}, waitMs: settings.leaseMs };
     });
     if (answer.type !== "begun") throw new Error(`unexpected response to begin: ${answer.type}`);
-    return new LiveSession(
-      new Session(answer, sentAt, settings),
-      master,
-      settings,
-      clock,
-      listener,
-    );
+    return new LiveSession(new Session(answer, sentAt, settings), master, settings, clock, listener);
   }
 
   private constructor(

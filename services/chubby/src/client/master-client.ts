@@ -13,9 +13,7 @@ export interface MasterOptions extends CallSocketOptions {
 
 /** An answer as JSON: bytes are in Base64. */
 export type JsonAnswer = Exclude<Answer, { readonly type: "file" | "refused" }> | JsonFile;
-type JsonFile = Omit<Extract<Answer, { readonly type: "file" }>, "contents"> & {
-  readonly contents: string;
-};
+type JsonFile = Omit<Extract<Answer, { readonly type: "file" }>, "contents"> & { readonly contents: string };
 
 /** One attempt of a call. */
 interface MasterRequest {
@@ -45,11 +43,7 @@ export class MasterClient {
    * @param request - Called for each attempt.
    * @throws ChubbyError if the master refuses, if none answers, or if the client was closed.
    */
-  async call<T = JsonAnswer>(
-    name: string,
-    patienceMs: number,
-    request: (leftMs: number) => MasterRequest,
-  ): Promise<T> {
+  async call<T = JsonAnswer>(name: string, patienceMs: number, request: (leftMs: number) => MasterRequest): Promise<T> {
     const effect = isRead(name) ? "none" : "idempotent";
     const options = { effect, deadline: performance.now() + patienceMs, unavailable } as const;
     try {
@@ -58,9 +52,7 @@ export class MasterClient {
         options,
       );
     } catch (error) {
-      throw error instanceof QuorateError && error.code === "closed"
-        ? closed(error.outcome)
-        : error;
+      throw error instanceof QuorateError && error.code === "closed" ? closed(error.outcome) : error;
     }
   }
 
@@ -81,9 +73,7 @@ export class MasterClient {
     if (status < 500) throw refusal(name, code as ChubbyReason, error);
     // Treat a server error as a failed attempt. `unavailable` only means that the master is overloaded, so in that case
     // retry at the same node.
-    throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, {
-      stays: code === "unavailable",
-    });
+    throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, { stays: code === "unavailable" });
   }
 }
 

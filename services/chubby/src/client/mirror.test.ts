@@ -44,8 +44,5 @@ test("a directory is mirrored to another cell, and both have names", async (t) =
   await becomes("/ls/us/copy/b/c", undefined);
   stop.abort();
   await running;
-  await assert.rejects(
-    cells.read("/ls/asia/config/a"),
-    /not in a known cell; the cells are: \/ls\/local, \/ls\/eu/,
-  );
+  await assert.rejects(cells.read("/ls/asia/config/a"), /not in a known cell; the cells are: \/ls\/local, \/ls\/eu/);
 });

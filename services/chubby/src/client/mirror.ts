@@ -147,9 +147,6 @@ export class Mirror {
  */
 function isSame(file: Stat, copy: Stat | undefined): boolean {
   return (
-    !file.isDirectory &&
-    copy?.isDirectory === false &&
-    copy.checksum === file.checksum &&
-    copy.length === file.length
+    !file.isDirectory && copy?.isDirectory === false && copy.checksum === file.checksum && copy.length === file.length
   );
 }

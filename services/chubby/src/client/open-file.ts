@@ -336,8 +336,7 @@ export class OpenFile {
   }
 
   private async send(name: string, body: object, sequence: number): Promise<JsonAnswer> {
-    if (this.isPoisoned)
-      throw new ChubbyError("invalidHandle", `${this.path} was closed or poisoned`);
+    if (this.isPoisoned) throw new ChubbyError("invalidHandle", `${this.path} was closed or poisoned`);
     const { handle, session } = this;
     return this.calls.call(name, { session: session.name, handle, sequence, ...body });
   }

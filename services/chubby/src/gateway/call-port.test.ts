@@ -24,8 +24,7 @@ test("calls of one connection are answered independently of each other", async (
   };
   let status: unknown = 0;
   let begun = {};
-  while (status !== 200)
-    [, status, begun] = (await ask(1, "begin", {})) as [number, number, object];
+  while (status !== 200) [, status, begun] = (await ask(1, "begin", {})) as [number, number, object];
   const { session } = begun as { readonly session: string };
   for (const handle of [1, 2]) await ask(2, "open", { session, handle, path: "/x", create: "may" });
   await ask(3, "acquire", { session, handle: 1, sequence: 1 });

@@ -80,9 +80,7 @@ export class CallPort {
         client.connection.on("message", (data: Buffer) => served.onMessage(data));
       },
     });
-    this.routes = new Map(
-      Array.from(handlers, ([name, handler]) => [`/chubby/${name}`, routeTo(handler)]),
-    );
+    this.routes = new Map(Array.from(handlers, ([name, handler]) => [`/chubby/${name}`, routeTo(handler)]));
     this.upgrades = new Map([[SOCKET_PATH, this.sockets.accept]]);
   }
 
@@ -120,11 +118,7 @@ class ServedConnection {
    */
   private isFlushing = false;
 
-  constructor(
-    handlers: ReadonlyMap<string, CallHandler>,
-    connection: ClientSocket,
-    caller: Caller,
-  ) {
+  constructor(handlers: ReadonlyMap<string, CallHandler>, connection: ClientSocket, caller: Caller) {
     this.handlers = handlers;
     this.connection = connection;
     this.caller = caller;
@@ -206,9 +200,7 @@ function handle(handler: CallHandler, body: unknown, caller: Caller, reply: Repl
 }
 
 /** Turns an async function into a call handler. It is used for calls that are relayed from or to a proxy. */
-export function relayed(
-  work: (body: unknown, caller: Caller) => Promise<HttpResponse>,
-): CallHandler {
+export function relayed(work: (body: unknown, caller: Caller) => Promise<HttpResponse>): CallHandler {
   return (body, caller, reply) => {
     work(body, caller).then(reply, (error: unknown) => reply(failure(error)));
   };
@@ -245,8 +237,7 @@ function parsed(data: Buffer): Request | undefined {
     const request = JSON.parse(data.toString("utf8")) as unknown;
     if (!Array.isArray(request)) return undefined;
     const [number, name, , authorization = ""] = request as readonly unknown[];
-    const isValid =
-      Number.isSafeInteger(number) && typeof name === "string" && typeof authorization === "string";
+    const isValid = Number.isSafeInteger(number) && typeof name === "string" && typeof authorization === "string";
     return isValid ? (request as unknown as Request) : undefined;
   } catch {
     return undefined;

@@ -61,12 +61,7 @@ export type CallName = Exclude<Call["type"], "break">;
 
 const schemas: { readonly [name in CallName]: v.GenericSchema<unknown, object> } = {
   begin: v.strictObject({}),
-  keepAlive: v.strictObject({
-    session,
-    epoch: whole,
-    seen: whole,
-    leftMs: v.optional(whole, Number.MAX_SAFE_INTEGER),
-  }),
+  keepAlive: v.strictObject({ session, epoch: whole, seen: whole, leftMs: v.optional(whole, Number.MAX_SAFE_INTEGER) }),
   end: v.strictObject({ session }),
   open: v.strictObject({
     ...handle,
@@ -120,11 +115,7 @@ function readKeepAlive(body: unknown): KeepAlive | undefined {
 }
 
 /** Reads the body of a request. Returns the call, or what is wrong. */
-export function readCall(
-  name: CallName,
-  body: unknown,
-  principals: readonly string[],
-): Call | string {
+export function readCall(name: CallName, body: unknown, principals: readonly string[]): Call | string {
   const keepAlive = name === "keepAlive" ? readKeepAlive(body) : undefined;
   if (keepAlive !== undefined) return keepAlive;
   const parsed = v.safeParse(schemas[name], body, FIRST_ISSUE);
@@ -143,9 +134,7 @@ export function readCall(
   return { ...optional, ...parsed.output, type: name, principals } as unknown as Call;
 }
 
-const together = v.strictObject({
-  calls: v.pipe(v.array(schemas.keepAlive), v.maxLength(MOST_TOGETHER)),
-});
+const together = v.strictObject({ calls: v.pipe(v.array(schemas.keepAlive), v.maxLength(MOST_TOGETHER)) });
 
 /** Reads the KeepAlives that a proxy sends together. Returns the calls, or what is wrong. */
 export function readKeepAlives(body: unknown): readonly Call[] | string {
@@ -173,10 +162,7 @@ export function responseTo(answer: Answer): HttpResponse {
       return json(STATUSES[code] ?? 409, { error: reason, code });
     }
     case "notMaster":
-      return json(503, {
-        error: "this node is not the master: try another node",
-        code: answer.type,
-      });
+      return json(503, { error: "this node is not the master: try another node", code: answer.type });
     case "unavailable":
       return json(503, { error: "the master is overloaded: try again", code: answer.type });
     case "unknown":

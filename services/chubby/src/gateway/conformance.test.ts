@@ -2,11 +2,7 @@ import http from "node:http";
 import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import {
-  type GatewayClient,
-  gatewayConformance,
-  type Reported,
-} from "@quorate/service/conformance";
+import { type GatewayClient, gatewayConformance, type Reported } from "@quorate/service/conformance";
 import { Cell, type CellResult } from "@quorate/locks";
 import type { Address } from "@quorate/net";
 

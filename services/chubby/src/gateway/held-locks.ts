@@ -1,24 +1,14 @@
 /** The locks of a cell, for the status page. */
 
 import { type Cell, isAllowed } from "@quorate/locks";
-import {
-  LISTED_PARTICIPANTS,
-  lockPage,
-  type LockQuery,
-  previewOf,
-  withAncestors,
-} from "@quorate/service";
+import { LISTED_PARTICIPANTS, lockPage, type LockQuery, previewOf, withAncestors } from "@quorate/service";
 import type { LockListing, Participant } from "@quorate/service/things";
 
 /**
  * Lists the held locks, but only on files that the caller (`principals`) may list and read. By Chubby's convention, an
  * exclusive holder writes its name into the file, and that name is shown (Burrows 2006, §2.6).
  */
-export function heldLocks(
-  cell: Cell,
-  principals: readonly string[],
-  query: LockQuery,
-): LockListing {
+export function heldLocks(cell: Cell, principals: readonly string[], query: LockQuery): LockListing {
   const { files, handles, sessions } = cell;
   const isVisible = withAncestors((path) => {
     const file = files.get(path);
@@ -37,12 +27,6 @@ export function heldLocks(
         .filter(({ lock }) => lock === state)
         .map(({ session }) => ({ name: value, owner: `session ${sessions.get(session)!.number}` }));
     const holders = participants("held", isNamed ? text : "");
-    return {
-      name,
-      mode,
-      holders,
-      waiters: participants("waiting", ""),
-      more: length - first.length,
-    };
+    return { name, mode, holders, waiters: participants("waiting", ""), more: length - first.length };
   });
 }

@@ -17,16 +17,7 @@ test("files in /dns answer DNS queries", async (t) => {
   const create = (handle: number, path: string, text: string): unknown => {
     const about = { rights: [], interests: [], lockDelayMs: 0, create: "may" } as const;
     const file = { isDirectory: false, isEphemeral: false, contents: Buffer.from(text) };
-    const op: OpenOp = {
-      type: "open",
-      session: "a",
-      handle,
-      path,
-      principals: [],
-      acl: undefined,
-      ...about,
-      ...file,
-    };
+    const op: OpenOp = { type: "open", session: "a", handle, path, principals: [], acl: undefined, ...about, ...file };
     return execute(op);
   };
   create(1, "/dns/db.example", "10.0.0.1:5432\n[fd00::1]:5432\n");

@@ -8,14 +8,7 @@ import { isIPv4, isIPv6 } from "node:net";
 
 import { type Cell, isAllowed } from "@quorate/locks";
 import { type Address, ListenError } from "@quorate/net";
-import {
-  type Answer,
-  AUTHORITATIVE_ANSWER,
-  decode,
-  encode,
-  encodingLength,
-  type Packet,
-} from "dns-packet";
+import { type Answer, AUTHORITATIVE_ANSWER, decode, encode, encodingLength, type Packet } from "dns-packet";
 
 const DIRECTORY = "/dns";
 /** Time to live of DNS answers, in seconds. */

@@ -44,10 +44,7 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   await clients[0]!.open("/secret", { create: "must", contents: "", acl });
   assert.ok(await clients[1]!.read("/secret"));
   const stranger = connect([endpoint]).read("/secret");
-  await assert.rejects(
-    stranger,
-    (error) => error instanceof ChubbyError && error.reason === "permission",
-  );
+  await assert.rejects(stranger, (error) => error instanceof ChubbyError && error.reason === "permission");
 });
 
 test("a KeepAlive of a later epoch does not fail those that a proxy has sent with it", async (t) => {

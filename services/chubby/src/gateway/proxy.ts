@@ -82,11 +82,7 @@ export class ChubbyProxy {
     await this.port.close();
   }
 
-  private async answer(
-    name: CallName,
-    body: unknown,
-    { authorization = "none" }: Caller,
-  ): Promise<HttpResponse> {
+  private async answer(name: CallName, body: unknown, { authorization = "none" }: Caller): Promise<HttpResponse> {
     // Validate the call here, because one malformed KeepAlive would make the master refuse the whole batch.
     const call = readCall(name, body, []);
     if (typeof call === "string") {

@@ -58,10 +58,7 @@ const TICK_MS = 200;
  * Default limit for the size of the cell (the replicated file tree). It is a quarter of the heap and at most 1 GiB,
  * because other services share the heap.
  */
-export const CELL_BYTES: number = Math.min(
-  2 ** 30,
-  Math.floor(getHeapStatistics().heap_size_limit / 4),
-);
+export const CELL_BYTES: number = Math.min(2 ** 30, Math.floor(getHeapStatistics().heap_size_limit / 4));
 /** The calls that can make the cell grow, and are therefore refused once the quota is exceeded. */
 const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
 /** Bytes of the quota to reserve for a pending `open`, which may add a handle and a file. */
@@ -153,8 +150,7 @@ export class ChubbyServer {
       if (typeof call === "string") return reply(refusal("badRequest", call));
       // Keep serving KeepAlives during a shutdown. A running write may be waiting for clients to invalidate their
       // caches, and they acknowledge that in their KeepAlives.
-      if (this.isDraining && call.type !== "keepAlive")
-        return reply(responseTo({ type: "notMaster" }));
+      if (this.isDraining && call.type !== "keepAlive") return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };

@@ -30,11 +30,7 @@ export interface DocumentVersion {
 }
 
 /** Sends the request `GET /documents/NAME?QUERY`, or `PATCH` if the body is an update, or `PUT` if it is JSON text. */
-export type Send = (
-  name: string,
-  query: URLSearchParams,
-  body?: Uint8Array | string,
-) => Promise<Reply>;
+export type Send = (name: string, query: URLSearchParams, body?: Uint8Array | string) => Promise<Reply>;
 
 export interface Reply {
   readonly status: number;
@@ -111,11 +107,7 @@ export class DocumentContent {
    * @example
    * await content.apply("notes", Y.encodeStateAsUpdate(doc));
    */
-  async apply(
-    name: string,
-    update: Uint8Array,
-    options: ApplyOptions = {},
-  ): Promise<{ readonly isWaiting: boolean }> {
+  async apply(name: string, update: Uint8Array, options: ApplyOptions = {}): Promise<{ readonly isWaiting: boolean }> {
     if (!ArrayBuffer.isView(update)) throw new TypeError("an update must be a Uint8Array");
     return (await this.parsed(name, { ...options }, update))!;
   }
@@ -129,33 +121,19 @@ export class DocumentContent {
    * @example
    * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
    */
-  async write(
-    name: string,
-    content: Readonly<Record<string, Json>>,
-    options: ApplyOptions = {},
-  ): Promise<void> {
+  async write(name: string, content: Readonly<Record<string, Json>>, options: ApplyOptions = {}): Promise<void> {
     if (typeof content !== "object" || ArrayBuffer.isView(content)) {
-      throw new TypeError(
-        "the content must be an object with the roots by name; use apply for a Yjs update",
-      );
+      throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
     await this.call(name, { ...options }, JSON.stringify(content));
   }
 
-  private async parsed<T>(
-    name: string,
-    query: object,
-    update?: Uint8Array,
-  ): Promise<T | undefined> {
+  private async parsed<T>(name: string, query: object, update?: Uint8Array): Promise<T | undefined> {
     const body = await this.call(name, query, update);
     return body === undefined ? undefined : (JSON.parse(stringOf(body)) as T);
   }
 
-  private async call(
-    name: string,
-    query: object,
-    body?: Uint8Array | string,
-  ): Promise<Reply["body"] | undefined> {
+  private async call(name: string, query: object, body?: Uint8Array | string): Promise<Reply["body"] | undefined> {
     if (typeof name !== "string") throw new TypeError("the name of a document must be a string");
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const reply = await this.send(name, new URLSearchParams(given), body);
@@ -181,7 +159,5 @@ export function refusalIn({ status, body }: Reply): { code: string; error: strin
 }
 
 function stringOf(body: Reply["body"]): string {
-  return typeof body === "string"
-    ? body
-    : new TextDecoder("utf-8", { ignoreBOM: true }).decode(body);
+  return typeof body === "string" ? body : new TextDecoder("utf-8", { ignoreBOM: true }).decode(body);
 }

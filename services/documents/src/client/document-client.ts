@@ -32,8 +32,7 @@ export class DocumentClient extends DocumentContent {
 function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientOptions): Send {
   const failover = new Failover(endpoints, { isRandom: true });
   return async (name, query, given) => {
-    if (/^\.{0,2}$/.test(name))
-      throw new RangeError(`"${name}" cannot be used as a document name in a URL`);
+    if (/^\.{0,2}$/.test(name)) throw new RangeError(`"${name}" cannot be used as a document name in a URL`);
     const own = typeof token === "string" ? token : await token();
     const headers = own === "" ? {} : { Authorization: `Bearer ${own}` };
     const method = given === undefined ? "GET" : typeof given === "string" ? "PUT" : "PATCH";
@@ -43,9 +42,7 @@ function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientO
       const url = `${serviceUrl(endpoint)}/${encodeURIComponent(name)}?${query.toString()}`;
       // Give each node only its share of the timeout, so that one that hangs leaves time for the others.
       const signal = AbortSignal.timeout(Math.ceil(Math.min(leftMs, timeoutMs / endpoints.length)));
-      return fetchReply(
-        new Request(url, { method, headers, body, signal, credentials: "include" }),
-      );
+      return fetchReply(new Request(url, { method, headers, body, signal, credentials: "include" }));
     };
     // JSON is not sent again after an unknown outcome, because two nodes could each insert the same difference.
     const effect = ({ GET: "none", PATCH: "idempotent", PUT: "once" } as const)[method];

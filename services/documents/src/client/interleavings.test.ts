@@ -50,13 +50,7 @@ function share(t: TestContext, options: Partial<SharedDocumentOptions> = {}) {
     }
   }
   const doc = new Doc({ client: 1 });
-  const notes = new SharedDocument({
-    endpoints: ["a:1"],
-    name: "notes",
-    doc,
-    WebSocket,
-    ...options,
-  });
+  const notes = new SharedDocument({ endpoints: ["a:1"], name: "notes", doc, WebSocket, ...options });
   t.after(() => notes.close());
   const syncStep1 = syncMessage(SYNC.step1, doc.stateVector());
   return { notes, sockets, syncStep1, text: doc.root("text", SharedText) };

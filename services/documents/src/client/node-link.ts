@@ -10,10 +10,7 @@ export interface Socket {
   readonly readyState: number;
   addEventListener(event: "open" | "error", listener: () => void): void;
   addEventListener(event: "message", listener: (event: { readonly data: unknown }) => void): void;
-  addEventListener(
-    event: "close",
-    listener: (event: { readonly code: number; readonly reason: string }) => void,
-  ): void;
+  addEventListener(event: "close", listener: (event: { readonly code: number; readonly reason: string }) => void): void;
   send(message: Uint8Array): void;
   close(): void;
 }
@@ -89,8 +86,7 @@ export class NodeLink {
       const hasServed = await this.use(WebSocket, endpoint);
       // Wait a random time, because all clients of a failed node reconnect at the same moment.
       await pause(PAUSE_MS * (0.5 + Math.random()), { signal });
-      if (!hasServed && !signal.aborted)
-        throw new NodeFailure("absent", "the connection has ended");
+      if (!hasServed && !signal.aborted) throw new NodeFailure("absent", "the connection has ended");
     };
     while (!signal.aborted) {
       await this.failover.run(attempt, { effect: "idempotent", signal }).catch((error: unknown) => {

@@ -35,22 +35,18 @@ function share(
   return shared;
 }
 
-test(
-  "a copy that is longer than one message is stored as one edit, and its parts take no room",
-  limits,
-  async (t) => {
-    const service = await startDocuments(t, { documentsBytes: 10 << 20 });
-    const doc = new Doc({ client: 1 });
-    const text = doc.root("text", SharedText);
-    for (const letter of "abc") text.insert(0, letter.repeat(3 << 20));
-    const copy = share(t, { endpoints: [endpoint(service)], doc });
-    await until(() => copy.isStored);
-    text.insert(0, "later");
-    await until(() => copy.isStored);
-    assert.equal(Buffer.compare(service.documents.read("notes").encode(), doc.encode()), 0);
-    assert.equal(service.documents.documents.get("notes")!.edits, 2);
-  },
-);
+test("a copy that is longer than one message is stored as one edit, and its parts take no room", limits, async (t) => {
+  const service = await startDocuments(t, { documentsBytes: 10 << 20 });
+  const doc = new Doc({ client: 1 });
+  const text = doc.root("text", SharedText);
+  for (const letter of "abc") text.insert(0, letter.repeat(3 << 20));
+  const copy = share(t, { endpoints: [endpoint(service)], doc });
+  await until(() => copy.isStored);
+  text.insert(0, "later");
+  await until(() => copy.isStored);
+  assert.equal(Buffer.compare(service.documents.read("notes").encode(), doc.encode()), 0);
+  assert.equal(service.documents.documents.get("notes")!.edits, 2);
+});
 
 test("the example in the README", limits, async (t) => {
   const endpoints = [endpoint(await startDocuments(t))];
@@ -68,51 +64,43 @@ test("the example in the README", limits, async (t) => {
   await beforeRenewal(() => other.awareness.getStates().get(doc.client)?.["name"] === "Ann");
 });
 
-test(
-  "edits made without a node are sent to the one that answers, and acknowledged",
-  limits,
-  async (t) => {
-    const dataDir = temporaryDirectory(t);
-    const first = await startDocuments(t, {}, dataDir);
-    const endpoints = [endpoint(first)];
-    const doc = new Doc({ client: 1 });
-    const text = doc.root("text", SharedText);
-    const notes = share(t, { endpoints, doc });
-    text.insert(0, "one ");
-    await until(() => notes.isStored);
-    await first.stop();
-    await until(() => notes.status === "offline");
-    text.insert(4, "two");
-    assert.ok(!notes.isStored);
-    const second = await startDocuments(t, {}, dataDir);
-    endpoints[0] = endpoint(second);
-    await until(() => notes.isStored && notes.status === "open");
-    const stored = second.documents.documents.get("notes")!.open();
-    assert.equal(stored.root("text", SharedText).toString(), "one two");
-  },
-);
+test("edits made without a node are sent to the one that answers, and acknowledged", limits, async (t) => {
+  const dataDir = temporaryDirectory(t);
+  const first = await startDocuments(t, {}, dataDir);
+  const endpoints = [endpoint(first)];
+  const doc = new Doc({ client: 1 });
+  const text = doc.root("text", SharedText);
+  const notes = share(t, { endpoints, doc });
+  text.insert(0, "one ");
+  await until(() => notes.isStored);
+  await first.stop();
+  await until(() => notes.status === "offline");
+  text.insert(4, "two");
+  assert.ok(!notes.isStored);
+  const second = await startDocuments(t, {}, dataDir);
+  endpoints[0] = endpoint(second);
+  await until(() => notes.isStored && notes.status === "open");
+  const stored = second.documents.documents.get("notes")!.open();
+  assert.equal(stored.root("text", SharedText).toString(), "one two");
+});
 
-test(
-  "a stored copy is there before a node answers, and only new updates are added to it",
-  limits,
-  async (t) => {
-    const storage = memory();
-    const endpoints = [endpoint(await startDocuments(t))];
-    const doc = new Doc({ client: 1 });
-    const notes = share(t, { endpoints, doc, storage });
-    doc.root("text", SharedText).insert(0, "kept");
-    await until(() => notes.isStored && storage.updates.length > 0);
-    notes.close();
-    const { length } = storage.updates;
-    const again = new Doc({ client: 2 });
-    const offline = share(t, { endpoints: ["http://127.0.0.1:1"], doc: again, storage });
-    await until(() => again.root("text", SharedText).toString() === "kept");
-    assert.equal(offline.status, "offline");
-    const online = share(t, { endpoints, doc: new Doc({ client: 3 }), storage });
-    await until(() => online.status === "open");
-    assert.equal(storage.updates.length, length);
-  },
-);
+test("a stored copy is there before a node answers, and only new updates are added to it", limits, async (t) => {
+  const storage = memory();
+  const endpoints = [endpoint(await startDocuments(t))];
+  const doc = new Doc({ client: 1 });
+  const notes = share(t, { endpoints, doc, storage });
+  doc.root("text", SharedText).insert(0, "kept");
+  await until(() => notes.isStored && storage.updates.length > 0);
+  notes.close();
+  const { length } = storage.updates;
+  const again = new Doc({ client: 2 });
+  const offline = share(t, { endpoints: ["http://127.0.0.1:1"], doc: again, storage });
+  await until(() => again.root("text", SharedText).toString() === "kept");
+  assert.equal(offline.status, "offline");
+  const online = share(t, { endpoints, doc: new Doc({ client: 3 }), storage });
+  await until(() => online.status === "open");
+  assert.equal(storage.updates.length, length);
+});
 
 test("edits that a full cluster has refused are stored when there is room", limits, async (t) => {
   const service = await startDocuments(t, { documentsBytes: 1000 });

@@ -50,11 +50,7 @@ export type Granted = Extract<Permission, { type: "granted" }> & { readonly auth
  * Decides whether a client may use a document. The promise rejects if no decision is possible.
  * @param nowMs - Milliseconds since 1970.
  */
-export type Access = (
-  document: string,
-  credentials: Credentials,
-  nowMs: number,
-) => Promise<Permission>;
+export type Access = (document: string, credentials: Credentials, nowMs: number) => Promise<Permission>;
 
 const userSchema = v.pipe(v.string(), v.minLength(1), v.maxLength(500));
 const grantSchema = v.object({ user: userSchema, access: v.picklist(["read", "write"]) });
@@ -98,10 +94,7 @@ export function tokenAccess(verify: VerifyToken): Access {
  * Grants access by asking the application's `authenticate` hook. If the client has a valid token, the hook gets its
  * claims, and the permission expires with the token.
  */
-export function hookAccess(
-  authenticate: NonNullable<Hooks["authenticate"]>,
-  verify?: VerifyToken,
-): Access {
+export function hookAccess(authenticate: NonNullable<Hooks["authenticate"]>, verify?: VerifyToken): Access {
   return async (document, { token, headers, parameters }, nowMs) => {
     const verified = await verify?.(token, nowMs);
     const claims = typeof verified === "object" ? verified : undefined;
@@ -110,15 +103,11 @@ export function hookAccess(
     const grant = await authenticate(request);
     if (!grant) return denied("the application has denied access");
     if (!v.is(grantSchema, grant)) {
-      throw new TypeError(
-        'its result must be { user: string, access: "read" | "write" } or nothing',
-      );
+      throw new TypeError('its result must be { user: string, access: "read" | "write" } or nothing');
     }
     const { user, access, untilMs: recheckMs } = grant;
     if (!v.is(untilSchema, recheckMs)) {
-      throw new TypeError(
-        "untilMs must be a time in milliseconds since 1970, such as Date.now() + 60_000",
-      );
+      throw new TypeError("untilMs must be a time in milliseconds since 1970, such as Date.now() + 60_000");
     }
     if (recheckMs !== undefined && recheckMs < nowMs) return denied("the access has expired");
     const untilMs = (claims?.exp ?? Infinity) * 1000;

@@ -19,8 +19,7 @@ import { StoreCalls } from "./store-calls.ts";
 async function withVersion(t: TestContext) {
   const { documents: store, group } = await startDocuments(t);
   const submitted: Promise<unknown>[] = [];
-  const submit = (command: DocumentCommand) =>
-    submitted.push(group.execute(encode(commandCodec, command)));
+  const submit = (command: DocumentCommand) => submitted.push(group.execute(encode(commandCodec, command)));
   const editor = new Y.Doc();
   editor.on("update", (update: Uint8Array) => {
     submit({ type: "edit", name: "a", schema: 0, isFirst: false, update });
@@ -39,11 +38,7 @@ async function withVersion(t: TestContext) {
   const randomId = (): number => ++ids;
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
-  const loading = {
-    hasHook: false,
-    recall: (_: string, reply: OnLoaded) => reply(undefined),
-    reload() {},
-  };
+  const loading = { hasHook: false, recall: (_: string, reply: OnLoaded) => reply(undefined), reload() {} };
   const administration = new Administration(store, calls, loading, randomId);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");

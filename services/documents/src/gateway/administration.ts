@@ -44,12 +44,7 @@ export class Administration {
   private readonly loading: AdministrationLoading;
   private readonly randomId: () => number;
 
-  constructor(
-    documents: DocumentStore,
-    calls: StoreCalls,
-    loading: AdministrationLoading,
-    randomId: () => number,
-  ) {
+  constructor(documents: DocumentStore, calls: StoreCalls, loading: AdministrationLoading, randomId: () => number) {
     this.documents = documents;
     this.calls = calls;
     this.loading = loading;
@@ -95,14 +90,10 @@ export class Administration {
   /** Discards a document, so that the `load` hook is asked for it again. */
   async unload(name: string): Promise<Answer<undefined>> {
     if (!this.loading.hasHook) {
-      return {
-        type: "refused",
-        reason: "unload needs a load hook; use delete to remove a document",
-      };
+      return { type: "refused", reason: "unload needs a load hook; use delete to remove a document" };
     }
     const answer = await this.execute({ type: "unload", name });
-    if (answer.type === "done")
-      await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
+    if (answer.type === "done") await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
     return answer;
   }
 
@@ -175,9 +166,7 @@ export class Administration {
 
   /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
   private recall(name: string): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)),
-    );
+    return new Promise((resolve) => this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)));
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
@@ -206,9 +195,7 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {
   if (outcome.type === "refused") {
-    return outcome.reason === "valueLost"
-      ? { type: "refused", reason: outcome.text }
-      : { type: "unavailable" };
+    return outcome.reason === "valueLost" ? { type: "refused", reason: outcome.text } : { type: "unavailable" };
   }
   if (outcome.type !== "done") return { type: "unknown" };
   const { result } = outcome;

@@ -47,8 +47,7 @@ export class Admission {
         return reply({ type: "denied", reason: "the token was revoked" });
       }
       const author = { ...this.authorOf(user, context), epoch };
-      if (documents.revocations.isRevoked(author, document))
-        return this.admit(document, credentials, reply);
+      if (documents.revocations.isRevoked(author, document)) return this.admit(document, credentials, reply);
       if (permission.canWrite) this.renewContext(document, author);
       reply({ ...permission, author });
     };
@@ -107,8 +106,7 @@ export class Admission {
       if (!(error instanceof ValueLost)) throw error;
       // After the repair, call `load` again instead of replying from here. `load` reads through the replicated group,
       // so `reply` is never called while a command is half applied, and its errors are caught.
-      if (error.whenFetched !== undefined)
-        return error.whenFetched(() => this.load(name, reply, context));
+      if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply, context));
       return reply({ type: error.isFinal ? "damaged" : "unavailable", reason: error.message });
     }
     this.loading.prepare(name, context, reply);

@@ -73,9 +73,7 @@ const QUIET_MS = 20_000;
 export function nameFault(name: string): string {
   // oxlint-disable-next-line no-control-regex -- names with these characters are refused
   const isValid = name !== "" && name.length <= NAME_UNITS && !/[\u0000-\u001f\u007f]/.test(name);
-  return isValid
-    ? ""
-    : `a document's name must have 1 to ${NAME_UNITS} characters, none of them control characters`;
+  return isValid ? "" : `a document's name must have 1 to ${NAME_UNITS} characters, none of them control characters`;
 }
 
 export class Connection {
@@ -136,8 +134,7 @@ export class Connection {
   checkRevoked(revocations: Revocations): void {
     for (const session of this.sessions.values()) {
       const { author } = session.permission;
-      if (revocations.isRevoked(author))
-        return this.options.socket.close(CLOSE.tryLater, "the access was revoked");
+      if (revocations.isRevoked(author)) return this.options.socket.close(CLOSE.tryLater, "the access was revoked");
       if (revocations.isRevoked(author, session.room.name)) this.recheck(session, "revoked");
     }
   }
@@ -218,22 +215,15 @@ export class Connection {
 
   private onAuth(address: string, reader: Reader): void {
     uint.read(reader);
-    if (uint.read(reader) !== AUTH.token)
-      throw new MalformedInput("the authentication message has no token");
+    if (uint.read(reader) !== AUTH.token) throw new MalformedInput("the authentication message has no token");
     const token = text.read(reader);
     // When a client opens one document several times on a connection, the address is the name, a NUL character and an
     // id.
     const [name = ""] = address.split("\0", 1);
     const fault = nameFault(name);
     if (fault !== "") throw new MalformedInput(fault);
-    if (this.sessions.size < DOCUMENTS || this.sessions.has(address))
-      this.open(name, address, token);
-    else
-      this.refuse(
-        address,
-        `a connection can have at most ${DOCUMENTS} open documents`,
-        CLOSE.malformed,
-      );
+    if (this.sessions.size < DOCUMENTS || this.sessions.has(address)) this.open(name, address, token);
+    else this.refuse(address, `a connection can have at most ${DOCUMENTS} open documents`, CLOSE.malformed);
   }
 
   /** Suspends a session, and asks the application again with the credentials that the client has last sent. */
@@ -273,8 +263,7 @@ export class Connection {
       this.justAdmitted = address;
       try {
         if (admitted.type === "granted") this.begin(name, address, admitted, token);
-        else if (admitted.type === "denied" && !mayReconnect)
-          this.refuse(address, admitted.reason, CLOSE.unauthorized);
+        else if (admitted.type === "denied" && !mayReconnect) this.refuse(address, admitted.reason, CLOSE.unauthorized);
         else if (admitted.type === "damaged") this.refuse(address, admitted.reason, CLOSE.damaged);
         else socket.close(CLOSE.tryLater, admitted.reason);
       } catch (error) {

@@ -137,12 +137,7 @@ export class DocumentGateway {
       if (type === "restored") this.checkRevoked();
     });
     const stopRefreshing = loading.startRefreshing((name) => this.rooms.isOpen(name));
-    this.stops = [
-      stopListening,
-      stopRefreshing,
-      this.dropping.close,
-      clock.every(TICK_MS, () => this.tick()),
-    ];
+    this.stops = [stopListening, stopRefreshing, this.dropping.close, clock.every(TICK_MS, () => this.tick())];
   }
 
   /** Returns the statistics for the node's status and metrics. */
@@ -151,14 +146,7 @@ export class DocumentGateway {
     const { size: documents, storedBytes: bytes, memoryBytes, openBytes } = options.documents;
     const memory = memoryBytes + openBytes;
     const undelivered = options.change === undefined ? 0 : options.documents.changes.pending.size;
-    return {
-      documents,
-      bytes,
-      memory,
-      open: rooms.size,
-      connections: connections.size,
-      undelivered,
-    };
+    return { documents, bytes, memory, open: rooms.size, connections: connections.size, undelivered };
   }
 
   /**
@@ -189,8 +177,7 @@ export class DocumentGateway {
 
   /** Disconnects all clients before a shutdown, so that they move to other nodes. */
   dismissClients(): void {
-    for (const socket of this.connections.keys())
-      socket.close(CLOSE.restart, "this node is stopping");
+    for (const socket of this.connections.keys()) socket.close(CLOSE.restart, "this node is stopping");
   }
 
   /** Shuts the gateway down. */

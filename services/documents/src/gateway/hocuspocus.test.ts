@@ -18,10 +18,7 @@ const limits = { timeout: 20_000 };
 const KEY = Buffer.from("a key that only tests have, 32 bytes");
 
 function tokenFor(documents: string, access: "read" | "write" = "write"): Promise<string> {
-  return new SignJWT({ documents, access })
-    .setProtectedHeader({ alg: "HS256" })
-    .setExpirationTime("1h")
-    .sign(KEY);
+  return new SignJWT({ documents, access }).setProtectedHeader({ alg: "HS256" }).setExpirationTime("1h").sign(KEY);
 }
 
 interface Opening {
@@ -39,39 +36,28 @@ function socketTo(t: TestContext, url: string): HocuspocusProviderWebsocket {
 }
 
 function open(t: TestContext, url: string, { socket, ...options }: Opening) {
-  const provider = new HocuspocusProvider({
-    ...options,
-    websocketProvider: socket ?? socketTo(t, url),
-  });
+  const provider = new HocuspocusProvider({ ...options, websocketProvider: socket ?? socketTo(t, url) });
   provider.attach();
   t.after(() => provider.destroy());
   return { provider, text: provider.document.getText("text") };
 }
 
-test(
-  "hocuspocus and y-websocket clients edit one text, and edits are acknowledged",
-  limits,
-  async (t) => {
-    const { url } = await startDocuments(t);
-    const ann = open(t, url, { name: "a" });
-    const bob = openWithYWebsocket(t, url, "a");
-    ann.text.insert(0, "hello");
-    assert.ok(ann.provider.hasUnsyncedChanges);
-    await until(() => bob.text.toJSON() === "hello" && !ann.provider.hasUnsyncedChanges);
-    bob.text.insert(5, "!");
-    await until(() => ann.text.toJSON() === "hello!");
-    await beforeRenewal(() => ann.provider.awareness?.getStates().size === 2);
-    await beforeRenewal(() => bob.provider.awareness.getStates().size === 2);
-  },
-);
+test("hocuspocus and y-websocket clients edit one text, and edits are acknowledged", limits, async (t) => {
+  const { url } = await startDocuments(t);
+  const ann = open(t, url, { name: "a" });
+  const bob = openWithYWebsocket(t, url, "a");
+  ann.text.insert(0, "hello");
+  assert.ok(ann.provider.hasUnsyncedChanges);
+  await until(() => bob.text.toJSON() === "hello" && !ann.provider.hasUnsyncedChanges);
+  bob.text.insert(5, "!");
+  await until(() => ann.text.toJSON() === "hello!");
+  await beforeRenewal(() => ann.provider.awareness?.getStates().size === 2);
+  await beforeRenewal(() => bob.provider.awareness.getStates().size === 2);
+});
 
 /** Makes 300 edits of 10 kB each before the connection opens, which is more than a node reads or stores at once. */
 function editOffline(t: TestContext, url: string) {
-  const socket = new HocuspocusProviderWebsocket({
-    url,
-    WebSocketPolyfill: WebSocket,
-    autoConnect: false,
-  });
+  const socket = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill: WebSocket, autoConnect: false });
   t.after(() => socket.destroy());
   const { provider, text } = open(t, url, { name: "a", socket });
   for (let i = 0; i < 300; i++) text.insert(0, "x".repeat(10_000));
@@ -84,8 +70,7 @@ test("edits without a connection count as unsynced until all are stored", limits
   const { provider, text } = editOffline(t, url);
   const stored = await new Promise((resolve) => {
     provider.on("unsyncedChanges", () => {
-      if (!provider.hasUnsyncedChanges)
-        resolve(documents.read("a").root("text", SharedText).length);
+      if (!provider.hasUnsyncedChanges) resolve(documents.read("a").root("text", SharedText).length);
     });
   });
   assert.equal(stored, text.length);
@@ -113,25 +98,21 @@ test("several copies of a document on one connection are all synced", limits, as
   await until(() => second.text.toJSON() === "both");
 });
 
-test(
-  "a client that sends a good token after a bad one gets the document, and its edits arrive",
-  limits,
-  async (t) => {
-    const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
-    const token = await tokenFor("*");
-    const bob = openWithYWebsocket(t, url, "a", { token });
-    bob.text.insert(0, "there before");
-    let own = "nonsense";
-    const ann = open(t, url, { name: "a", token: () => Promise.resolve(own) });
-    const isRefused = new Promise((resolve) => ann.provider.on("authenticationFailed", resolve));
-    ann.text.insert(0, "offline ");
-    await isRefused;
-    own = token;
-    await ann.provider.sendToken();
-    await until(() => ann.provider.synced && ann.text.length === 20 && bob.text.length === 20);
-    assert.equal(ann.text.toJSON(), bob.text.toJSON());
-  },
-);
+test("a client that sends a good token after a bad one gets the document, and its edits arrive", limits, async (t) => {
+  const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
+  const token = await tokenFor("*");
+  const bob = openWithYWebsocket(t, url, "a", { token });
+  bob.text.insert(0, "there before");
+  let own = "nonsense";
+  const ann = open(t, url, { name: "a", token: () => Promise.resolve(own) });
+  const isRefused = new Promise((resolve) => ann.provider.on("authenticationFailed", resolve));
+  ann.text.insert(0, "offline ");
+  await isRefused;
+  own = token;
+  await ann.provider.sendToken();
+  await until(() => ann.provider.synced && ann.text.length === 20 && bob.text.length === 20);
+  assert.equal(ann.text.toJSON(), bob.text.toJSON());
+});
 
 test(
   "a client that renews its token keeps its session, and the edits that wait for the next write",
@@ -142,8 +123,7 @@ test(
     let access: "read" | "write" = "read";
     const ann = open(t, url, { name: "a", token: () => tokenFor("a", access) });
     await until(() => ann.provider.synced && bob.provider.synced);
-    const seen = (): boolean =>
-      bob.provider.awareness.getStates().has(ann.provider.document.clientID);
+    const seen = (): boolean => bob.provider.awareness.getStates().has(ann.provider.document.clientID);
     await beforeRenewal(seen);
     let wasGone = false;
     bob.provider.awareness.on("change", () => (wasGone ||= !seen()));
@@ -186,26 +166,22 @@ test("a client neither writes nor reads after its renewed token was refused", li
   await until(() => ann.text.length === 3 && cid.text.length === 3);
 });
 
-test(
-  "a client neither writes nor reads from the moment at which its token expires",
-  limits,
-  async (t) => {
-    const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
-    const expiring = { ...lasting, untilMs: Date.now() + 3_600_000 };
-    const { url, documents, node } = await startDocuments(t, {
-      access: (_name, { token }) => Promise.resolve(token === "" ? expiring : lasting),
-    });
-    const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
-    const other = openWithYWebsocket(t, url, "b", { token: "lasting" });
-    await until(() => [writer, reader, other].every(({ provider }) => provider.synced));
-    t.mock.method(node.clock, "wallMs", () => expiring.untilMs);
-    writer.text.insert(0, "late");
-    other.text.insert(0, "secret");
-    await until(() => !writer.provider.wsconnected && !reader.provider.wsconnected);
-    await until(() => documents.documents.has("b"));
-    assert.deepEqual([documents.documents.has("a"), reader.text.toJSON()], [false, ""]);
-  },
-);
+test("a client neither writes nor reads from the moment at which its token expires", limits, async (t) => {
+  const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
+  const expiring = { ...lasting, untilMs: Date.now() + 3_600_000 };
+  const { url, documents, node } = await startDocuments(t, {
+    access: (_name, { token }) => Promise.resolve(token === "" ? expiring : lasting),
+  });
+  const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
+  const other = openWithYWebsocket(t, url, "b", { token: "lasting" });
+  await until(() => [writer, reader, other].every(({ provider }) => provider.synced));
+  t.mock.method(node.clock, "wallMs", () => expiring.untilMs);
+  writer.text.insert(0, "late");
+  other.text.insert(0, "secret");
+  await until(() => !writer.provider.wsconnected && !reader.provider.wsconnected);
+  await until(() => documents.documents.has("b"));
+  assert.deepEqual([documents.documents.has("a"), reader.text.toJSON()], [false, ""]);
+});
 
 test(
   "a picture that is longer than an entry of the log is stored once, and so is what follows it",
@@ -225,37 +201,30 @@ test(
   },
 );
 
-test(
-  "a restore keeps what a client without a connection adds to another paragraph",
-  limits,
-  async (t) => {
-    const { url, documents, server } = await startDocuments(t);
-    const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
-    const [atAnn, atBob] = [ann.provider.document.getXmlFragment("x"), bob.doc.getXmlFragment("x")];
-    const textOf = (root: Y.XmlFragment, at: number) =>
-      (root.get(at) as Y.XmlElement).get(0) as Y.XmlText;
-    for (const words of ["one", "two"]) {
-      const paragraph = new Y.XmlElement("p");
-      paragraph.insert(0, [new Y.XmlText(words)]);
-      atAnn.push([paragraph]);
-    }
-    await until(() => atBob.length === 2);
-    await server.administration.keep("a", "first");
-    textOf(atAnn, 1).applyDelta([{ delete: 2 }, { insert: "n" }]);
-    await until(() => atBob.toJSON().includes("no"));
-    bob.provider.disconnect();
-    textOf(atBob, 0).insert(3, " more");
-    await server.administration.restore("a", documents.documents.get("a")!.versions.at(-1)!.timeMs);
-    bob.provider.connect();
-    await until(() => atBob.toJSON().includes("two") && atAnn.toJSON() === atBob.toJSON());
-    assert.equal(atAnn.toJSON(), "<p>one more</p><p>two</p>");
-  },
-);
+test("a restore keeps what a client without a connection adds to another paragraph", limits, async (t) => {
+  const { url, documents, server } = await startDocuments(t);
+  const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
+  const [atAnn, atBob] = [ann.provider.document.getXmlFragment("x"), bob.doc.getXmlFragment("x")];
+  const textOf = (root: Y.XmlFragment, at: number) => (root.get(at) as Y.XmlElement).get(0) as Y.XmlText;
+  for (const words of ["one", "two"]) {
+    const paragraph = new Y.XmlElement("p");
+    paragraph.insert(0, [new Y.XmlText(words)]);
+    atAnn.push([paragraph]);
+  }
+  await until(() => atBob.length === 2);
+  await server.administration.keep("a", "first");
+  textOf(atAnn, 1).applyDelta([{ delete: 2 }, { insert: "n" }]);
+  await until(() => atBob.toJSON().includes("no"));
+  bob.provider.disconnect();
+  textOf(atBob, 0).insert(3, " more");
+  await server.administration.restore("a", documents.documents.get("a")!.versions.at(-1)!.timeMs);
+  bob.provider.connect();
+  await until(() => atBob.toJSON().includes("two") && atAnn.toJSON() === atBob.toJSON());
+  assert.equal(atAnn.toJSON(), "<p>one more</p><p>two</p>");
+});
 
 test("a client that may only read learns that its edits are not stored", limits, async (t) => {
-  const { url, documents } = await startDocuments(t, {
-    access: tokenAccess(tokenVerifier({ key: KEY })),
-  });
+  const { url, documents } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
   const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
   bob.text.insert(0, "text");
   await until(() => documents.documents.get("a")?.edits === 1);

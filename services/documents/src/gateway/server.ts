@@ -20,12 +20,7 @@ import { contextText } from "../hooks/context.ts";
 import { hookCall } from "../hooks/hook-calls.ts";
 import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
-import {
-  presenceCodec,
-  PresenceLink,
-  type PresenceMessage,
-  type PresenceVocabulary,
-} from "../rooms/presence-link.ts";
+import { presenceCodec, PresenceLink, type PresenceMessage, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
@@ -100,11 +95,9 @@ export class DocumentServer {
       forbiddenCode: CLOSE.forbidden,
       messageBytes: MESSAGE_BYTES,
       partialBytes: options.partialBytes,
-      onConnection: (client, request) =>
-        this.accept(client, request, roomOf(this.targets.get(request)!)),
+      onConnection: (client, request) => this.accept(client, request, roomOf(this.targets.get(request)!)),
     });
-    const accept: AcceptUpgrade = (request, ...rest) =>
-      this.upgrade(request.url!.slice(PATH.length), request, ...rest);
+    const accept: AcceptUpgrade = (request, ...rest) => this.upgrade(request.url!.slice(PATH.length), request, ...rest);
     this.upgrades = new Map([[PATH, accept]]);
     const peers = (): readonly NodeId[] => [...node.peers.keys()];
     const tell = (message: PresenceMessage, to = peers()): void => {
@@ -130,8 +123,7 @@ export class DocumentServer {
     this.administration = this.gateway.administration;
     const requests = new ContentRequests(documents, this.gateway);
     this.route = { pages, requests, updateBytes: MESSAGE_BYTES, wallMs: () => node.clock.wallMs() };
-    const answer: Route["answer"] = (request) =>
-      answerOverHttp(request, request.url!.slice(PATH.length), this.route);
+    const answer: Route["answer"] = (request) => answerOverHttp(request, request.url!.slice(PATH.length), this.route);
     this.routes = new Map([[`${PATH}/**`, { method: "ANY", answer }]]);
     this.link = node.host<PresenceVocabulary>({
       group: options.presenceId,
@@ -209,11 +201,7 @@ export class DocumentServer {
     this.gateway.stateless.broadcast(name, payload);
   }
 
-  private accept(
-    client: ClientSocket,
-    request: UpgradeRequest,
-    room: ReturnType<typeof roomOf>,
-  ): void {
+  private accept(client: ClientSocket, request: UpgradeRequest, room: ReturnType<typeof roomOf>): void {
     const { name, parameters: searchParams } = room;
     if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
     const fault = name === "" ? "" : nameFault(name);

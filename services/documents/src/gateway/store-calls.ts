@@ -4,13 +4,7 @@
  */
 
 import { encode } from "@quorate/kernel";
-import {
-  type CallableGroup,
-  type Clock,
-  GroupCalls,
-  type Outcome,
-  type Reply,
-} from "@quorate/service";
+import { type CallableGroup, type Clock, GroupCalls, type Outcome, type Reply } from "@quorate/service";
 
 import { commandCodec, type DocumentCommand, type DocumentResult } from "../state/commands.ts";
 
@@ -68,12 +62,7 @@ export class StoreCalls {
   }
 
   /** Submits a long command one part at a time, so that other clients' edits do not have to wait behind all of it. */
-  private executeParts(
-    id: number,
-    index: number,
-    rest: Uint8Array,
-    reply: Reply<DocumentResult>,
-  ): void {
+  private executeParts(id: number, index: number, rest: Uint8Array, reply: Reply<DocumentResult>): void {
     const bytes = rest.subarray(0, this.partBytes);
     const isLast = bytes.length === rest.length;
     const part = encode(commandCodec, { type: "part", id, index, isLast, bytes });

@@ -20,8 +20,7 @@ test("2,000 documents on one connection are synced and edited", async (t) => {
     provider.document.getText("text").insert(0, "x");
     return provider;
   });
-  const isStored = ({ synced, hasUnsyncedChanges }: HocuspocusProvider) =>
-    synced && !hasUnsyncedChanges;
+  const isStored = ({ synced, hasUnsyncedChanges }: HocuspocusProvider) => synced && !hasUnsyncedChanges;
   await until("all are stored", () => isClosed || providers.every(isStored), 300_000);
   assert.deepEqual([documents.size, isClosed], [providers.length, false]);
 });

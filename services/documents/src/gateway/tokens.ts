@@ -39,16 +39,13 @@ const COOLDOWN_MS = 1000;
 export function tokenVerifier(keys: TokenKeys): VerifyToken {
   const { key, jwksUrl = "", issuer = "", audience = "" } = keys;
   if (key !== undefined && key.length < KEY_BYTES) {
-    throw new RangeError(
-      `the key for tokens must have at least ${KEY_BYTES} bytes, but has ${key.length}`,
-    );
+    throw new RangeError(`the key for tokens must have at least ${KEY_BYTES} bytes, but has ${key.length}`);
   }
   const published = jwksUrl === "" ? undefined : publishedKeys(jwksUrl);
   const algorithms = [...(key ? ["HS256"] : []), ...(published ? PUBLIC_KEY_ALGORITHMS : [])];
   // The `!` assertions are safe, because `jwtVerify` calls this function only for a token whose algorithm is in
   // `algorithms`.
-  const keyOf: JWTVerifyGetKey = (header, token) =>
-    header.alg === "HS256" ? key! : published!(header, token);
+  const keyOf: JWTVerifyGetKey = (header, token) => (header.alg === "HS256" ? key! : published!(header, token));
   const rules = { algorithms, ...(issuer && { issuer }), ...(audience && { audience }) };
   return async (token, nowMs) => {
     if (token === "") return "a token is needed";
@@ -66,11 +63,7 @@ function publishedKeys(url: string): JWTVerifyGetKey {
   const keys = createRemoteJWKSet(new URL(url), { cooldownDuration: COOLDOWN_MS });
   return (header, token) =>
     keys(header, token).catch((error: unknown) => {
-      const isOfToken =
-        error instanceof errors.JWKSNoMatchingKey ||
-        error instanceof errors.JWKSMultipleMatchingKeys;
-      throw isOfToken
-        ? error
-        : new Error(`cannot fetch the public keys from ${url}`, { cause: error });
+      const isOfToken = error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWKSMultipleMatchingKeys;
+      throw isOfToken ? error : new Error(`cannot fetch the public keys from ${url}`, { cause: error });
     });
 }

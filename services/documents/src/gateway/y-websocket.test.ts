@@ -35,25 +35,21 @@ test("two y-websocket clients edit one text and see each other", limits, async (
   await beforeRenewal(() => !bob.provider.awareness.getStates().has(ann.doc.clientID));
 });
 
-test(
-  "edits survive a restart, and a client is synced only after it has received them",
-  limits,
-  async (t) => {
-    const dataDir = temporaryDirectory(t);
-    const first = await startDocuments(t, {}, dataDir);
-    const ann = openWithYWebsocket(t, first.url, "a");
-    await until(() => ann.provider.synced);
-    ann.text.insert(0, "kept");
-    await until(() => first.documents.documents.get("a")?.edits === 1);
-    await first.stop();
-    const second = await startDocuments(t, {}, dataDir);
-    const bob = openWithYWebsocket(t, second.url, "a");
-    const atSync = await new Promise((resolve) => {
-      bob.provider.once("sync", () => resolve(bob.text.toJSON()));
-    });
-    assert.equal(atSync, "kept");
-  },
-);
+test("edits survive a restart, and a client is synced only after it has received them", limits, async (t) => {
+  const dataDir = temporaryDirectory(t);
+  const first = await startDocuments(t, {}, dataDir);
+  const ann = openWithYWebsocket(t, first.url, "a");
+  await until(() => ann.provider.synced);
+  ann.text.insert(0, "kept");
+  await until(() => first.documents.documents.get("a")?.edits === 1);
+  await first.stop();
+  const second = await startDocuments(t, {}, dataDir);
+  const bob = openWithYWebsocket(t, second.url, "a");
+  const atSync = await new Promise((resolve) => {
+    bob.provider.once("sync", () => resolve(bob.text.toJSON()));
+  });
+  assert.equal(atSync, "kept");
+});
 
 test("a node that stays without a leader disconnects readers", limits, async (t) => {
   const ticks: (() => void)[] = [];

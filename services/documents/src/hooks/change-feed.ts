@@ -126,14 +126,7 @@ export class ChangeFeed {
       known.lastMs = nowMs;
       return;
     }
-    const delivery = {
-      name,
-      firstMs: nowMs,
-      lastMs: nowMs,
-      failures: 0,
-      error: "",
-      cancel: undefined,
-    };
+    const delivery = { name, firstMs: nowMs, lastMs: nowMs, failures: 0, error: "", cancel: undefined };
     this.deliveries.set(name, delivery);
     this.wait(delivery, this.delayOf(delivery));
   }

@@ -21,12 +21,7 @@ export function connect(t: TestContext, url: string, cookie: string = ""): Open 
   t.after(() => socket.destroy());
   return (name: string, token?: () => string) => {
     const document = new Y.Doc();
-    const provider = new HocuspocusProvider({
-      websocketProvider: socket,
-      name,
-      document,
-      token: token ?? null,
-    });
+    const provider = new HocuspocusProvider({ websocketProvider: socket, name, document, token: token ?? null });
     provider.attach();
     t.after(() => provider.destroy());
     return { provider, text: document.getText("text") };

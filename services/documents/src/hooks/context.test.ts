@@ -8,12 +8,9 @@ test("an error keeps no part of a context: not in its message, its stack, its ca
   const token = "s3cr3t/0123456789+abcdefghij";
   const context = contextText({ headers: [`Bearer ${token}`], tenant: "acme", level: 3 });
   const cause = new Error(`refused ${token.slice(0, 14)}`);
-  const error = Object.assign(
-    new Error(`status 403 for acme at ?t=${encodeURIComponent(token)}`, { cause }),
-    {
-      config: { token },
-    },
-  );
+  const error = Object.assign(new Error(`status 403 for acme at ?t=${encodeURIComponent(token)}`, { cause }), {
+    config: { token },
+  });
   const logged = inspect(withoutContext(error, context), { depth: 9 });
   assert.match(logged, /status 403 for \[context\]/);
   assert.doesNotMatch(logged, /acme|0123456|abcdefgh/);

@@ -65,8 +65,7 @@ function masked(whole: string, secrets: readonly string[]): string {
     const units = Math.min(MATCH_UNITS, secret.length);
     for (let start = 0; start + units <= secret.length; start++) {
       const piece = secret.slice(start, start + units);
-      for (let at = text.indexOf(piece); at >= 0; at = text.indexOf(piece, at + 1))
-        isSecret.fill(1, at, at + units);
+      for (let at = text.indexOf(piece); at >= 0; at = text.indexOf(piece, at + 1)) isSecret.fill(1, at, at + units);
     }
   }
   let result = "";

@@ -4,13 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 
 import { type HttpResponse, json, readText, send } from "@quorate/http";
 
-import type {
-  AuthenticateRequest,
-  DocumentChange,
-  Hooks,
-  LoadRequest,
-  StatelessMessage,
-} from "./hooks.ts";
+import type { AuthenticateRequest, DocumentChange, Hooks, LoadRequest, StatelessMessage } from "./hooks.ts";
 import { hookKey, isSigned } from "./signature.ts";
 
 type Call =
@@ -32,21 +26,15 @@ const NOTHING: HttpResponse = { status: 204, type: BYTES, body: "" };
  * const change = ({ document }) => console.log(`${document} has changed`);
  * createServer(hookHandler({ change }, process.env.HOOK_KEY)).listen(3000);
  */
-export function hookHandler(
-  hooks: Hooks,
-  key: string,
-): (request: IncomingMessage, response: ServerResponse) => void {
+export function hookHandler(hooks: Hooks, key: string): (request: IncomingMessage, response: ServerResponse) => void {
   const bytes = hookKey(key);
   const answer = async (request: IncomingMessage): Promise<HttpResponse> => {
-    if (request.readableEnded)
-      throw new Error("the body was read before hookHandler: mount it before any body parser");
+    if (request.readableEnded) throw new Error("the body was read before hookHandler: mount it before any body parser");
     const body = await readText(request, BODY_BYTES);
     if (typeof body !== "string") return json(body.status, { error: body.error });
     // Answer a bad signature with 400. The node would take 401 or 403 as a permanent refusal of the user.
     if (!isSigned(bytes, body, request.headers, Date.now())) {
-      return json(400, {
-        error: "the signature is wrong, or the clocks differ by more than five minutes",
-      });
+      return json(400, { error: "the signature is wrong, or the clocks differ by more than five minutes" });
     }
     // The body can be trusted to be a `Call`, because a node has signed it.
     return run(hooks, JSON.parse(body) as Call);
@@ -59,10 +47,7 @@ export function hookHandler(
   };
 }
 
-async function run(
-  { authenticate, load, change, stateless }: Hooks,
-  call: Call,
-): Promise<HttpResponse> {
+async function run({ authenticate, load, change, stateless }: Hooks, call: Call): Promise<HttpResponse> {
   if (call.type === "authenticate" && authenticate !== undefined) {
     const grant = await authenticate(call);
     return grant ? json(200, grant) : json(403, { error: "refused" });

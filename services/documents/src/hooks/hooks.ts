@@ -97,9 +97,7 @@ export interface Hooks {
    * @example
    * authenticate: ({ cookies }) => sessions.get(cookies.session) // { user: "ann", access: "write" }
    */
-  readonly authenticate?:
-    | ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>)
-    | undefined;
+  readonly authenticate?: ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>) | undefined;
   /**
    * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
    * cluster does not have the document, and at each refresh (`--documents-refresh-ms`). Clients wait for the
@@ -108,9 +106,7 @@ export interface Hooks {
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */
   readonly load?:
-    | ((
-        request: LoadRequest,
-      ) => Awaitable<Uint8Array | Readonly<Record<string, Json>> | null | undefined>)
+    | ((request: LoadRequest) => Awaitable<Uint8Array | Readonly<Record<string, Json>> | null | undefined>)
     | undefined;
   /**
    * Called on the leader when a document has not changed for `--documents-change-ms`, or has kept changing for five times
@@ -125,7 +121,5 @@ export interface Hooks {
    * @example
    * stateless: ({ payload, user }) => ({ toOthers: `${user}: ${payload}` })
    */
-  readonly stateless?:
-    | ((message: StatelessMessage) => Awaitable<StatelessAnswer | void>)
-    | undefined;
+  readonly stateless?: ((message: StatelessMessage) => Awaitable<StatelessAnswer | void>) | undefined;
 }

@@ -40,11 +40,7 @@ for (const kind of ["other content", "a backup", "nothing"] as const) {
   test(`a running change does not write into a row that was replaced by ${kind}`, async () => {
     const [table, doc] = [new Table(), new Y.Doc()];
     const { load, change } = postgresHooks(table);
-    const rows = {
-      "other content": typed(new Y.Doc(), "new"),
-      "a backup": typed(doc, "one"),
-      nothing: undefined,
-    };
+    const rows = { "other content": typed(new Y.Doc(), "new"), "a backup": typed(doc, "one"), nothing: undefined };
     table.set(typed(doc, " two"));
     await load({ document });
     const update = typed(doc, " three");

@@ -81,9 +81,7 @@ export function postgresHooks(
       return undefined;
     }
     const row =
-      found.xmin === known?.xmin
-        ? known
-        : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
+      found.xmin === known?.xmin ? known : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
     recent.set(document, row);
     return row;
   };
@@ -96,17 +94,11 @@ export function postgresHooks(
         // The application has replaced the row, and merging would write the old content back. Fail this call once, to
         // give the application time to call `unload`, which discards the change.
         if (before && wasReplaced(before, row?.data, update))
-          throw new Error(
-            `the row of ${document} was replaced, so its change waits for a call of unload`,
-          );
+          throw new Error(`the row of ${document} was replaced, so its change waits for a call of unload`);
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
-        const values = [
-          document,
-          Buffer.from(whole.buffer, whole.byteOffset, whole.length),
-          ...derived,
-        ];
+        const values = [document, Buffer.from(whole.buffer, whole.byteOffset, whole.length), ...derived];
         const { rows } = await (row === undefined
           ? database.query(insert, values)
           : database.query(replace, [...values, row.xmin]));
@@ -123,11 +115,7 @@ export function postgresHooks(
  * replacement. These hooks only ever add to a row. So if the row `now` lacks something that it had `before`, somebody
  * else wrote it.
  */
-function wasReplaced(
-  before: Uint8Array,
-  now: Uint8Array | null | undefined,
-  update: Uint8Array,
-): boolean {
+function wasReplaced(before: Uint8Array, now: Uint8Array | null | undefined, update: Uint8Array): boolean {
   if (!now) return true;
   if (now === before || hasAllOf(now, before)) return false;
   // If the update has content that is new in the row, another node has already loaded the replacement.

@@ -17,12 +17,7 @@ export interface ReadableContent {
  * Loads an update into a document that discards nothing: neither deleted content, nor edits that wait for missing ones.
  */
 export function copyOf(update: Uint8Array): Doc {
-  const doc = new Doc({
-    client: 0,
-    collects: false,
-    cleansUp: false,
-    pendingBytes: Number.MAX_SAFE_INTEGER,
-  });
+  const doc = new Doc({ client: 0, collects: false, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER });
   doc.apply(update);
   return doc;
 }
@@ -31,9 +26,7 @@ export function copyOf(update: Uint8Array): Doc {
  * Adds the `json` and `text` properties to a change. They are computed only when they are read. The live document may
  * have changed by then, so they are computed from the change's own `update`.
  */
-export function withContent<T extends { readonly update: Uint8Array }>(
-  change: T,
-): T & ReadableContent {
+export function withContent<T extends { readonly update: Uint8Array }>(change: T): T & ReadableContent {
   let doc: Doc | undefined;
   const read = <Form>(form: (doc: Doc) => Form): Form | null => {
     doc ??= copyOf(change.update);

@@ -32,11 +32,7 @@ function skipper(t: TestContext, { node }: RunningService): () => void {
 async function edit({ server }: RunningService, name: string): Promise<void> {
   const doc = new Y.Doc();
   doc.getText("text").insert(0, "x");
-  const { status } = await server.trusted("ann")(
-    name,
-    new URLSearchParams(),
-    Y.encodeStateAsUpdate(doc),
-  );
+  const { status } = await server.trusted("ann")(name, new URLSearchParams(), Y.encodeStateAsUpdate(doc));
   assert.equal(status, 200);
 }
 
@@ -46,54 +42,38 @@ async function undelivered({ server }: RunningService) {
   return answer.value;
 }
 
-test(
-  "the context reaches all hooks, is renewed for waiting changes, and is masked in errors",
-  limits,
-  async (t) => {
-    let token = "expired-secret-token";
-    const seen: Record<string, unknown> = {};
-    const logged: unknown[] = [];
-    const service = await startDocuments(t, {
-      documentsChangeMs: 10,
-      onHookFailure: (_hook, error) => logged.push(error),
-      hooks: {
-        authenticate: () => ({ user: "ann", access: "write", context: token }),
-        load: ({ context }) => void (seen["load"] ??= context),
-        stateless: ({ context }) => void (seen["stateless"] = context),
-        change: ({ context }) => {
-          if (context !== "valid")
-            throw Object.assign(new Error(`401 for ${String(context)}`), { context });
-          seen["change"] = context;
-        },
+test("the context reaches all hooks, is renewed for waiting changes, and is masked in errors", limits, async (t) => {
+  let token = "expired-secret-token";
+  const seen: Record<string, unknown> = {};
+  const logged: unknown[] = [];
+  const service = await startDocuments(t, {
+    documentsChangeMs: 10,
+    onHookFailure: (_hook, error) => logged.push(error),
+    hooks: {
+      authenticate: () => ({ user: "ann", access: "write", context: token }),
+      load: ({ context }) => void (seen["load"] ??= context),
+      stateless: ({ context }) => void (seen["stateless"] = context),
+      change: ({ context }) => {
+        if (context !== "valid") throw Object.assign(new Error(`401 for ${String(context)}`), { context });
+        seen["change"] = context;
       },
-    });
-    const { provider, text } = connect(t, service.url)("a");
-    text.insert(0, "Hello");
-    provider.sendStateless("look");
-    await until(() => logged.length > 0 && "stateless" in seen);
-    const [waiting] = await undelivered(service);
-    assert.deepEqual(
-      [waiting!.document, waiting!.users, waiting!.error],
-      ["a", ["ann"], "401 for [context]"],
-    );
-    await service.server.administration.keep("a", "first");
-    const shown = [
-      logged,
-      service.server.stats(),
-      await service.server.administration.versions("a"),
-    ];
-    assert.doesNotMatch(inspect(shown, { depth: 9 }), /secret/);
+    },
+  });
+  const { provider, text } = connect(t, service.url)("a");
+  text.insert(0, "Hello");
+  provider.sendStateless("look");
+  await until(() => logged.length > 0 && "stateless" in seen);
+  const [waiting] = await undelivered(service);
+  assert.deepEqual([waiting!.document, waiting!.users, waiting!.error], ["a", ["ann"], "401 for [context]"]);
+  await service.server.administration.keep("a", "first");
+  const shown = [logged, service.server.stats(), await service.server.administration.versions("a")];
+  assert.doesNotMatch(inspect(shown, { depth: 9 }), /secret/);
 
-    token = "valid";
-    await provider.sendToken();
-    await until(() => service.documents.changes.pending.size === 0);
-    assert.deepEqual(seen, {
-      load: "expired-secret-token",
-      stateless: "expired-secret-token",
-      change: "valid",
-    });
-  },
-);
+  token = "valid";
+  await provider.sendToken();
+  await until(() => service.documents.changes.pending.size === 0);
+  assert.deepEqual(seen, { load: "expired-secret-token", stateless: "expired-secret-token", change: "valid" });
+});
 
 test("without a change hook, no context is replicated", limits, async (t) => {
   const authenticate = (): Grant => ({ user: "ann", access: "write", context: "secret" });
@@ -103,78 +83,58 @@ test("without a change hook, no context is replicated", limits, async (t) => {
   assert.equal(documents.changes.contextOf("a"), undefined);
 });
 
-test(
-  "after untilMs the hook is asked again, and a refused client neither writes nor reads",
-  limits,
-  async (t) => {
-    const valid = new Set(["ann", "bob", "eve"]);
-    const asked: string[] = [];
-    let untilMs = Infinity;
-    const service = await startDocuments(t, {
-      hooks: {
-        authenticate: ({ token: user }) => {
-          asked.push(user);
-          return valid.has(user) ? { user, access: "write", untilMs } : undefined;
-        },
+test("after untilMs the hook is asked again, and a refused client neither writes nor reads", limits, async (t) => {
+  const valid = new Set(["ann", "bob", "eve"]);
+  const asked: string[] = [];
+  let untilMs = Infinity;
+  const service = await startDocuments(t, {
+    hooks: {
+      authenticate: ({ token: user }) => {
+        asked.push(user);
+        return valid.has(user) ? { user, access: "write", untilMs } : undefined;
       },
-    });
-    const { url, documents } = service;
-    untilMs = Date.now() + HOUR_MS / 2;
-    const skipHour = skipper(t, service);
-    const [ann, eve] = ["ann", "eve"].map((token) => openWithYWebsocket(t, url, "a", { token }));
-    const bob = connect(t, url)("a", () => "bob");
-    await until(() => ann!.provider.synced && eve!.provider.synced && bob.provider.synced);
-    const socket = ann!.provider.ws;
-    const refusals = [
-      refusalOf(eve!),
-      new Promise((resolve) => bob.provider.on("authenticationFailed", resolve)),
-    ];
+    },
+  });
+  const { url, documents } = service;
+  untilMs = Date.now() + HOUR_MS / 2;
+  const skipHour = skipper(t, service);
+  const [ann, eve] = ["ann", "eve"].map((token) => openWithYWebsocket(t, url, "a", { token }));
+  const bob = connect(t, url)("a", () => "bob");
+  await until(() => ann!.provider.synced && eve!.provider.synced && bob.provider.synced);
+  const socket = ann!.provider.ws;
+  const refusals = [refusalOf(eve!), new Promise((resolve) => bob.provider.on("authenticationFailed", resolve))];
 
-    for (const user of ["bob", "eve"]) valid.delete(user);
-    untilMs += HOUR_MS;
-    skipHour();
-    bob.text.insert(0, "late");
-    ann!.text.insert(0, "on time");
-    await Promise.all(refusals);
-    await until(() => documents.changes.pending.size === 1);
-    assert.equal(
-      (await service.server.trusted()("a", new URLSearchParams("as=text"))).body,
-      "on time",
-    );
-    assert.deepEqual([eve!.text.toJSON(), bob.text.toJSON()], ["", "late"]);
-    assert.equal(asked.filter((user) => user === "ann").length, 2);
-    assert.equal(ann!.provider.ws, socket, "a client that keeps its access stays connected");
-  },
-);
+  for (const user of ["bob", "eve"]) valid.delete(user);
+  untilMs += HOUR_MS;
+  skipHour();
+  bob.text.insert(0, "late");
+  ann!.text.insert(0, "on time");
+  await Promise.all(refusals);
+  await until(() => documents.changes.pending.size === 1);
+  assert.equal((await service.server.trusted()("a", new URLSearchParams("as=text"))).body, "on time");
+  assert.deepEqual([eve!.text.toJSON(), bob.text.toJSON()], ["", "late"]);
+  assert.equal(asked.filter((user) => user === "ann").length, 2);
+  assert.equal(ann!.provider.ws, socket, "a client that keeps its access stays connected");
+});
 
-test(
-  "an untilMs in the past refuses the client, and one in seconds is an error",
-  limits,
-  async (t) => {
-    const logged: unknown[] = [];
-    const { url } = await startDocuments(t, {
-      onHookFailure: (_hook, error) => logged.push(error),
-      hooks: {
-        authenticate: ({ token }) => ({ user: "ann", access: "write", untilMs: Number(token) }),
-      },
-    });
-    const past = openWithYWebsocket(t, url, "a", { token: `${Date.now() - HOUR_MS}` });
-    assert.equal((await refusalOf(past)).reason, "the access has expired");
-    openWithYWebsocket(t, url, "a", { token: `${Date.now() / 1000 + 60}` });
-    assert.match(String(await until(() => logged[0])), /milliseconds since 1970/);
-  },
-);
+test("an untilMs in the past refuses the client, and one in seconds is an error", limits, async (t) => {
+  const logged: unknown[] = [];
+  const { url } = await startDocuments(t, {
+    onHookFailure: (_hook, error) => logged.push(error),
+    hooks: { authenticate: ({ token }) => ({ user: "ann", access: "write", untilMs: Number(token) }) },
+  });
+  const past = openWithYWebsocket(t, url, "a", { token: `${Date.now() - HOUR_MS}` });
+  assert.equal((await refusalOf(past)).reason, "the access has expired");
+  openWithYWebsocket(t, url, "a", { token: `${Date.now() / 1000 + 60}` });
+  assert.match(String(await until(() => logged[0])), /milliseconds since 1970/);
+});
 
 test(
   "revoking a document checks its clients again, and no others, not even on the same connection",
   limits,
   async (t) => {
     const asked: string[] = [];
-    const rights: Record<string, Grant["access"] | undefined> = {
-      ann: "write",
-      bob: "write",
-      eve: "write",
-    };
+    const rights: Record<string, Grant["access"] | undefined> = { ann: "write", bob: "write", eve: "write" };
     const { url, server } = await startDocuments(t, {
       hooks: {
         authenticate: ({ token: user, document }) => {
@@ -188,9 +148,7 @@ test(
     const bob = connect(t, url)("page", () => "bob");
     const open = connect(t, url);
     const [eve, other] = [open("page", () => "eve"), open("other", () => "eve")];
-    await until(
-      () => ann.provider.synced && [bob, eve, other].every(({ provider }) => provider.synced),
-    );
+    await until(() => ann.provider.synced && [bob, eve, other].every(({ provider }) => provider.synced));
     asked.length = 0;
     Object.assign(rights, { bob: "read", eve: undefined });
 
@@ -220,9 +178,7 @@ test(
   limits,
   async (t) => {
     const key = Buffer.from("k".repeat(32));
-    const { url, server } = await startDocuments(t, {
-      access: tokenAccess(tokenVerifier({ key })),
-    });
+    const { url, server } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key })) });
     const token = await new SignJWT({ documents: "*" })
       .setProtectedHeader({ alg: "HS256" })
       .setIssuedAt("1 minute ago")
@@ -254,40 +210,31 @@ test("as many changes are delivered at once as the setting allows", limits, asyn
   await until(() => running.length === 10);
 });
 
-test(
-  "retries that hang leave slots for healthy documents, and are listed with their errors",
-  limits,
-  async (t) => {
-    const failed = new Set<string>();
-    const delivered: string[] = [];
-    let hanging = 0;
-    const change = ({ document }: DocumentChange): unknown => {
-      if (document === "healthy") return delivered.push(document);
-      if (failed.has(document)) return new Promise(() => hanging++);
-      failed.add(document);
-      throw new Error(`${document} is locked`);
-    };
-    const service = await startDocuments(t, {
-      hooks: { change },
-      onHookFailure: () => {},
-      documentsChangeMs: 0,
-      documentsChangeCalls: 8,
-      documentsHookMs: 600_000,
-    });
-    await Promise.all(Array.from({ length: 24 }, (_, i) => edit(service, `page ${i}`)));
-    await until(() => failed.size === 24 && hanging >= 4);
-    await edit(service, "healthy");
-    await until(() => delivered.length > 0 && service.documents.changes.pending.size === 24);
-    assert.equal(hanging, 4);
-    const listed = (await undelivered(service)).find(({ document }) => document === "page 7");
-    assert.deepEqual(listed, {
-      document: "page 7",
-      users: ["ann"],
-      failures: 1,
-      error: "page 7 is locked",
-    });
-  },
-);
+test("retries that hang leave slots for healthy documents, and are listed with their errors", limits, async (t) => {
+  const failed = new Set<string>();
+  const delivered: string[] = [];
+  let hanging = 0;
+  const change = ({ document }: DocumentChange): unknown => {
+    if (document === "healthy") return delivered.push(document);
+    if (failed.has(document)) return new Promise(() => hanging++);
+    failed.add(document);
+    throw new Error(`${document} is locked`);
+  };
+  const service = await startDocuments(t, {
+    hooks: { change },
+    onHookFailure: () => {},
+    documentsChangeMs: 0,
+    documentsChangeCalls: 8,
+    documentsHookMs: 600_000,
+  });
+  await Promise.all(Array.from({ length: 24 }, (_, i) => edit(service, `page ${i}`)));
+  await until(() => failed.size === 24 && hanging >= 4);
+  await edit(service, "healthy");
+  await until(() => delivered.length > 0 && service.documents.changes.pending.size === 24);
+  assert.equal(hanging, 4);
+  const listed = (await undelivered(service)).find(({ document }) => document === "page 7");
+  assert.deepEqual(listed, { document: "page 7", users: ["ann"], failures: 1, error: "page 7 is locked" });
+});
 
 test("an error of authenticate is logged without the token and the cookies", limits, async (t) => {
   const logged: unknown[] = [];
@@ -319,40 +266,33 @@ test("a stop keeps retrying a failed change without backing off", limits, async 
   assert.equal(service.documents.changes.pending.size, 0);
 });
 
-test(
-  "after a failed first write, another instance's row is merged and not overwritten",
-  limits,
-  async (t) => {
-    const other = new Y.Doc();
-    other.getText("other").insert(0, "y");
-    let row: Uint8Array | undefined;
-    const service = await startDocuments(t, {
-      hooks: {
-        load: () => row,
-        change: ({ update }) => {
-          if (row !== undefined) return (row = update);
-          row = Y.encodeStateAsUpdate(other);
-          throw new Error("duplicate key");
-        },
+test("after a failed first write, another instance's row is merged and not overwritten", limits, async (t) => {
+  const other = new Y.Doc();
+  other.getText("other").insert(0, "y");
+  let row: Uint8Array | undefined;
+  const service = await startDocuments(t, {
+    hooks: {
+      load: () => row,
+      change: ({ update }) => {
+        if (row !== undefined) return (row = update);
+        row = Y.encodeStateAsUpdate(other);
+        throw new Error("duplicate key");
       },
-      onHookFailure: () => {},
-      documentsChangeMs: 0,
-      documentsRefreshMs: HOUR_MS,
-    });
-    await edit(service, "page");
-    await until(() => service.documents.changes.pending.size === 0);
-    assert.deepEqual(withContent({ update: row! }).json, { other: "y", text: "x" });
-  },
-);
+    },
+    onHookFailure: () => {},
+    documentsChangeMs: 0,
+    documentsRefreshMs: HOUR_MS,
+  });
+  await edit(service, "page");
+  await until(() => service.documents.changes.pending.size === 0);
+  assert.deepEqual(withContent({ update: row! }).json, { other: "y", text: "x" });
+});
 
 test("an upload that ends after untilMs is checked again", limits, async (t) => {
   const untilMs = Date.now() + HOUR_MS / 2;
   let loads = 0;
   const service = await startDocuments(t, {
-    hooks: {
-      authenticate: () => ({ user: "ann", access: "write", untilMs }),
-      load: () => void loads++,
-    },
+    hooks: { authenticate: () => ({ user: "ann", access: "write", untilMs }), load: () => void loads++ },
   });
   const skipHour = skipper(t, service);
   const upload = httpRequest(`${service.url.replace("ws:", "http:")}/page`, { method: "PUT" });

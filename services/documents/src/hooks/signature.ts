@@ -15,31 +15,18 @@ const TOLERANCE_MS = 300_000;
  */
 export function hookKey(text: string): Uint8Array {
   const key = text.trim();
-  const bytes = key.startsWith(PREFIX)
-    ? Buffer.from(key.slice(PREFIX.length), "base64")
-    : Buffer.from(key);
+  const bytes = key.startsWith(PREFIX) ? Buffer.from(key.slice(PREFIX.length), "base64") : Buffer.from(key);
   if (bytes.length >= KEY_BYTES) return bytes;
-  throw new RangeError(
-    `the key for hooks must have at least ${KEY_BYTES} bytes, but has ${bytes.length}`,
-  );
+  throw new RangeError(`the key for hooks must have at least ${KEY_BYTES} bytes, but has ${bytes.length}`);
 }
 
-export function signedHeaders(
-  key: Uint8Array,
-  body: string,
-  nowMs: number,
-): Record<string, string> {
+export function signedHeaders(key: Uint8Array, body: string, nowMs: number): Record<string, string> {
   const [id, seconds] = [randomUUID(), String(Math.floor(nowMs / 1000))];
   const signature = signatureOf(key, id, seconds, body);
   return { "webhook-id": id, "webhook-timestamp": seconds, "webhook-signature": signature };
 }
 
-export function isSigned(
-  key: Uint8Array,
-  body: string,
-  headers: IncomingHttpHeaders,
-  nowMs: number,
-): boolean {
+export function isSigned(key: Uint8Array, body: string, headers: IncomingHttpHeaders, nowMs: number): boolean {
   const header = (name: string): string => String(headers[`webhook-${name}`]);
   const expected = Buffer.from(signatureOf(key, header("id"), header("timestamp"), body));
   const given = Buffer.from(header("signature"));

@@ -49,11 +49,7 @@ const STOPPING: Hindrance = { type: "unavailable", reason: "this node is stoppin
 const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Answer>> = {
   update: (doc) => ({ status: 200, type: "application/octet-stream", body: doc.encode() }),
   json: (doc) => jsonAnswer(200, contentOf(doc)),
-  text: (doc, root) => ({
-    status: 200,
-    type: "text/plain; charset=utf-8",
-    body: textOf(doc, root),
-  }),
+  text: (doc, root) => ({ status: 200, type: "text/plain; charset=utf-8", body: textOf(doc, root) }),
 };
 
 export class ContentRequests {
@@ -83,9 +79,7 @@ export class ContentRequests {
     return async (name, query, body) => {
       const fault = faultOf(name, query);
       if (fault !== "") return refusal("badRequest", fault);
-      const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) =>
-        admission.load(name, reply, context),
-      );
+      const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) => admission.load(name, reply, context));
       if (hindrance?.type === "damaged") return refusal("damaged", hindrance.reason);
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
       return this.answer({ name, query, body, author });
@@ -93,9 +87,7 @@ export class ContentRequests {
   }
 
   admit(name: string, credentials: Credentials): Promise<Admitted> {
-    return this.unlessClosed<Admitted>((reply) =>
-      this.gateway.admission.admit(name, credentials, reply),
-    );
+    return this.unlessClosed<Admitted>((reply) => this.gateway.admission.admit(name, credentials, reply));
   }
 
   /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
@@ -103,15 +95,12 @@ export class ContentRequests {
     try {
       const { body } = request;
       if (body === undefined) return this.read(request);
-      return await (typeof body === "string"
-        ? this.write(request, body)
-        : this.apply(request, body));
+      return await (typeof body === "string" ? this.write(request, body) : this.apply(request, body));
     } catch (error) {
       if (isInvalid(error)) return refusal("badRequest", error.message);
       if (!(error instanceof ValueLost)) throw error;
       const { whenFetched } = error;
-      if (whenFetched === undefined)
-        return refusal(error.isFinal ? "damaged" : "unavailable", error.message);
+      if (whenFetched === undefined) return refusal(error.isFinal ? "damaged" : "unavailable", error.message);
       await new Promise<void>(whenFetched);
       return this.answer(request);
     }
@@ -151,9 +140,7 @@ export class ContentRequests {
       if (this.documents.documents.get(name)?.isUnloaded === true)
         return refusal("unavailable", "the document was unloaded");
       const client = randomInt(1, 2 ** 32);
-      const update = differenceOf(this.documents.read(name), client, (copy) =>
-        writeContent(copy, content),
-      );
+      const update = differenceOf(this.documents.read(name), client, (copy) => writeContent(copy, content));
       return await this.apply(request, update);
     };
     const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
@@ -178,10 +165,7 @@ export class ContentRequests {
     return FORMS[form]!(documents.readVersion(name, version), root);
   }
 
-  private async apply(
-    { name, query, author }: ContentRequest,
-    update: Uint8Array,
-  ): Promise<Answer> {
+  private async apply({ name, query, author }: ContentRequest, update: Uint8Array): Promise<Answer> {
     const { editing } = this.gateway;
     // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);

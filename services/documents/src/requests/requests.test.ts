@@ -60,10 +60,7 @@ test("an applied update reaches editors, and is read in each form and version", 
 test("a request loads a new document, so that an update does not replace its first content", async (t) => {
   const { as, server } = await start(t, { load: () => typed(new Y.Doc(), "x") });
   await as("ann").apply("a", typed(new Y.Doc(), "x"));
-  assert.deepEqual(
-    [await as("ann").text("a"), await new DocumentContent(server.trusted()).text("b")],
-    ["xx", "x"],
-  );
+  assert.deepEqual([await as("ann").text("a"), await new DocumentContent(server.trusted()).text("b")], ["xx", "x"]);
 });
 
 test("the rules for WebSocket clients apply: users, readers, schemas and pages", async (t) => {

@@ -43,10 +43,7 @@ export async function answerOverHttp(
     // may be private.
     "Cache-Control": "no-store",
     "X-Content-Type-Options": "nosniff",
-    ...(origin !== undefined && {
-      "Access-Control-Allow-Origin": origin,
-      "Access-Control-Allow-Credentials": "true",
-    }),
+    ...(origin !== undefined && { "Access-Control-Allow-Origin": origin, "Access-Control-Allow-Credentials": "true" }),
   };
   return { ...answer, headers };
 }
@@ -65,12 +62,10 @@ async function answerAllowed(
   const { name, parameters: query } = roomOf(end);
   const fault = faultOf(name, query);
   if (fault !== "") return refusal("badRequest", fault);
-  const token =
-    /^Bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1] ?? query.get("token") ?? "";
+  const token = /^Bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1] ?? query.get("token") ?? "";
   const credentials = { token, headers, parameters: Object.fromEntries(query) };
   let admitted = await requests.admit(name, credentials);
-  if (admitted.type === "granted" && (method === "GET" || method === "HEAD"))
-    return requests.answer({ name, query });
+  if (admitted.type === "granted" && (method === "GET" || method === "HEAD")) return requests.answer({ name, query });
   if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
   const update = await readBytes(request, updateBytes, UPLOAD_MS);
   if (!(update instanceof Uint8Array)) return json(update.status, { error: update.error });

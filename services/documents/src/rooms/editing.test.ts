@@ -5,24 +5,20 @@ import { until } from "@quorate/testkit/wait";
 
 import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 
-test(
-  "edits that follow each other closely share entries of the log",
-  { timeout: 20_000 },
-  async (t) => {
-    const { url, documents, group } = await startDocuments(t);
-    const ann = openWithYWebsocket(t, url, "a");
-    await until(() => ann.provider.synced);
-    const before = group.status().lastIndex;
-    const EDITS = 200;
-    for (let i = 0; i < EDITS; i++) {
-      ann.text.insert(0, "x");
-      // Yield, so that each edit arrives in a separate turn of the event loop.
-      await new Promise(setImmediate);
-    }
-    await until(() => documents.documents.get("a")?.edits === EDITS);
-    assert.ok(group.status().lastIndex - before < EDITS / 2);
-  },
-);
+test("edits that follow each other closely share entries of the log", { timeout: 20_000 }, async (t) => {
+  const { url, documents, group } = await startDocuments(t);
+  const ann = openWithYWebsocket(t, url, "a");
+  await until(() => ann.provider.synced);
+  const before = group.status().lastIndex;
+  const EDITS = 200;
+  for (let i = 0; i < EDITS; i++) {
+    ann.text.insert(0, "x");
+    // Yield, so that each edit arrives in a separate turn of the event loop.
+    await new Promise(setImmediate);
+  }
+  await until(() => documents.documents.get("a")?.edits === EDITS);
+  assert.ok(group.status().lastIndex - before < EDITS / 2);
+});
 
 test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {
   const [documentsBytes, EDIT_BYTES] = [1 << 20, 100_000];

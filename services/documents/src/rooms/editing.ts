@@ -3,14 +3,7 @@
  * and submitted to the log, and count as stored once a majority has them.
  */
 
-import {
-  checkCost,
-  type Doc,
-  DocumentError,
-  type Effect,
-  effectOf,
-  includes,
-} from "@quorate/crdt/document";
+import { checkCost, type Doc, DocumentError, type Effect, effectOf, includes } from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
@@ -38,8 +31,7 @@ const SHORT_BYTES = 8 << 20;
  * times as large as the document on disk.
  */
 const COPY_RATIO = 8;
-const TOO_LARGE =
-  "the document would not fit into the memory of the server: split it, or give the nodes more memory";
+const TOO_LARGE = "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might

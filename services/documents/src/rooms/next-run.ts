@@ -30,8 +30,7 @@ export class NextRun {
     if (dueMs >= this.dueMs) return;
     this.dueMs = dueMs;
     this.cancel();
-    if (dueMs > nowMs)
-      this.cancelTimer = this.schedule.clock.after(dueMs - nowMs, () => this.begin());
+    if (dueMs > nowMs) this.cancelTimer = this.schedule.clock.after(dueMs - nowMs, () => this.begin());
     else this.schedule.atEnd(() => this.begin());
   }
 

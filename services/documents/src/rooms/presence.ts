@@ -7,16 +7,7 @@
  * client's own next state would then be ignored.
  */
 
-import {
-  bytes,
-  type Codec,
-  encode,
-  list,
-  MalformedInput,
-  Reader,
-  struct,
-  uint,
-} from "@quorate/kernel";
+import { bytes, type Codec, encode, list, MalformedInput, Reader, struct, uint } from "@quorate/kernel";
 
 interface ClientState {
   readonly client: number;
@@ -27,11 +18,7 @@ interface ClientState {
 
 const MAX_CLOCK = 2 ** 31 - 1;
 
-const stateCodec: Codec<ClientState> = struct<ClientState>({
-  client: uint,
-  clock: uint,
-  state: bytes,
-});
+const stateCodec: Codec<ClientState> = struct<ClientState>({ client: uint, clock: uint, state: bytes });
 const updateCodec: Codec<readonly ClientState[]> = list(stateCodec);
 
 const ABSENT: Uint8Array = Buffer.from("null");

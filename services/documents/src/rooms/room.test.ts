@@ -90,8 +90,7 @@ test("while 200 people type, a client gets five updates a second, and cursors wi
     write: (frames) => {
       for (const message of messagesIn(frames)) {
         count++;
-        if (message[0] === MESSAGE.sync)
-          Y.applyUpdate(doc, bytes.read(new Reader(message.subarray(2))));
+        if (message[0] === MESSAGE.sync) Y.applyUpdate(doc, bytes.read(new Reader(message.subarray(2))));
         else shown.apply(bytes.read(new Reader(message.subarray(1))), now);
       }
     },

@@ -7,14 +7,7 @@ import { DocumentError, mergeUpdates } from "@quorate/crdt/document";
 import { framesOf } from "@quorate/http";
 
 import type { Granted } from "../gateway/access.ts";
-import {
-  awarenessMessage,
-  MESSAGE,
-  QUERY_AWARENESS,
-  statelessMessage,
-  SYNC,
-  syncMessage,
-} from "../wire/messages.ts";
+import { awarenessMessage, MESSAGE, QUERY_AWARENESS, statelessMessage, SYNC, syncMessage } from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 

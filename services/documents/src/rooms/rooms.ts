@@ -56,8 +56,7 @@ export class Rooms {
   /** Disconnects a document's clients because it was unloaded. They reconnect, which loads it again. */
   sendAway(name: string): void {
     for (const session of this.rooms.get(name)?.sessions ?? []) {
-      if (session instanceof Session)
-        session.socket.close(CLOSE.tryLater, "the document was unloaded");
+      if (session instanceof Session) session.socket.close(CLOSE.tryLater, "the document was unloaded");
     }
   }
 
@@ -157,8 +156,7 @@ export class Rooms {
 
   /** Removes clients that were silent for too long. */
   expire(): void {
-    for (const room of this.rooms.values())
-      room.show(room.presence.expire(this.options.clock.now()));
+    for (const room of this.rooms.values()) room.show(room.presence.expire(this.options.clock.now()));
   }
 
   close(): void {

@@ -6,13 +6,7 @@
 import type { Edit } from "../state/commands.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { concat } from "../wire/messages.ts";
-import {
-  COMMAND_BYTES,
-  type Editing,
-  type EditOutcome,
-  type Submitted,
-  type Unrefused,
-} from "./editing.ts";
+import { COMMAND_BYTES, type Editing, type EditOutcome, type Submitted, type Unrefused } from "./editing.ts";
 
 /** Reading from the socket pauses when this many edits are waiting to be submitted. */
 const QUEUED = 64;

@@ -30,47 +30,39 @@ async function connect(t: TestContext, url: string) {
  */
 function watch({ doc, provider }: Editor): readonly Uint8Array[] {
   const own: Uint8Array[] = [];
-  doc.on(
-    "update",
-    (update: Uint8Array, origin: unknown) => origin !== provider && own.push(update),
-  );
+  doc.on("update", (update: Uint8Array, origin: unknown) => origin !== provider && own.push(update));
   provider.once("closed", () => assert.fail("the client was refused"));
   return own;
 }
 
-test(
-  "a tab with an older schema reads on after it has deleted redundant marks",
-  limits,
-  async (t) => {
-    const { url } = await startDocuments(t);
-    const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
-    const old = openWithYWebsocket(t, url, "a", { schema: "1" });
-    const sent = watch(old);
-    ann.text.insert(0, "bold word");
-    await until(() => old.text.length === 9);
-    // Disconnect the writer, which would otherwise delete the redundant format marks first.
-    ann.provider.disconnect();
-    const send = await connect(t, `${url}/a?schema=2`);
-    for (let i = 0; i < 2; i++) {
-      const writer = new Y.Doc();
-      Y.applyUpdate(writer, Y.encodeStateAsUpdate(ann.doc));
-      writer.getText("text").format(0, 4, { bold: true });
-      await send(SYNC.update, Y.encodeStateAsUpdate(writer));
-    }
-    await until(() => sent.length > 0);
-    for (const letter of "!?") {
-      ann.text.insert(ann.text.length, letter);
-      await send(SYNC.update, Y.encodeStateAsUpdate(ann.doc));
-      await until(() => old.text.toJSON().endsWith(letter));
-    }
-    assert.ok(old.provider.wsconnected);
-  },
-);
+test("a tab with an older schema reads on after it has deleted redundant marks", limits, async (t) => {
+  const { url } = await startDocuments(t);
+  const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
+  const old = openWithYWebsocket(t, url, "a", { schema: "1" });
+  const sent = watch(old);
+  ann.text.insert(0, "bold word");
+  await until(() => old.text.length === 9);
+  // Disconnect the writer, which would otherwise delete the redundant format marks first.
+  ann.provider.disconnect();
+  const send = await connect(t, `${url}/a?schema=2`);
+  for (let i = 0; i < 2; i++) {
+    const writer = new Y.Doc();
+    Y.applyUpdate(writer, Y.encodeStateAsUpdate(ann.doc));
+    writer.getText("text").format(0, 4, { bold: true });
+    await send(SYNC.update, Y.encodeStateAsUpdate(writer));
+  }
+  await until(() => sent.length > 0);
+  for (const letter of "!?") {
+    ann.text.insert(ann.text.length, letter);
+    await send(SYNC.update, Y.encodeStateAsUpdate(ann.doc));
+    await until(() => old.text.toJSON().endsWith(letter));
+  }
+  assert.ok(old.provider.wsconnected);
+});
 
 test("a reader reads on after its editor has filled a deleted document", limits, async (t) => {
   const { url, server, documents } = await startDocuments(t, {
-    access: (_name, { token }) =>
-      Promise.resolve({ type: "granted", canWrite: token === "", untilMs: Infinity }),
+    access: (_name, { token }) => Promise.resolve({ type: "granted", canWrite: token === "", untilMs: Infinity }),
   });
   const ann = openWithYWebsocket(t, url, "a");
   const reader = openWithYWebsocket(t, url, "a", { token: "read" });
@@ -88,27 +80,23 @@ test("a reader reads on after its editor has filled a deleted document", limits,
   assert.deepEqual(documents.read("a").rootNames(), ["text"]);
 });
 
-test(
-  "formatting stays if a writer edits before it has repeated a lost update",
-  limits,
-  async (t) => {
-    const { url, documents } = await startDocuments(t);
-    const [ann, bob] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "a")];
-    ann.text.applyDelta([{ insert: "a", attributes: { bold: true } }, { insert: "." }]);
-    await until(() => bob.text.length === 2);
-    const stored = documents.read("a").stateVector();
-    ann.provider.destroy();
-    ann.text.insert(1, "b", { bold: true });
-    const send = await connect(t, `${url}/a`);
-    await send(SYNC.step1, Y.encodeStateVector(ann.doc));
-    const deletion = new Promise<Uint8Array>((resolve) => ann.doc.once("update", resolve));
-    ann.text.delete(0, 1);
-    await send(SYNC.update, await deletion);
-    await send(SYNC.step2, Y.encodeStateAsUpdate(ann.doc, stored));
-    await until(() => bob.text.toJSON() === "b.");
-    assert.deepEqual(bob.text.toDelta(), ann.text.toDelta());
-  },
-);
+test("formatting stays if a writer edits before it has repeated a lost update", limits, async (t) => {
+  const { url, documents } = await startDocuments(t);
+  const [ann, bob] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "a")];
+  ann.text.applyDelta([{ insert: "a", attributes: { bold: true } }, { insert: "." }]);
+  await until(() => bob.text.length === 2);
+  const stored = documents.read("a").stateVector();
+  ann.provider.destroy();
+  ann.text.insert(1, "b", { bold: true });
+  const send = await connect(t, `${url}/a`);
+  await send(SYNC.step1, Y.encodeStateVector(ann.doc));
+  const deletion = new Promise<Uint8Array>((resolve) => ann.doc.once("update", resolve));
+  ann.text.delete(0, 1);
+  await send(SYNC.update, await deletion);
+  await send(SYNC.step2, Y.encodeStateAsUpdate(ann.doc, stored));
+  await until(() => bob.text.toJSON() === "b.");
+  assert.deepEqual(bob.text.toDelta(), ann.text.toDelta());
+});
 
 test("a client gets no update before the document", limits, async (t) => {
   const { url } = await startDocuments(t);

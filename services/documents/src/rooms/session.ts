@@ -150,10 +150,7 @@ export class Session implements Member {
     }
     // Choose the close code by the kind of client. A Hocuspocus client can reconnect with a new token. A y-websocket
     // client would reuse the expired token in its URL, so it must not retry.
-    this.socket.close(
-      this.isAcknowledged ? CLOSE.tryLater : CLOSE.unauthorized,
-      "the token has expired",
-    );
+    this.socket.close(this.isAcknowledged ? CLOSE.tryLater : CLOSE.unauthorized, "the token has expired");
     return false;
   }
 

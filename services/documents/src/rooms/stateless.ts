@@ -12,9 +12,7 @@ import type { Session } from "./session.ts";
 
 const TOO_LONG = `a stateless message must have at most ${STATELESS_UNITS} characters`;
 const textSchema = v.pipe(v.string(), v.maxLength(STATELESS_UNITS, TOO_LONG));
-const answerSchema = v.nullish(
-  v.strictObject({ toOthers: v.optional(textSchema), toSender: v.optional(textSchema) }),
-);
+const answerSchema = v.nullish(v.strictObject({ toOthers: v.optional(textSchema), toSender: v.optional(textSchema) }));
 
 export interface StatelessOptions {
   readonly stateless?: HookCall<StatelessMessage, unknown> | undefined;
@@ -43,18 +41,11 @@ export class Stateless {
     const reply = (answer: unknown): void => {
       const { toOthers, toSender } = v.parse(answerSchema, answer) ?? {};
       if (toOthers !== undefined) this.rooms.announce(room.name, toOthers, session);
-      if (toSender !== undefined && room.sessions.has(session))
-        session.send([statelessMessage(toSender)]);
+      if (toSender !== undefined && room.sessions.has(session)) session.send([statelessMessage(toSender)]);
     };
     const access = permission.canWrite ? "write" : "read";
     const { user, context } = permission;
-    const message = {
-      document: room.name,
-      payload,
-      user,
-      access,
-      ...contextField(context),
-    } as const;
+    const message = { document: room.name, payload, user, access, ...contextField(context) } as const;
     // A failure is only logged. The call is not retried, because its effect could then happen twice.
     this.hooks.call("stateless", this.hook, message, { context, reply, onFailure: () => {} });
   }
@@ -87,8 +78,7 @@ export class EarlyMessages {
    */
   keep(address: string, message: Uint8Array): void {
     this.bytes += MESSAGE_BYTES + message.length;
-    if (this.bytes > EARLY_BYTES)
-      throw new MalformedInput("too many stateless messages without a token");
+    if (this.bytes > EARLY_BYTES) throw new MalformedInput("too many stateless messages without a token");
     const messages = this.byAddress.get(address) ?? [];
     // Copy the message, because a view would keep the socket's whole buffer in memory.
     messages.push(new Uint8Array(message));

@@ -53,15 +53,8 @@ export const BUGS: readonly PlantedBug[] = [
       calls.execute = (command, reply) => {
         if (command.type !== "restore") return execute(command, reply);
         const version = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
-        const copy = restoring(
-          new Doc({ client: 0 }),
-          documents.readVersion(command.name, version),
-          randomId(),
-        );
-        execute(
-          { ...command, update: mergeUpdates([erasureOf(documents.read(command.name)), copy]) },
-          reply,
-        );
+        const copy = restoring(new Doc({ client: 0 }), documents.readVersion(command.name, version), randomId());
+        execute({ ...command, update: mergeUpdates([erasureOf(documents.read(command.name)), copy]) }, reply);
       };
     },
   },

@@ -3,32 +3,17 @@
  * told.
  */
 
-import {
-  type Doc,
-  encodeSnapshot,
-  includes,
-  mergeUpdates,
-  snapshotOf,
-} from "@quorate/crdt/document";
+import { type Doc, encodeSnapshot, includes, mergeUpdates, snapshotOf } from "@quorate/crdt/document";
 import type { Guarantee } from "@quorate/simulation";
 
 import { letterOf, lettersOf } from "./notes.ts";
 
 export const GUARANTEES: readonly Guarantee[] = [
   { name: "strong-convergence", sentence: "copies with the same updates have the same content" },
-  {
-    name: "durability",
-    sentence: "an acknowledged edit is in every copy that is synced later, and is never lost",
-  },
+  { name: "durability", sentence: "an acknowledged edit is in every copy that is synced later, and is never lost" },
   { name: "order", sentence: "no copy gets an update of a writer before an earlier one" },
-  {
-    name: "restore",
-    sentence: "a restore brings back a version once, and removes no edit that is sent after it",
-  },
-  {
-    name: "acceptance",
-    sentence: "an edit with a valid token is not refused, whatever its length",
-  },
+  { name: "restore", sentence: "a restore brings back a version once, and removes no edit that is sent after it" },
+  { name: "acceptance", sentence: "an edit with a valid token is not refused, whatever its length" },
   { name: "access", sentence: "an edit after a refused token reaches no other copy" },
 ];
 
@@ -104,17 +89,13 @@ export class Checker {
     this.hasRestored = true;
     return (after) => {
       if (!this.restoring.delete(restore)) return;
-      for (const letter of this.typed)
-        if (this.mayRevert(version, letter)) this.reverted.add(letter);
+      for (const letter of this.typed) if (this.mayRevert(version, letter)) this.reverted.add(letter);
       if (after === undefined) return;
       for (const letter of this.typed) {
         const isWanted = version.includes(letter);
         if (before.includes(letter) === isWanted || after.includes(letter) === isWanted) continue;
         if (isWanted && this.deleted.includes(letter, deletions)) continue;
-        this.violated(
-          "restore",
-          `a restore has not ${isWanted ? "inserted" : "removed"} ${letter}`,
-        );
+        this.violated("restore", `a restore has not ${isWanted ? "inserted" : "removed"} ${letter}`);
       }
     };
   }
@@ -122,17 +103,12 @@ export class Checker {
   /** Checks a replica that must have the first `count` acknowledged edits. */
   checkCopy(owner: string, doc: Doc, count: number = this.acknowledged.length): void {
     const edits = this.acknowledged.slice(0, count);
-    if (!hasAll(doc, edits))
-      return this.violated("durability", `${owner} lacks an acknowledged edit`);
+    if (!hasAll(doc, edits)) return this.violated("durability", `${owner} lacks an acknowledged edit`);
     const letters = lettersOf(doc);
-    if (new Set(letters).size < letters.length)
-      this.violated("restore", `${owner} has a letter twice`);
+    if (new Set(letters).size < letters.length) this.violated("restore", `${owner} has a letter twice`);
     for (const { letter } of edits) {
       if (letters.includes(letter) || this.mayBeGone(letter)) continue;
-      this.violated(
-        "durability",
-        `${owner} has lost ${letter}, which no client or restore has deleted`,
-      );
+      this.violated("durability", `${owner} has lost ${letter}, which no client or restore has deleted`);
     }
     const ids = idsOf(doc);
     if ((this.contents.get(ids) ?? letters) !== letters) {
@@ -151,10 +127,7 @@ export class Checker {
       counts.set(client, count);
       const later = edits.slice(count + 1).filter((edit) => this.isUnique(edit));
       if (!later.some(({ update }) => includes(doc, update))) continue;
-      this.violated(
-        "order",
-        `${owner} lacks edit ${count + 1} of client ${client}, and has a later one`,
-      );
+      this.violated("order", `${owner} lacks edit ${count + 1} of client ${client}, and has a later one`);
     }
   }
 

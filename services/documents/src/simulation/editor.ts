@@ -44,12 +44,7 @@ export class Editor {
     this.name = `client ${client} (${kind})`;
     this.doc = new Doc({ client });
     this.doc.apply(emptyNotes());
-    this.provider = providerOf(
-      kind,
-      this.doc,
-      (message) => this.send(message),
-      run.settings["partBytes"]!,
-    );
+    this.provider = providerOf(kind, this.doc, (message) => this.send(message), run.settings["partBytes"]!);
   }
 
   /**
@@ -76,12 +71,7 @@ export class Editor {
       onMessage: (down) => this.onFrames(down),
       onClose: () => (this.visit = undefined),
     });
-    this.visit = {
-      node,
-      link,
-      store: run.host(node)?.machine,
-      acknowledged: checker.acknowledged.length,
-    };
+    this.visit = { node, link, store: run.host(node)?.machine, acknowledged: checker.acknowledged.length };
     if (this.kind === "y-websocket") link.send({ type: "open", name: NAME, token: VALID_TOKEN });
     this.provider.begin(VALID_TOKEN);
   }
@@ -111,9 +101,7 @@ export class Editor {
 
   /** Inserts one value that is so large that it takes several messages and log entries. */
   paste(random: Random): void {
-    const picture = new Uint8Array((1 + random.below(3)) * this.run.settings["partBytes"]!).fill(
-      random.below(256),
-    );
+    const picture = new Uint8Array((1 + random.below(3)) * this.run.settings["partBytes"]!).fill(random.below(256));
     this.change(() => this.doc.root("pictures", SharedMap).set("title", picture));
   }
 
@@ -169,10 +157,7 @@ export class Editor {
     if (!provider.isAnswered) return;
     // Hocuspocus may wrongly take the acknowledgement of an offline edit for that of a later edit. So for this
     // provider, count only the edits that it made before it sent its SyncStep2.
-    const edits = unacknowledged.splice(
-      0,
-      this.kind === "hocuspocus" ? (visit.answered ?? Infinity) : Infinity,
-    );
+    const edits = unacknowledged.splice(0, this.kind === "hocuspocus" ? (visit.answered ?? Infinity) : Infinity);
     visit.answered = 0;
     if (edits.length === 0) return;
     const isRunning = run.host(visit.node)?.machine === visit.store;

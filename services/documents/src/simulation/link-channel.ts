@@ -87,8 +87,7 @@ export function* messagesIn(frames: Uint8Array): Iterable<Uint8Array> {
   for (let at = 0; at < frames.length;) {
     const first = frames[at + 1]!;
     const start = at + (first < 126 ? 2 : first === 126 ? 4 : 10);
-    const length =
-      first < 126 ? first : frames.subarray(at + 2, start).reduce((sum, byte) => 256 * sum + byte);
+    const length = first < 126 ? first : frames.subarray(at + 2, start).reduce((sum, byte) => 256 * sum + byte);
     at = start + length;
     yield frames.subarray(start, at);
   }

@@ -8,10 +8,7 @@ import { AUTH, authMessage, SYNC, syncMessage } from "../wire/messages.ts";
 export const PROVIDERS = ["quorate", "hocuspocus", "y-websocket"] as const;
 export type ProviderName = (typeof PROVIDERS)[number];
 
-export interface Provider extends Pick<
-  Exchange,
-  "isAnswered" | "begin" | "sendEdit" | "onSync" | "onAnswer"
-> {
+export interface Provider extends Pick<Exchange, "isAnswered" | "begin" | "sendEdit" | "onSync" | "onAnswer"> {
   deferEdit(update: Uint8Array): void;
 }
 

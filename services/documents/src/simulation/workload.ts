@@ -55,13 +55,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     for (const end of this.restores.get(node) ?? []) end(undefined);
     this.restores.set(node, []);
     const store = new DocumentStore();
-    const edit = {
-      type: "edit",
-      name: NAME,
-      schema: 0,
-      isFirst: false,
-      update: emptyNotes(),
-    } as const;
+    const edit = { type: "edit", name: NAME, schema: 0, isFirst: false, update: emptyNotes() } as const;
     store.apply(encode(commandCodec, edit), { timeMs: 0 });
     this.bug?.inStore?.(store);
     return store;
@@ -71,8 +65,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     const { machine, clock } = host;
     const gateway = simulatedGateway(host, this.run, {
       partBytes: this.run.settings["partBytes"]!,
-      authorize: ({ token }, reply) =>
-        void clock.soon(() => reply(token === VALID_TOKEN ? GRANTED : DENIED)),
+      authorize: ({ token }, reply) => void clock.soon(() => reply(token === VALID_TOKEN ? GRANTED : DENIED)),
     });
     this.bug?.inGateway?.(gateway);
     const { onUpdate } = machine;
@@ -93,8 +86,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     }
     // Act in bursts of three actions on average. Actions that are close in time race with each other, so fewer are
     // needed to find bugs.
-    this.nextMs =
-      run.now + 1 + random.below(random.chance(2, 3) ? BURST_MS : 6 * run.settings["pauseMs"]!);
+    this.nextMs = run.now + 1 + random.below(random.chance(2, 3) ? BURST_MS : 6 * run.settings["pauseMs"]!);
     const editor = editors[random.below(editors.length)]!;
     const choice = random.below(12);
     if (choice === 0) return this.ask(node, { type: "keep" });
@@ -105,8 +97,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     }
     if (choice === 2) editor.sendBadToken();
     else if (choice === 3) editor.disconnect();
-    else if (choice === 4 || (editor.node === undefined && random.chance(2, 3)))
-      editor.connect(node);
+    else if (choice === 4 || (editor.node === undefined && random.chance(2, 3))) editor.connect(node);
     if (random.chance(1, 8)) editor.paste(random);
     for (let edits = random.below(3); edits >= 0; edits--) editor.edit(random);
   }
@@ -114,8 +105,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   stepped({ machine }: Host): void {
     const document = machine.documents.get(NAME)!;
     const refs = new Set(document.versions.map(({ content }) => content.ref));
-    for (const content of [document["content"], document.base])
-      if (content !== undefined) refs.add(content.ref);
+    for (const content of [document["content"], document.base]) if (content !== undefined) refs.add(content.ref);
     invariant(refs.size === machine.values.count, "each value belongs to a document or a version");
   }
 
@@ -138,8 +128,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   }
 
   ended(): void {
-    for (const [owner, doc] of this.copies())
-      if (doc !== undefined) this.checker.checkCopy(owner, doc);
+    for (const [owner, doc] of this.copies()) if (doc !== undefined) this.checker.checkCopy(owner, doc);
   }
 
   private copies(): readonly (readonly [owner: string, doc: Doc | undefined])[] {

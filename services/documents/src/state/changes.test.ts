@@ -12,8 +12,7 @@ import { DocumentStore } from "./document-store.ts";
 function newStore() {
   const store = new DocumentStore();
   let timeMs = 0;
-  const apply = (command: DocumentCommand) =>
-    store.apply(encode(commandCodec, command), { timeMs: ++timeMs });
+  const apply = (command: DocumentCommand) => store.apply(encode(commandCodec, command), { timeMs: ++timeMs });
   /** Makes an edit by `user` that inserts one letter. */
   const edit = (user: string, more: Partial<Edit> = {}) => {
     const doc = new Y.Doc();
@@ -46,9 +45,7 @@ test("a receipt confirms only the changes and users up to its version", () => {
   const delivered = pending()!;
   edit("bob");
   apply({ type: "delivered", receipts: [delivered] });
-  assert.deepEqual(pending()!.users, [
-    { user: "bob", version: pending()!.version, context: undefined },
-  ]);
+  assert.deepEqual(pending()!.users, [{ user: "bob", version: pending()!.version, context: undefined }]);
   apply({ type: "delivered", receipts: [pending()!, delivered] });
   assert.deepEqual([pending(), store.changes.bytes], [undefined, 0]);
 });

@@ -84,8 +84,5 @@ export class Changes {
 
 function bytesOf(change: PendingChange | undefined): number {
   if (change === undefined) return 0;
-  return change.users.reduce(
-    (sum, { context = "" }) => sum + ENTRY_BYTES + context.length,
-    ENTRY_BYTES,
-  );
+  return change.users.reduce((sum, { context = "" }) => sum + ENTRY_BYTES + context.length, ENTRY_BYTES);
 }

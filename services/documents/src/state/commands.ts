@@ -99,12 +99,7 @@ export type DocumentCommand =
   /** Refuses all further edits of a document from its current sessions, until they have been authenticated again. */
   | { readonly type: "revokeDocument"; readonly document: string }
   /** Replaces the context with which a user's unconfirmed edits of a document are delivered. */
-  | {
-      readonly type: "renewContext";
-      readonly document: string;
-      readonly user: string;
-      readonly context: string;
-    }
+  | { readonly type: "renewContext"; readonly document: string; readonly user: string; readonly context: string }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
   /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
@@ -134,9 +129,7 @@ interface EarlierEdit extends AnonymousEdit {
   readonly author: Omit<Author, "context"> | undefined;
   readonly isLoad: boolean | undefined;
 }
-type StoredCommand =
-  | DocumentCommand
-  | { readonly type: "earlierEdits"; readonly edits: readonly EarlierEdit[] };
+type StoredCommand = DocumentCommand | { readonly type: "earlierEdits"; readonly edits: readonly EarlierEdit[] };
 const earlierEdit = struct<EarlierEdit>({
   ...edit,
   author: option(struct<Omit<Author, "context">>({ user: text, epoch: uint })),
@@ -220,9 +213,7 @@ export type EditResult =
       readonly text: string;
     };
 
-export type DocumentResult =
-  | EditResult
-  | { readonly type: "edits"; readonly results: readonly EditResult[] };
+export type DocumentResult = EditResult | { readonly type: "edits"; readonly results: readonly EditResult[] };
 
 const done = [1, { isWaiting: bool }] as const;
 const refused = [2, { reason: oneOf(REFUSALS), text }] as const;

@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  receiveWithValues,
-  SimulatedValueDisk,
-  snapshotWithValues,
-  ValueLost,
-} from "@quorate/consensus";
+import { receiveWithValues, SimulatedValueDisk, snapshotWithValues, ValueLost } from "@quorate/consensus";
 import { SharedText } from "@quorate/crdt/document";
 import { encode, Random } from "@quorate/kernel";
 import * as Y from "yjs";
@@ -185,10 +180,7 @@ test("a version is restored for editors with unsent edits, rich text and maps in
   editor.getMap("settings").set("more", 1);
   send();
   const document = store.documents.get("a")!;
-  Y.applyUpdate(
-    editor,
-    restoring(document.open(), store.readVersion("a", document.versions.at(-1)!), 1),
-  );
+  Y.applyUpdate(editor, restoring(document.open(), store.readVersion("a", document.versions.at(-1)!), 1));
   assert.deepEqual(shown(), before);
   assert.deepEqual(editor.getMap("settings").toJSON(), { title: "one" });
 });
@@ -403,11 +395,7 @@ test("an edit of a document that the disk has lost has no result", (t) => {
 
 /** Two stores that apply the same commands. The first has a disk, on which {@link lose} damages all values. */
 function twoMembers() {
-  const [own, other, disk] = [
-    new DocumentStore(),
-    new DocumentStore(),
-    new SimulatedValueDisk(new Random(1)),
-  ];
+  const [own, other, disk] = [new DocumentStore(), new DocumentStore(), new SimulatedValueDisk(new Random(1))];
   for (const [store, each] of [
     [own, disk],
     [other, new SimulatedValueDisk(new Random(2))],
@@ -480,9 +468,7 @@ test("damaged versions hold up no edit, and are repaired afterwards", () => {
   const textsOf = (store: DocumentStore): readonly string[] =>
     store.documents
       .get("a")!
-      .versions.map((version) =>
-        store.readVersion("a", version).root("text", SharedText).toString(),
-      );
+      .versions.map((version) => store.readVersion("a", version).root("text", SharedText).toString());
   assert.deepEqual(textsOf(own), textsOf(other));
   assert.ok(textsOf(own).includes("round 2"));
 });

@@ -85,10 +85,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    * @param openBytes - Memory limit for all open documents together, which also limits the largest document.
    * @param keepsDeleted - Whether deleted content stays in documents, as Yjs snapshots require.
    */
-  constructor(
-    openBytes: number = 2 ** 30,
-    { keepsDeleted = false }: { keepsDeleted?: boolean } = {},
-  ) {
+  constructor(openBytes: number = 2 ** 30, { keepsDeleted = false }: { keepsDeleted?: boolean } = {}) {
     this.keepsDeleted = keepsDeleted;
     this.contents = new Contents(keepsDeleted);
     this.opened = new OpenDocuments(openBytes, (document) => this.capture(document));
@@ -130,8 +127,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const document = this.documents.get(name);
     // An unloaded document is stored with all of its content marked as deleted. A client must never receive that,
     // because it would delete the content in the client's copy too.
-    if (document === undefined || document.isUnloaded)
-      return new StoredDocument(this.contents, name).open();
+    if (document === undefined || document.isUnloaded) return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
   }
 
@@ -216,8 +212,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       throw error;
     }
     if (command.type === "deleteDamaged") return;
-    if (command.type === "part" && command.isLast)
-      this.checkCommand(this.partial.joinedWith(command));
+    if (command.type === "part" && command.isLast) this.checkCommand(this.partial.joinedWith(command));
     const changes = "edits" in command ? command.edits : "name" in command ? [command] : [];
     for (const { name } of changes) this.check(name);
   }
@@ -232,8 +227,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const names = new Map<ValueRef, ValueName>();
     for (const document of this.documents.values()) {
       const { storedRef = 0, base, versions } = document;
-      const isOfVersions =
-        refs.has(base?.ref ?? 0) || versions.some(({ content }) => refs.has(content.ref));
+      const isOfVersions = refs.has(base?.ref ?? 0) || versions.some(({ content }) => refs.has(content.ref));
       if (!refs.has(storedRef) && !isOfVersions) continue;
       if (refs.has(storedRef) && document.isOpen) document.rewrite();
       if (isOfVersions) this.storeIfIntact(document);
@@ -296,21 +290,15 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   digest(): number {
     const { documents, partial, changes, revocations } = this;
-    return (
-      this.checksum + documents.size + partial.all().length + changes.bytes + revocations.epoch
-    );
+    return this.checksum + documents.size + partial.all().length + changes.bytes + revocations.epoch;
   }
 
   private execute(command: DocumentCommand, timeMs: number): DocumentResult {
     if (command.type === "edits") {
-      return {
-        type: "edits",
-        results: command.edits.map((edit) => this.change({ type: "edit", ...edit }, timeMs)),
-      };
+      return { type: "edits", results: command.edits.map((edit) => this.change({ type: "edit", ...edit }, timeMs)) };
     }
     if (command.type === "part") {
-      if (!this.partial.add({ ...command, timeMs }))
-        return refused("incomplete", "parts are missing");
+      if (!this.partial.add({ ...command, timeMs })) return refused("incomplete", "parts are missing");
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
     if (command.type === "revoke") {
@@ -329,8 +317,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   private change(command: Change, timeMs: number): EditResult {
     this.count(this.documents.get(command.name), -1);
-    const result =
-      command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
+    const result = command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
     this.count(this.documents.get(command.name), 1);
     return result;
   }
@@ -346,8 +333,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     if (command.type === "drop" && !this.mayDrop(command.name)) return DONE;
-    if (command.type === "unload" || command.type === "drop")
-      return this.unload(command.name, timeMs);
+    if (command.type === "unload" || command.type === "drop") return this.unload(command.name, timeMs);
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -384,8 +370,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   /** Stores content from the `load` hook, unless another node's load or a further unload came first. */
   private load({ name, update }: Edit, { kind, unloads }: Load, timeMs: number): EditResult {
-    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (kind === "refresh"))
-      return DONE;
+    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (kind === "refresh")) return DONE;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.capture(document);
     if (kind === "nothing") {
@@ -434,8 +419,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private edit(edit: Edit, timeMs: number): EditResult {
     const { name, schema, isFirst, update, author, load } = edit;
     if (load !== undefined) return this.load(edit, load, timeMs);
-    if (this.revocations.isRevoked(author, name))
-      return refused("revoked", "the access was revoked");
+    if (this.revocations.isRevoked(author, name)) return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (document.isUnloaded) return refused("unloaded", "the document is being loaded again");
     if (schema < document.schema) {
@@ -483,9 +467,6 @@ function malformed(error: unknown): EditResult {
   return refused("malformed", error instanceof Error ? error.message : String(error));
 }
 
-function refused(
-  reason: Extract<EditResult, { type: "refused" }>["reason"],
-  text: string,
-): EditResult {
+function refused(reason: Extract<EditResult, { type: "refused" }>["reason"], text: string): EditResult {
   return { type: "refused", reason, text };
 }

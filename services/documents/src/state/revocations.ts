@@ -27,10 +27,7 @@ export interface Revocation {
 export class Revocations {
   /** Number of revocations. */
   epoch = 0;
-  private readonly last = {
-    user: new Map<string, Revocation>(),
-    document: new Map<string, Revocation>(),
-  };
+  private readonly last = { user: new Map<string, Revocation>(), document: new Map<string, Revocation>() };
 
   add(scope: Revocation["scope"], name: string, timeMs: number): void {
     this.set({ scope, name, epoch: this.epoch + 1, timeMs });

@@ -77,11 +77,7 @@ const earlierChangeCodec = struct<PendingChange>({
   version: uint,
   users: list(struct<Omit<PendingUser, "context">>({ user: text, version: uint })),
 });
-const earlierRevocationCodec = struct<Omit<Revocation, "scope">>({
-  name: text,
-  epoch: uint,
-  timeMs: uint,
-});
+const earlierRevocationCodec = struct<Omit<Revocation, "scope">>({ name: text, epoch: uint, timeMs: uint });
 
 type Unloads = Pick<StoredDocument, "unloads" | "deletedUnits">;
 const unloadsCodec = struct<Unloads>({ unloads: uint, deletedUnits: option(uint) });

@@ -150,8 +150,7 @@ export class StoredDocument {
    * @throws ValueLost if this node's disk has lost it.
    */
   open(): Doc {
-    this.doc ??=
-      this.content === undefined ? new Doc(this.contents.options) : this.load(this.content);
+    this.doc ??= this.content === undefined ? new Doc(this.contents.options) : this.load(this.content);
     return this.doc;
   }
 
@@ -280,10 +279,7 @@ export class StoredDocument {
   store(): Content {
     if (this.base !== undefined) {
       const [doc, base] = [this.open(), this.contents.tryRead(this.base)];
-      this.extend(
-        this.versions.length - 1,
-        base && reverseDelta(load(base, this.contents.options), doc),
-      );
+      this.extend(this.versions.length - 1, base && reverseDelta(load(base, this.contents.options), doc));
       this.dropBase();
     }
     this.content ??= this.contents.add(this.pack());
@@ -325,9 +321,7 @@ export class StoredDocument {
     const version = this.versions[at]!;
     const delta = contents.tryRead(version.content);
     const content =
-      delta && step
-        ? contents.add(joinDeltas(delta, step))
-        : { ...version.content, ref: contents.values.appendLost() };
+      delta && step ? contents.add(joinDeltas(delta, step)) : { ...version.content, ref: contents.values.appendLost() };
     this.versions = this.versions.with(at, { ...version, content });
     contents.bytes += content.length - version.content.length;
     this.contents.release(version.content);

@@ -41,10 +41,7 @@ export class Dropping {
     this.options = options;
     this.calls = calls;
     this.rooms = rooms;
-    const sweepMs = Math.min(
-      MOST_SWEEP_MS,
-      Math.max(LEAST_SWEEP_MS, Math.ceil(unloadMs / REPORTS)),
-    );
+    const sweepMs = Math.min(MOST_SWEEP_MS, Math.max(LEAST_SWEEP_MS, Math.ceil(unloadMs / REPORTS)));
     this.close = unloadMs > 0 ? clock.every(sweepMs, () => this.sweep()) : () => {};
   }
 
@@ -62,8 +59,7 @@ export class Dropping {
   private sweep(): void {
     const { documents, clock, tell } = this.options;
     const open = this.rooms.names();
-    for (let at = 0; at < open.length; at += NAMES)
-      tell({ type: "open", documents: open.slice(at, at + NAMES) });
+    for (let at = 0; at < open.length; at += NAMES) tell({ type: "open", documents: open.slice(at, at + NAMES) });
     if (!this.isLeading) return;
     const [nowMs, before] = [clock.now(), this.usedMs];
     this.usedMs = new Map();
@@ -84,8 +80,6 @@ export class Dropping {
     while (name !== undefined && !isIdle(name)) name = names.pop();
     this.isDropping = name !== undefined;
     if (name === undefined) return;
-    this.calls.execute({ type: "drop", name }, ({ type }) =>
-      this.dropNext(type === "done" ? names : []),
-    );
+    this.calls.execute({ type: "drop", name }, ({ type }) => this.dropNext(type === "done" ? names : []));
   }
 }

@@ -110,9 +110,7 @@ export class Loading {
     const askedMs = this.watches.get(name)?.askedMs ?? Infinity;
     if (documents.isLoaded(name) && clock.now() - askedMs < this.refreshMs) return reply(undefined);
     // If only a refresh has failed, the document is still served, so that an outage of the database stops no editor.
-    this.read(name, context, (hindrance) =>
-      reply(documents.isLoaded(name) ? undefined : hindrance),
-    );
+    this.read(name, context, (hindrance) => reply(documents.isLoaded(name) ? undefined : hindrance));
   }
 
   /**
@@ -171,17 +169,9 @@ export class Loading {
         const watch = this.watchOf(name);
         let { update } = change;
         try {
-          if (row instanceof Uint8Array && !this.isReplaced(name, row))
-            update = merged(update, row);
-          else if (
-            row instanceof Uint8Array &&
-            clock.now() < watch.replacedMs! + UNLOAD_WITHIN_MS
-          ) {
-            return fail(
-              new Error(
-                `the row of ${name} was replaced, so its change waits for a call of unload`,
-              ),
-            );
+          if (row instanceof Uint8Array && !this.isReplaced(name, row)) update = merged(update, row);
+          else if (row instanceof Uint8Array && clock.now() < watch.replacedMs! + UNLOAD_WITHIN_MS) {
+            return fail(new Error(`the row of ${name} was replaced, so its change waits for a call of unload`));
           }
         } catch (error) {
           return fail(error);
@@ -226,8 +216,7 @@ export class Loading {
       this.running.delete(name);
       // If the document was unloaded while the hook ran, the hook may have returned outdated content. The store has
       // ignored that result, so call the hook again.
-      const isOutdated =
-        hindrance === undefined && documents.documents.get(name)?.isUnloaded === true;
+      const isOutdated = hindrance === undefined && documents.documents.get(name)?.isUnloaded === true;
       for (const each of all.splice(0)) {
         if (isOutdated) this.read(name, context, each);
         else each(hindrance);
@@ -238,8 +227,7 @@ export class Loading {
       end(NOT_LOADED);
     };
     const onContent = (content: unknown): void => {
-      if (documents.unloadsOf(name) !== unloads || documents.isLoaded(name) !== wasLoaded)
-        return end(undefined);
+      if (documents.unloadsOf(name) !== unloads || documents.isLoaded(name) !== wasLoaded) return end(undefined);
       let step: Step | undefined;
       try {
         step = wasLoaded ? this.refreshStep(name, content) : this.loadStep(name, rowOf(content));
@@ -249,26 +237,18 @@ export class Loading {
       if (step === undefined && wasLoaded) return end(undefined);
       // The hook has returned nothing. Catch up with the log again, because another node may have loaded and edited the
       // document while the hook ran.
-      if (step === undefined)
-        return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
+      if (step === undefined) return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
       const { kind, update, row } = step;
-      this.editing.store(
-        { name, schema: 0, isFirst: false, update, load: { kind, unloads } },
-        (outcome) => {
-          if (outcome.type === "stored" && kind === "row") this.noteIds(name, row);
-          if (outcome.type === "stored" && watch !== undefined) watch.seen = { row, unloads };
-          if (outcome.type === "stored") end(undefined);
-          else if (outcome.type === "unknown") end(UNAVAILABLE);
-          else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
-        },
-      );
+      this.editing.store({ name, schema: 0, isFirst: false, update, load: { kind, unloads } }, (outcome) => {
+        if (outcome.type === "stored" && kind === "row") this.noteIds(name, row);
+        if (outcome.type === "stored" && watch !== undefined) watch.seen = { row, unloads };
+        if (outcome.type === "stored") end(undefined);
+        else if (outcome.type === "unknown") end(UNAVAILABLE);
+        else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
+      });
     };
     const request = { document: name, ...contextField(context) };
-    this.hooks.call("load", load!, request, {
-      context,
-      reply: onContent,
-      onFailure: () => end(NOT_LOADED),
-    });
+    this.hooks.call("load", load!, request, { context, reply: onContent, onFailure: () => end(NOT_LOADED) });
   }
 
   /**
@@ -279,16 +259,14 @@ export class Loading {
     const document = this.options.documents.documents.get(name);
     if (row.length < LARGE_BYTES || document?.isOpen !== true) return;
     // Compare the checksum, because another node's load may have come first.
-    if (document.edits === 1 && document.checksum === crc32c(row))
-      rememberIds(row, document.open());
+    if (document.edits === 1 && document.checksum === crc32c(row)) rememberIds(row, document.open());
   }
 
   /** Decides what to store for a document that the cluster does not have. */
   private loadStep(name: string, row: Uint8Array | undefined): Step | undefined {
     const { documents, randomId } = this.options;
     const remains = documents.remainsOf(name);
-    if (row === undefined)
-      return remains && { kind: "nothing", update: NO_CONTENT, row: NO_CONTENT };
+    if (row === undefined) return remains && { kind: "nothing", update: NO_CONTENT, row: NO_CONTENT };
     if (remains === undefined || continues(row, remains)) return { kind: "row", update: row, row };
     return { kind: "replacement", update: replacement(row, remains, randomId()), row };
   }
@@ -297,13 +275,11 @@ export class Loading {
   private refreshStep(name: string, row: unknown): Step | undefined {
     const { documents } = this.options;
     const watch = this.watches.get(name);
-    if (!(row instanceof Uint8Array) || watch === undefined || this.isReplaced(name, row))
-      return undefined;
+    if (!(row instanceof Uint8Array) || watch === undefined || this.isReplaced(name, row)) return undefined;
     const unloads = documents.unloadsOf(name);
     if (watch.seen?.unloads === unloads && isSame(watch.seen.row, row)) return undefined;
     const doc = documents.read(name);
-    if (!covers(idsOf(doc), idsIn(row)))
-      return { kind: "refresh", update: diffUpdate(row, doc.stateVector()), row };
+    if (!covers(idsOf(doc), idsIn(row))) return { kind: "refresh", update: diffUpdate(row, doc.stateVector()), row };
     watch.seen = { row, unloads };
     return undefined;
   }
@@ -313,11 +289,7 @@ export class Loading {
     const { documents, clock, onHookFailure } = this.options;
     const watch = this.watches.get(name)!;
     const { seen } = watch;
-    if (
-      seen?.unloads !== documents.unloadsOf(name) ||
-      isSame(seen.row, row) ||
-      !isUnrelated(row, seen.row)
-    ) {
+    if (seen?.unloads !== documents.unloadsOf(name) || isSame(seen.row, row) || !isUnrelated(row, seen.row)) {
       watch.replacedMs = undefined;
       return false;
     }
@@ -331,8 +303,7 @@ export class Loading {
 
   private watchOf(name: string): Watch {
     let watch = this.watches.get(name);
-    if (watch === undefined)
-      this.watches.set(name, (watch = { context: undefined, askedMs: -Infinity }));
+    if (watch === undefined) this.watches.set(name, (watch = { context: undefined, askedMs: -Infinity }));
     return watch;
   }
 }
@@ -348,7 +319,5 @@ interface Step {
 const NO_CONTENT = Uint8Array.of(0, 0);
 
 function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return (
-    one === other || (one.length === other.length && one.every((byte, at) => byte === other[at]))
-  );
+  return one === other || (one.length === other.length && one.every((byte, at) => byte === other[at]));
 }

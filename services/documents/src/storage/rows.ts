@@ -3,15 +3,7 @@
  * may just as well be a file or an object in a bucket.
  */
 
-import {
-  covers,
-  deletedUnits,
-  Doc,
-  idsOf,
-  type Json,
-  revert,
-  writeContent,
-} from "@quorate/crdt/document";
+import { covers, deletedUnits, Doc, idsOf, type Json, revert, writeContent } from "@quorate/crdt/document";
 import { crc32c, utf8 } from "@quorate/kernel";
 
 import { copyOf } from "../hooks/readable.ts";
@@ -32,12 +24,8 @@ export interface Remains {
 export function rowOf(content: unknown): Uint8Array | undefined {
   if (content === undefined || content === null) return undefined;
   if (content instanceof Uint8Array) return content;
-  const prototype: unknown =
-    typeof content === "object" ? Object.getPrototypeOf(content) : undefined;
-  if (
-    prototype === undefined ||
-    (prototype !== null && Object.getPrototypeOf(prototype) !== null)
-  ) {
+  const prototype: unknown = typeof content === "object" ? Object.getPrototypeOf(content) : undefined;
+  if (prototype === undefined || (prototype !== null && Object.getPrototypeOf(prototype) !== null)) {
     throw new TypeError("it is not a Uint8Array, and not a plain object with the roots by name");
   }
   const text = JSON.stringify(content);

@@ -33,20 +33,20 @@ export function isEmptyUpdate(update: Uint8Array): boolean {
   return update.length === EMPTY_UPDATE_BYTES && update[0] === 0 && update[1] === 0;
 }
 
-const syncCodec = struct<{
-  readonly message: number;
-  readonly type: number;
-  readonly payload: Uint8Array;
-}>({ message: uint, type: uint, payload: bytes });
+const syncCodec = struct<{ readonly message: number; readonly type: number; readonly payload: Uint8Array }>({
+  message: uint,
+  type: uint,
+  payload: bytes,
+});
 const awarenessCodec = struct<{ readonly message: number; readonly update: Uint8Array }>({
   message: uint,
   update: bytes,
 });
-const authCodec = struct<{
-  readonly message: number;
-  readonly type: number;
-  readonly reason: string;
-}>({ message: uint, type: uint, reason: text });
+const authCodec = struct<{ readonly message: number; readonly type: number; readonly reason: string }>({
+  message: uint,
+  type: uint,
+  reason: text,
+});
 
 /**
  * Encodes a sync message.

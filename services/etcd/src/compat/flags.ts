@@ -52,8 +52,7 @@ const INTERNAL: Readonly<Record<string, string>> = {
   "every write is synced": "unsafe-no-fsync=false",
   "there is no bbolt database": `backend-batch-interval backend-batch-limit backend-bbolt-freelist-type memory-mlock=false
     bootstrap-defrag-threshold-megabytes txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag=false`,
-  "compactions run in short steps between requests":
-    "compaction-batch-limit compaction-sleep-interval",
+  "compactions run in short steps between requests": "compaction-batch-limit compaction-sleep-interval",
   "members always compare digests of their states": `initial-corrupt-check=true corrupt-check-time
     compact-hash-check-enabled=true compact-hash-check-time`,
   "a new leader always continues the remaining time of a lease":
@@ -64,13 +63,10 @@ const INTERNAL: Readonly<Record<string, string>> = {
   "listeners always reuse addresses": "socket-reuse-address=true",
   "the JSON gateway needs no connection to its own member": "client-cert-file client-key-file",
   "/metrics always has the histograms of calls": "metrics=extensive",
-  "/metrics has the durations of calls, and the log has none":
-    "warning-apply-duration warning-unary-request-duration",
+  "/metrics has the durations of calls, and the log has none": "warning-apply-duration warning-unary-request-duration",
   "there is no Go runtime to profile": "enable-pprof=false",
-  "the log always has zap's JSON format, and one level":
-    "logger=zap log-format=json log-package-levels",
-  "there are no feature gates, v2 store or downgrades":
-    "feature-gates v2-deprecation downgrade-check-time",
+  "the log always has zap's JSON format, and one level": "logger=zap log-format=json log-package-levels",
+  "there are no feature gates, v2 store or downgrades": "feature-gates v2-deprecation downgrade-check-time",
   "discovery is off": `discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback
     discovery-insecure-skip-tls-verify discovery-insecure-transport discovery-keepalive-time discovery-keepalive-timeout
     discovery-key discovery-password discovery-proxy discovery-request-timeout discovery-srv-name discovery-token

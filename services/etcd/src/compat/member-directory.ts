@@ -49,9 +49,7 @@ export function memberDirectory(
 export function restoredMember(
   directory: string,
   logDir: string | undefined,
-):
-  | { readonly file: string; readonly name: string; readonly founders: readonly Member[] }
-  | undefined {
+): { readonly file: string; readonly name: string; readonly founders: readonly Member[] } | undefined {
   const restored = readRestoredDirectory(directory, logDir);
   if (restored === undefined) return undefined;
   const founders = restored.founders.map(({ name, peerUrl }) => {

@@ -53,8 +53,7 @@ export class EtcdOptions {
     for (const [name, value] of this.values) {
       const flag = FLAGS.get(name);
       if (flag === undefined) this.note(name, "not a setting of etcd");
-      else if (flag.type === "internal" && flag.actual !== value)
-        this.note(`--${name}`, flag.reason);
+      else if (flag.type === "internal" && flag.actual !== value) this.note(`--${name}`, flag.reason);
       else if (flag.type === "refused" && value !== "false" && value !== "off") {
         throw usage(`--${name} is not supported: ${flag.remedy}`);
       }
@@ -134,9 +133,7 @@ export async function readEtcdOptions(
   const given = new Map([...variables, ...flags]);
   const file = given.get("config-file") ?? "";
   given.delete("config-file");
-  if (file !== "")
-    for (const name of given.keys())
-      options.note(`--${name}`, `only the settings in ${file} are used`);
+  if (file !== "") for (const name of given.keys()) options.note(`--${name}`, `only the settings in ${file} are used`);
   // The file's reader is imported on demand, because loading the YAML parser would slow down every start.
   options.add(file === "" ? [...given] : (await import("./config-file.ts")).readConfigFile(file));
   return options;

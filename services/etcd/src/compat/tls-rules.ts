@@ -20,15 +20,10 @@ export interface TlsRules {
   /** The TLS options for listeners. */
   readonly accepting: RenewableOptions;
   /** The TLS options for outgoing connections to other members. */
-  readonly dialling: SecureContextOptions & {
-    readonly checkServerIdentity: typeof checkServerIdentity;
-  };
+  readonly dialling: SecureContextOptions & { readonly checkServerIdentity: typeof checkServerIdentity };
 }
 
-const VERSIONS: Readonly<Record<string, SecureVersion>> = {
-  "TLS1.2": "TLSv1.2",
-  "TLS1.3": "TLSv1.3",
-};
+const VERSIONS: Readonly<Record<string, SecureVersion>> = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" };
 
 const AUTHORITIES = { client: "trusted-ca-file", peer: "peer-trusted-ca-file" } as const;
 
@@ -77,9 +72,7 @@ function protocolOf(options: EtcdOptions): SecureContextOptions {
   });
   // As in Go, the list of cipher suites does not restrict TLS 1.3.
   const ciphers = names.filter((name) => !name.startsWith("TLS_")).join(":");
-  return ciphers === ""
-    ? { minVersion: "TLSv1.3", maxVersion }
-    : { minVersion, maxVersion, ciphers };
+  return ciphers === "" ? { minVersion: "TLSv1.3", maxVersion } : { minVersion, maxVersion, ciphers };
 }
 
 /**
@@ -93,22 +86,17 @@ function allowedNames(
   const [byName, byHost] = [`${side}-cert-allowed-cn`, `${side}-cert-allowed-hostname`];
   const [names, hosts] = [options.list(byName), options.list(byHost)];
   if (names.length + hosts.length === 0) return undefined;
-  if (names.length > 0 && hosts.length > 0)
-    throw usage(`give --${byName} or --${byHost}, not both`);
+  if (names.length > 0 && hosts.length > 0) throw usage(`give --${byName} or --${byHost}, not both`);
   const flag = names.length > 0 ? byName : byHost;
   const authority = AUTHORITIES[side];
-  if (
-    options.get(authority) === undefined &&
-    !options.isOn(authority.replace("trusted-ca-file", "client-cert-auth"))
-  ) {
+  if (options.get(authority) === undefined && !options.isOn(authority.replace("trusted-ca-file", "client-cert-auth"))) {
     throw usage(`--${flag} needs --${authority}: without it no certificate is checked`);
   }
   return (certificate) => {
     // Node gives no subject for a certificate that has only alternative names.
     const subject = (certificate.subject as string | undefined) ?? "";
     const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? "";
-    if (names.includes(name) || hosts.some((host) => isIssuedTo(certificate, host)))
-      return undefined;
+    if (names.includes(name) || hosts.some((host) => isIssuedTo(certificate, host))) return undefined;
     return `client certificate authentication failed: --${flag} does not allow its certificate`;
   };
 }
@@ -117,10 +105,7 @@ function allowedNames(
  * Checks that a peer's certificate names the IP address from which the peer connects, or a host name of that address.
  * Returns the reason for a refusal, or undefined. A certificate without Subject Alternative Names always passes.
  */
-async function addressFault(
-  certificate: X509Certificate,
-  remote: string,
-): Promise<string | undefined> {
+async function addressFault(certificate: X509Certificate, remote: string): Promise<string | undefined> {
   const address = remote.replace(/^::ffff:(?=\d+\.)/, "");
   const all = certificate.subjectAltName ?? "";
   if (!/(^|, )(DNS|IP Address):/.test(all) || isIssuedTo(certificate, address)) return undefined;
@@ -135,7 +120,6 @@ async function addressFault(
   };
   return Promise.any([...forward, reverse()]).then(
     () => undefined,
-    () =>
-      `its certificate is for ${all}, not for ${address}: see --experimental-peer-skip-client-san-verification`,
+    () => `its certificate is for ${all}, not for ${address}: see --experimental-peer-skip-client-san-verification`,
   );
 }

@@ -61,32 +61,17 @@ const MOST_STREAMS = 2 ** 31 - 1;
  * Translates etcd's settings into those of a node.
  * @throws ServerError for settings that Quorate cannot follow.
  */
-export function translate(
-  options: EtcdOptions,
-  hasNodeData: (directory: string) => boolean,
-): Translation {
+export function translate(options: EtcdOptions, hasNodeData: (directory: string) => boolean): Translation {
   const alias = options.get("name") ?? "default";
   const name = nodeName(alias);
   const urls = urlsOf(options, alias);
   const root = options.get("data-dir") ?? `${alias}.etcd`;
   const logDir = logDirOf(options, root);
-  const dataDir = memberDirectory(
-    root,
-    logDir,
-    `--name ${name} --cluster ${listOf(urls.cluster)}`,
-    hasNodeData,
-  );
+  const dataDir = memberDirectory(root, logDir, `--name ${name} --cluster ${listOf(urls.cluster)}`, hasNodeData);
   if (options.get("auth-token")?.startsWith("jwt") === true) {
-    options.drop(
-      ["auth-token-ttl"],
-      "the lifetime of JSON Web Tokens is set by ttl= in --auth-token",
-    );
+    options.drop(["auth-token-ttl"], "the lifetime of JSON Web Tokens is set by ttl= in --auth-token");
   }
-  const flags: Record<string, string | boolean> = {
-    dataDir,
-    ...limitsOf(options),
-    ...historyOf(options),
-  };
+  const flags: Record<string, string | boolean> = { dataDir, ...limitsOf(options), ...historyOf(options) };
   for (const [setting, flag] of Object.entries(SAME)) {
     const value = options.get(flag);
     if (value !== undefined) flags[setting] = value;
@@ -95,8 +80,7 @@ export function translate(
   // timeout is given too, use etcd's default instead of Quorate's shorter one.
   if ("heartbeatMs" in flags) flags["electionMs"] ??= "1000";
   const listed = options.list("advertise-client-urls");
-  const advertised =
-    listed.length > 0 ? listed.map((url) => urlIn("advertise-client-urls", url)) : urls.clients;
+  const advertised = listed.length > 0 ? listed.map((url) => urlIn("advertise-client-urls", url)) : urls.clients;
   if (advertised.every(isReachable)) flags["etcdAdvertiseUrls"] = urlList(advertised);
   else
     options.drop(
@@ -107,8 +91,7 @@ export function translate(
   const level = options.isOn("debug") ? "debug" : options.get("log-level");
   if (level !== undefined) flags["logLevel"] = level === "panic" ? "fatal" : level;
   const outputs = [...options.list("log-outputs"), ...options.list("log-output")];
-  const logOutputs =
-    outputs.length === 0 ? [2] : [...new Set(outputs.map((each) => DESCRIPTORS[each] ?? each))];
+  const logOutputs = outputs.length === 0 ? [2] : [...new Set(outputs.map((each) => DESCRIPTORS[each] ?? each))];
   const member = memberOf(options, alias, urls);
   const checksRemovals = options.get("strict-reconfig-check") !== "false";
   return { name, root, dataDir, logDir, urls, flags, member, checksRemovals, logOutputs };

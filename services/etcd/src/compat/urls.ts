@@ -100,8 +100,7 @@ function clusterIn(options: EtcdOptions): MemberUrls["cluster"] {
     const equals = part.indexOf("=");
     const name = nodeName(part.slice(0, Math.max(0, equals)));
     const url = urlIn("initial-cluster", part.slice(equals + 1));
-    if (members.has(name))
-      throw usage(`--initial-cluster has several URLs for ${name}: ${ONE_URL}`);
+    if (members.has(name)) throw usage(`--initial-cluster has several URLs for ${name}: ${ONE_URL}`);
     members.set(name, url);
   }
   return Array.from(members, ([name, url]) => ({ name, ...url }));

@@ -10,12 +10,7 @@ import { AtomicKeyspace } from "./atomic-keyspace.ts";
 async function setUp(t: TestContext, isFull: (addedBytes: number) => boolean) {
   const started = await startService(etcd, ({ node, group }) => {
     const store = new EtcdStore();
-    const keyspace = new AtomicKeyspace(
-      store,
-      node.replicate({ ...group, machine: store }),
-      isFull,
-      rethrow,
-    );
+    const keyspace = new AtomicKeyspace(store, node.replicate({ ...group, machine: store }), isFull, rethrow);
     return { keyspace, store, close: () => keyspace.close() };
   });
   t.after(started.stop);

@@ -35,11 +35,7 @@ type Values =
 
 interface Work {
   readonly reads: readonly (Range & { readonly revision: number })[];
-  readonly writes: readonly {
-    readonly key: string;
-    readonly value: Uint8Array | undefined;
-    readonly lease: string;
-  }[];
+  readonly writes: readonly { readonly key: string; readonly value: Uint8Array | undefined; readonly lease: string }[];
 }
 
 const LOCK_MS = 5;
@@ -86,9 +82,7 @@ export class AtomicKeyspace {
     while (performance.now() < endMs) {
       await this.refresh();
       if (this.store.accounts.enabled)
-        return {
-          refused: "authentication is enabled in this key space, and transactions have no user",
-        };
+        return { refused: "authentication is enabled in this key space, and transactions have no user" };
       if (!this.store.isLocked(request)) return this.valuesOf(request);
       await new Promise((resolve) => setTimeout(resolve, LOCK_MS));
     }
@@ -117,8 +111,7 @@ export class AtomicKeyspace {
     { reads, writes }: Work,
   ): Promise<"prepared" | "conflict" | "full" | "noLease" | "restricted" | "tooLarge" | "unknown"> {
     const usesReserve =
-      writes.every(({ value }) => value === undefined) &&
-      this.store.preparedBytes + this.pendingBytes < RESERVE_BYTES;
+      writes.every(({ value }) => value === undefined) && this.store.preparedBytes + this.pendingBytes < RESERVE_BYTES;
     if (this.isFull(this.pendingBytes) && !usesReserve) return "full";
     // Limit the number of keys that the transaction has read. Every member validates them all at once, which blocks its
     // event loop.
@@ -141,8 +134,7 @@ export class AtomicKeyspace {
     if (outcome.result.type === "error") return "restricted";
     if (outcome.result.type !== "prepare") return "unknown";
     if (outcome.result.prepared) return "prepared";
-    const isGone = (lease: string): boolean =>
-      lease !== "" && this.store.lease(lease) === undefined;
+    const isGone = (lease: string): boolean => lease !== "" && this.store.lease(lease) === undefined;
     return writes.some(({ lease }) => isGone(lease)) ? "noLease" : "conflict";
   }
 
@@ -186,7 +178,5 @@ export class AtomicKeyspace {
 function boundsOf({ key, isPrefix }: Range): { readonly key: Binary; readonly rangeEnd: Binary } {
   const start = binaryOf(Buffer.from(key));
   // Keys cannot be empty, so an empty prefix starts at "\0", the first possible key.
-  return isPrefix
-    ? { key: start || "\0", rangeEnd: prefixEnd(start) }
-    : { key: start, rangeEnd: "" };
+  return isPrefix ? { key: start || "\0", rangeEnd: prefixEnd(start) } : { key: start, rangeEnd: "" };
 }

@@ -49,9 +49,7 @@ export class AutoCompaction {
     this.retention = retention;
     this.clock = clock;
     const lookMs =
-      retention.type === "periodic"
-        ? Math.min(retention.ms, HOUR_MS) / LOOKS
-        : Math.min(REVISION_LOOK_MS, HOUR_MS);
+      retention.type === "periodic" ? Math.min(retention.ms, HOUR_MS) / LOOKS : Math.min(REVISION_LOOK_MS, HOUR_MS);
     this.stop = clock.every(lookMs, () => this.look());
   }
 

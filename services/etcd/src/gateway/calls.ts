@@ -21,10 +21,7 @@ type Answer = readonly [StatusCode, string];
 const REFUSED: Readonly<Record<Refusal, Answer>> = {
   tooLarge: [Status.invalidArgument, "etcdserver: request is too large"],
   tooManyPending: [Status.resourceExhausted, "etcdserver: too many requests"],
-  unavailable: [
-    Status.unavailable,
-    "etcdserver: request timed out, possibly due to previous leader failure",
-  ],
+  unavailable: [Status.unavailable, "etcdserver: request timed out, possibly due to previous leader failure"],
   stopped: [Status.unavailable, "etcdserver: server stopped"],
   unsupported: [Status.failedPrecondition, "etcdserver: not capable"],
 };
@@ -199,8 +196,7 @@ export function fail(call: ServerCall, failure: Failure): void {
 function finish(call: ServerCall, outcome: Exclude<Outcome<never>, { type: "done" }>): void {
   switch (outcome.type) {
     case "refused":
-      if (outcome.reason === "valueLost")
-        return call.finish(Status.dataLoss, `etcdserver: ${outcome.text}`);
+      if (outcome.reason === "valueLost") return call.finish(Status.dataLoss, `etcdserver: ${outcome.text}`);
       return call.finish(...REFUSED[outcome.reason]);
     case "unknown":
       return call.finish(...UNKNOWN[outcome.reason]);

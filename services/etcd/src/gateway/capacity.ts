@@ -26,12 +26,7 @@ export class Capacity {
   private readonly store: EtcdStore;
   private readonly calls: Pick<Calls, "pendingBytes">;
 
-  constructor(
-    group: Group<unknown>,
-    own: OwnQuotas,
-    store: EtcdStore,
-    calls: Pick<Calls, "pendingBytes">,
-  ) {
+  constructor(group: Group<unknown>, own: OwnQuotas, store: EtcdStore, calls: Pick<Calls, "pendingBytes">) {
     this.group = group;
     this.own = own;
     this.store = store;
@@ -51,13 +46,7 @@ export class Capacity {
   get size(): StateSize {
     const { total: bytes, memory: memoryBytes } = this.store.sizes();
     const fileBytes = this.store.values.sizes().diskBytes;
-    return {
-      bytes,
-      maxBytes: this.bytes,
-      memoryBytes,
-      maxMemoryBytes: this.memoryBytes,
-      fileBytes,
-    };
+    return { bytes, maxBytes: this.bytes, memoryBytes, maxMemoryBytes: this.memoryBytes, fileBytes };
   }
 
   /** Whether this member has reached a quota. */

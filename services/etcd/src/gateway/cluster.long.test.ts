@@ -27,9 +27,7 @@ class ClusterClient {
   }
 
   list() {
-    return this.client.call("Cluster/MemberList", memberListRequest, memberListResponse, {
-      linearizable: true,
-    });
+    return this.client.call("Cluster/MemberList", memberListRequest, memberListResponse, { linearizable: true });
   }
 
   remove(id: string) {
@@ -121,19 +119,11 @@ test("invalid changes get etcd's errors", async (t) => {
   for (const urls of [[], ["nonsense"], ["http://h"]]) {
     await refused(client.add(urls, false), 3, bad);
   }
-  await refused(
-    client.add(["http://h:1", "http://h:2"], false),
-    3,
-    "a member has only one peer URL",
-  );
+  await refused(client.add(["http://h:1", "http://h:2"], false), 3, "a member has only one peer URL");
   await refused(client.add(founder!.peerUrls, false), 9, "Peer URLs already exists");
   await refused(client.update(other!.id, founder!.peerUrls), 9, "Peer URLs already exists");
   await refused(client.update(other!.id, ["nonsense"]), 3, bad);
-  for (const call of [
-    client.remove("1234"),
-    client.promote("1234"),
-    client.update("1234", ["x"]),
-  ]) {
+  for (const call of [client.remove("1234"), client.promote("1234"), client.update("1234", ["x"])]) {
     await refused(call, 5, "member not found");
   }
   await refused(client.promote(founder!.id), 9, "can only promote a learner member");

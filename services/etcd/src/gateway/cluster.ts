@@ -46,14 +46,8 @@ const REFUSALS: { readonly [P in MemberProblem]: Refusal } = {
   alreadyMember: [Status.failedPrecondition, "etcdserver: member ID already exist"],
   usedName: [Status.failedPrecondition, "etcdserver: member ID already exist"],
   wrongRole: [Status.failedPrecondition, "etcdserver: can only promote a learner member"],
-  noVoters: [
-    Status.failedPrecondition,
-    "etcdserver: re-configuration failed due to not enough started members",
-  ],
-  lagging: [
-    Status.failedPrecondition,
-    "etcdserver: can only promote a learner member which is in sync with leader",
-  ],
+  noVoters: [Status.failedPrecondition, "etcdserver: re-configuration failed due to not enough started members"],
+  lagging: [Status.failedPrecondition, "etcdserver: can only promote a learner member which is in sync with leader"],
   // etcd queues concurrent membership changes. Quorate rejects the second one with an error that clients can retry.
   outdated: [Status.unavailable, "etcdserver: unhealthy cluster"],
   pending: [Status.unavailable, "etcdserver: unhealthy cluster"],
@@ -64,14 +58,8 @@ const REFUSALS: { readonly [P in MemberProblem]: Refusal } = {
   quorum: [Status.unavailable, "etcdserver: unhealthy cluster"],
 };
 const BAD_URLS: Refusal = [Status.invalidArgument, "etcdserver: given member URLs are invalid"];
-const SEVERAL_URLS: Refusal = [
-  Status.invalidArgument,
-  "etcdserver: a member has only one peer URL",
-];
-const TOO_MANY_LEARNERS: Refusal = [
-  Status.failedPrecondition,
-  "etcdserver: too many learner members in cluster",
-];
+const SEVERAL_URLS: Refusal = [Status.invalidArgument, "etcdserver: a member has only one peer URL"];
+const TOO_MANY_LEARNERS: Refusal = [Status.failedPrecondition, "etcdserver: too many learner members in cluster"];
 const URLS_TAKEN: Refusal = [Status.failedPrecondition, "etcdserver: Peer URLs already exists"];
 
 export class ClusterService {
@@ -105,12 +93,7 @@ export class ClusterService {
     const id = newId(peerUrls, token, Date.now());
     const node = unstartedMember(id);
     const as = isLearner ? "learner" : "voter";
-    const change = {
-      type: "add",
-      node,
-      as,
-      address: memberList.addressOf({ node, id }, address),
-    } as const;
+    const change = { type: "add", node, as, address: memberList.addressOf({ node, id }, address) } as const;
     this.change(call, change, () => {
       const member = { id, name: "", peerUrls, clientUrls: [], isLearner };
       const others = memberList.members.filter((each) => each.id !== id);
@@ -170,11 +153,7 @@ export class ClusterService {
    * Returns the `HOST:PORT` of the request's peer URL. Ends the call with an error unless there is exactly one valid
    * URL that no other member has.
    */
-  private addressIn(
-    call: ServerCall,
-    peerUrls: readonly string[],
-    self: KnownMember | undefined,
-  ): string | undefined {
+  private addressIn(call: ServerCall, peerUrls: readonly string[], self: KnownMember | undefined): string | undefined {
     const { memberList } = this.options;
     const address = peerUrls.length === 1 ? placeOf(peerUrls[0]) : undefined;
     if (address === undefined) {

@@ -1,11 +1,7 @@
 import { type ClientHttp2Session, connect } from "node:http2";
 import { suite, test } from "node:test";
 
-import {
-  type GatewayClient,
-  gatewayConformance,
-  type Reported,
-} from "@quorate/service/conformance";
+import { type GatewayClient, gatewayConformance, type Reported } from "@quorate/service/conformance";
 import { defaultsOf } from "@quorate/service/settings";
 import { type Address } from "@quorate/net";
 
@@ -16,10 +12,7 @@ import { EtcdClient } from "./harness.fixture.ts";
 import { settings as table } from "../settings.ts";
 import { EtcdServer } from "./server.ts";
 
-const REFUSALS: ReadonlySet<string> = new Set([
-  "etcdserver: request is too large",
-  "etcdserver: too many requests",
-]);
+const REFUSALS: ReadonlySet<string> = new Set(["etcdserver: request is too large", "etcdserver: too many requests"]);
 
 class Client implements GatewayClient {
   private readonly address: Address;
@@ -42,9 +35,7 @@ class Client implements GatewayClient {
   /** Requests a large value repeatedly with a flow-control window of 0 for the responses. */
   async flood(bytes: number): Promise<void> {
     await this.client.put("large", Buffer.alloc(1 << 20));
-    const request = rangeRequestMessage.toBytes(
-      rangeRequestMessage.create({ key: bytesOf("large") }),
-    );
+    const request = rangeRequestMessage.toBytes(rangeRequestMessage.create({ key: bytesOf("large") }));
     const prefix = Buffer.alloc(5);
     prefix.writeUInt32BE(request.length, 1);
     const { host, port } = this.address;
@@ -79,17 +70,9 @@ suite("the etcd gateway passes the suite for gateways", () => {
     start: async ({ node, group, machine, timeoutMs, clock }) => {
       const members = new Map([["n1", { peerUrls: ["http://n1:2380"], clientUrls: [] }]]);
       const options = { node, group, store: machine, members, requestTimeoutMs: timeoutMs };
-      const server = new EtcdServer({
-        ...options,
-        settings: defaultsOf(table),
-        requestClock: clock,
-      });
+      const server = new EtcdServer({ ...options, settings: defaultsOf(table), requestClock: clock });
       const address = await server.listen({ host: "127.0.0.1", port: 0 });
-      return {
-        address,
-        connect: () => Promise.resolve(new Client(address)),
-        close: () => server.close(0),
-      };
+      return { address, connect: () => Promise.resolve(new Client(address)), close: () => server.close(0) };
     },
   });
   for (const { title, run } of cases) test(title, run);

@@ -86,13 +86,7 @@ export class GatewayCore {
       onError,
     });
     this.early = new EarlyCalls(group, this.groupCalls, isolation);
-    this.gate = new LeaderGate(
-      router,
-      this.early,
-      isolation,
-      limits.leaderlessMs / PATIENCE,
-      clock,
-    );
+    this.gate = new LeaderGate(router, this.early, isolation, limits.leaderlessMs / PATIENCE, clock);
     this.calls = new Calls(this.groupCalls, callers, isolation, clock);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
@@ -104,11 +98,7 @@ export class GatewayCore {
     const queue = new Queue(store, watches.hub, calls, capacity);
     const shared = { ...limits, store, calls, headers, capacity, responder };
     new KvService(shared).register(gate);
-    const leaseParts = {
-      ...shared,
-      expiry: this.leases,
-      newLeaseId: parts.newLeaseId ?? freshLeaseId,
-    };
+    const leaseParts = { ...shared, expiry: this.leases, newLeaseId: parts.newLeaseId ?? freshLeaseId };
     new LeaseService(leaseParts).register(gate, new RenewalBatches(clock));
     new LockService(store, queue, calls, headers).register(gate);
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);

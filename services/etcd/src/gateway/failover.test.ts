@@ -9,10 +9,7 @@ import { type EtcdClient, type Member, TestCluster } from "./harness.fixture.ts"
 let cluster: TestCluster;
 
 before(async () => {
-  cluster = await TestCluster.start(["n1", "n2", "n3"], {
-    requestTimeoutMs: 3000,
-    leaderlessMs: 600,
-  });
+  cluster = await TestCluster.start(["n1", "n2", "n3"], { requestTimeoutMs: 3000, leaderlessMs: 600 });
 });
 
 after(() => cluster.close());
@@ -69,10 +66,7 @@ test("watches on a follower continue after a change of leader and miss no event"
   await load.stop();
   const last = (await client.range("load")).header!.revision;
   const events = await watch.events(last - header!.revision);
-  const expected = Array.from(
-    { length: events.length },
-    (_, i) => `0 put load@${header!.revision + 1 + i}`,
-  );
+  const expected = Array.from({ length: events.length }, (_, i) => `0 put load@${header!.revision + 1 + i}`);
   assert.deepEqual(events, expected);
   for (const [revision, value] of load.acknowledged) {
     const read = await client.range("load", { revision });

@@ -13,10 +13,7 @@ test("ids do not depend on the addresses that one node has for the founders", ()
 
 test("a cluster that was founded with etcd's flags has the ids of its URLs and token", () => {
   const founders = at("h", true);
-  const { members, clusterToken } = idSources(
-    foundingToken("t@1", founders.toReversed()),
-    founders,
-  );
+  const { members, clusterToken } = idSources(foundingToken("t@1", founders.toReversed()), founders);
   assert.equal(clusterToken, "t@1");
   assert.deepEqual(members.get("b")?.peerUrls, ["https://h:2381"]);
 });
@@ -24,6 +21,5 @@ test("a cluster that was founded with etcd's flags has the ids of its URLs and t
 test("founders with other URLs have another token, which is never too long", () => {
   const tokens = [at("h"), at("i"), at("h", true)].map((founders) => foundingToken("t", founders));
   assert.equal(new Set(tokens).size, 3);
-  for (const length of [100, 101])
-    assert.ok(foundingToken("t".repeat(length), at("h", true)).length <= 128);
+  for (const length of [100, 101]) assert.ok(foundingToken("t".repeat(length), at("h", true)).length <= 128);
 });

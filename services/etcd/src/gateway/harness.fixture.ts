@@ -4,13 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import {
-  Client,
-  type ClientDuplexStream,
-  credentials,
-  Metadata,
-  type ServiceError,
-} from "@grpc/grpc-js";
+import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { type MessageCodec } from "@quorate/grpc";
 import { type Group, type Node } from "@quorate/host";
 import { type Address } from "@quorate/net";
@@ -299,12 +293,7 @@ export class EtcdClient {
 
   delete(key: string, rangeEnd = "") {
     const request = { key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) };
-    return this.call(
-      "KV/DeleteRange",
-      deleteRangeRequestMessage,
-      deleteRangeResponseMessage,
-      request,
-    );
+    return this.call("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage, request);
   }
 
   compact(revision: number, physical = false) {
@@ -318,12 +307,7 @@ export class EtcdClient {
 
   timeToLive(id: string, keys = false) {
     const request = { id, keys };
-    return this.call(
-      "Lease/LeaseTimeToLive",
-      leaseTimeToLiveRequest,
-      leaseTimeToLiveResponse,
-      request,
-    );
+    return this.call("Lease/LeaseTimeToLive", leaseTimeToLiveRequest, leaseTimeToLiveResponse, request);
   }
 
   watch(metadata = {}): WatchClient {

@@ -53,10 +53,7 @@ test("a client that speaks only HTTP/2 gets pages and JSON, and may send request
   watch.write(watchOf("h2"));
   await until("the second watcher exists", () => lines.includes('"watch_id":"1"'));
   const value = btoa("x".repeat(1 << 20));
-  assert.match(
-    await text(post("kv/put").end(JSON.stringify({ key: btoa("h2"), value }))),
-    /"revision"/,
-  );
+  assert.match(await text(post("kv/put").end(JSON.stringify({ key: btoa("h2"), value }))), /"revision"/);
   await until("the event has arrived", () => lines.includes(value));
   watch.close(8);
   await until("the watchers are removed", () => member.server.load.watchers === 0);

@@ -74,8 +74,7 @@ export class HttpService {
       warnings,
     });
     this.metricsConnections = new HttpConnections({ handler: this.servePage.bind(this), warnings });
-    const corrupt = (): string =>
-      store.alarms.has(ALARM.corrupt) ? "alarm activated: CORRUPT" : "";
+    const corrupt = (): string => (store.alarms.has(ALARM.corrupt) ? "alarm activated: CORRUPT" : "");
     // As in etcd, a member is live if it answers a serializable read.
     const unreadable = (): string => group.readFault || corrupt();
     this.live = { serializable_read: unreadable };
@@ -124,8 +123,7 @@ export class HttpService {
 
   private async onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     const { gateway, node, access } = this.options;
-    if (!allowsHost(access, request))
-      return refuseUpgrade(socket, "421 Misdirected Request", FOREIGN_HOST);
+    if (!allowsHost(access, request)) return refuseUpgrade(socket, "421 Misdirected Request", FOREIGN_HOST);
     if (!access.hasJsonGateway || gateway.methodAt(request.url) === undefined) {
       return refuseUpgrade(socket, "404 Not Found", "404 page not found");
     }
@@ -184,11 +182,7 @@ export class HttpService {
         };
       case "version":
         return async (answer) => {
-          const versions = {
-            etcdserver: ETCD_VERSION,
-            etcdcluster: CLUSTER_VERSION,
-            storage: CLUSTER_VERSION,
-          };
+          const versions = { etcdserver: ETCD_VERSION, etcdcluster: CLUSTER_VERSION, storage: CLUSTER_VERSION };
           answer(200, "application/json", JSON.stringify(versions));
         };
       default:
@@ -210,12 +204,7 @@ export class HttpService {
   }
 }
 
-async function probe(
-  checks: HealthChecks,
-  check: string,
-  answer: Answer,
-  parameters: URLSearchParams,
-): Promise<void> {
+async function probe(checks: HealthChecks, check: string, answer: Answer, parameters: URLSearchParams): Promise<void> {
   const report = await runChecks(checks, check, parameters);
   if (report === undefined) answer(404, TEXT, "404 page not found\n");
   else answer(report.isHealthy ? 200 : 503, TEXT, report.text);

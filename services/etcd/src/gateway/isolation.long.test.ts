@@ -23,9 +23,7 @@ function rawPut(session: http2.ClientHttp2Session): Promise<string> {
   });
   stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]));
   return new Promise((resolve) => {
-    stream.on("response", (headers) =>
-      resolve(decodeURIComponent(String(headers["grpc-message"]))),
-    );
+    stream.on("response", (headers) => resolve(decodeURIComponent(String(headers["grpc-message"]))));
     stream.on("error", ({ message: text }) => resolve(text)).resume();
   });
 }

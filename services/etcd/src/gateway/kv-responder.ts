@@ -92,11 +92,7 @@ export class KvResponder {
   }
 
   /** Sends a small response, or returns the steps that send a large one. */
-  private begin(
-    call: ServerCall,
-    result: OpResult | Failure,
-    isStreamed: boolean = false,
-  ): Steps | undefined {
+  private begin(call: ServerCall, result: OpResult | Failure, isStreamed: boolean = false): Steps | undefined {
     const { writer } = this;
     if (result.type === "error") fail(call, result);
     else if (isStreamed && result.type === "range") {

@@ -27,9 +27,7 @@ let leader: EtcdClient;
 let follower: EtcdClient;
 
 before(async () => {
-  cluster = await TestCluster.start(["n1", "n2", "n3"], {
-    requestTimeoutMs: 900,
-  });
+  cluster = await TestCluster.start(["n1", "n2", "n3"], { requestTimeoutMs: 900 });
   leader = cluster.client(await cluster.leader());
   follower = cluster.client(await cluster.follower());
 });
@@ -87,18 +85,10 @@ test("errors have etcd's codes and messages", async () => {
     [() => leader.range(""), 3, "etcdserver: key is not provided"],
     [() => leader.delete(""), 3, "etcdserver: key is not provided"],
     [() => leader.put("a", "v", { ignoreValue: true }), 3, "etcdserver: value is provided"],
-    [
-      () => leader.put("a", "v", { ignoreLease: true, lease: "1" }),
-      3,
-      "etcdserver: lease is provided",
-    ],
+    [() => leader.put("a", "v", { ignoreLease: true, lease: "1" }), 3, "etcdserver: lease is provided"],
     [() => leader.put("absent", "", { ignoreValue: true }), 3, "etcdserver: key not found"],
     [() => leader.put("a", "v", { lease: "77" }), 5, "etcdserver: requested lease not found"],
-    [
-      () => leader.range("a", { revision: 1e9 }),
-      11,
-      "etcdserver: mvcc: required revision is a future revision",
-    ],
+    [() => leader.range("a", { revision: 1e9 }), 11, "etcdserver: mvcc: required revision is a future revision"],
     [() => leader.compact(1e9), 11, "etcdserver: mvcc: required revision is a future revision"],
     [
       () =>
@@ -124,17 +114,11 @@ test("compacted history can be neither read nor compacted again", async () => {
   await leader.put("old", "1");
   const { header } = await leader.put("old", "2");
   await follower.compact(header!.revision, true);
-  const compacted = {
-    code: 11,
-    details: "etcdserver: mvcc: required revision has been compacted",
-  };
+  const compacted = { code: 11, details: "etcdserver: mvcc: required revision has been compacted" };
   await assert.rejects(leader.range("old", { revision: header!.revision - 1 }), compacted);
   await assert.rejects(leader.compact(header!.revision), compacted);
   const hash = { revision: header!.revision - 1 };
-  await assert.rejects(
-    leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, hash),
-    compacted,
-  );
+  await assert.rejects(leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, hash), compacted);
   const read = await leader.range("old", { revision: header!.revision });
   assert.equal(text(read.kvs[0]?.value), "2");
 });
@@ -155,16 +139,9 @@ test("a request over the limit gets an error, and one over gRPC's limit is not r
 });
 
 test("unknown methods and services are unimplemented, with gRPC's messages", async () => {
-  const ask = (method: string) =>
-    leader.call(method, deleteRangeRequestMessage, deleteRangeResponseMessage, {});
-  await assert.rejects(ask("KV/Nope"), {
-    code: 12,
-    details: "unknown method Nope for service etcdserverpb.KV",
-  });
-  await assert.rejects(ask("Nothing/Ask"), {
-    code: 12,
-    details: "unknown service etcdserverpb.Nothing",
-  });
+  const ask = (method: string) => leader.call(method, deleteRangeRequestMessage, deleteRangeResponseMessage, {});
+  await assert.rejects(ask("KV/Nope"), { code: 12, details: "unknown method Nope for service etcdserverpb.KV" });
+  await assert.rejects(ask("Nothing/Ask"), { code: 12, details: "unknown service etcdserverpb.Nothing" });
 });
 
 test("an unknown method is unimplemented, the code after which clients fall back to an older call", async () => {

@@ -2,14 +2,7 @@
 
 import { type ServerCall } from "@quorate/grpc";
 
-import {
-  canPut,
-  checkDeleteRange,
-  checkPut,
-  checkRange,
-  checkTxn,
-  isReadOnly,
-} from "../state/check.ts";
+import { canPut, checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly } from "../state/check.ts";
 import { requestCommand } from "../state/commands.ts";
 import { FAILURES } from "../state/errors.ts";
 import { type EtcdStore } from "../state/store.ts";

@@ -48,11 +48,7 @@ async function filled(t: TestContext, count: number, valueBytes: number) {
   }
   const url = `http://${member.address.host}:${member.address.port}`;
   const post = (path: string, body: object, signal?: AbortSignal) =>
-    fetch(`${url}/v3/${path}`, {
-      method: "POST",
-      body: JSON.stringify(body),
-      signal: signal ?? null,
-    });
+    fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body), signal: signal ?? null });
   const transact = (request: Partial<TxnRequest>) => {
     const message = txnRequestMessage.decode(txnBytes(request));
     return client.call("KV/Txn", txnRequestMessage, txnResponseMessage, message);
@@ -98,10 +94,7 @@ test("ranges, transactions and deletions of 9,000 values are the same over gRPC 
   const { client, post, transact } = await filled(t, 9000, 800);
   const range = await client.range("k", ALL);
   assertPairs(range.kvs, 9000);
-  assert.equal(
-    await (await post("kv/range", ALL_JSON)).text(),
-    jsonOf(rangeResponseMessage, range),
-  );
+  assert.equal(await (await post("kv/range", ALL_JSON)).text(), jsonOf(rangeResponseMessage, range));
 
   const list = op.range("k", { rangeEnd: "l" });
   const inner = { type: "txn", txn: { compare: [], success: [list], failure: [] } } as const;
@@ -118,9 +111,7 @@ test("ranges, transactions and deletions of 9,000 values are the same over gRPC 
     keys,
     Array.from(range.kvs, ({ key }) => key),
   );
-  const lease = (await (await post("lease/timetolive", { ID: 7, keys: true })).json()) as {
-    keys: [];
-  };
+  const lease = (await (await post("lease/timetolive", { ID: 7, keys: true })).json()) as { keys: [] };
   assert.equal(lease.keys.length, 9000);
 
   const half = { key: bytesOf("k"), rangeEnd: bytesOf(keyOf(4500)), prevKv: true };
@@ -140,9 +131,7 @@ test("a transaction compares 150,000 keys, and returns large previous values", a
   for (const key of keys) await client.put(key, value);
   const success = keys.map((key) => op.put(key, "", { prevKv: true }));
   const { responses } = await transact({ compare, success });
-  const previous = responses.map(
-    ({ response }) => response?.type === "responsePut" && response.value.prevKv?.value,
-  );
+  const previous = responses.map(({ response }) => response?.type === "responsePut" && response.value.prevKv?.value);
   assert.deepEqual(previous, [value, value, value, value]);
   await client.put(keyOf(149_999), "again");
   assert.equal((await transact({ compare, success })).succeeded, false);
@@ -157,20 +146,14 @@ test("a large deletion is one response of a watch, or its fragments, and later r
   for (let i = 0; i < 3; i++) await stream.response();
   const stop = new AbortController();
   t.after(() => stop.abort());
-  const lines = await post(
-    "watch",
-    { create_request: { ...ALL_JSON, prev_kv: true } },
-    stop.signal,
-  );
+  const lines = await post("watch", { create_request: { ...ALL_JSON, prev_kv: true } }, stop.signal);
   await client.delete("k", "l");
   await client.put("k", "later");
   stream.requestProgress();
   const responses = [await stream.response()];
   while (responses.at(-1)!.watchId !== -1) responses.push(await stream.response());
   assert.equal(responses.at(-1)!.header?.revision, store.revision);
-  const [whole = [], pieces = [], single = []] = [0, 1, 2].map((id) =>
-    responses.filter((it) => it.watchId === id),
-  );
+  const [whole = [], pieces = [], single = []] = [0, 1, 2].map((id) => responses.filter((it) => it.watchId === id));
   assert.deepEqual(
     whole.map(({ events }) => events.length),
     [20_000, 1],
@@ -179,12 +162,9 @@ test("a large deletion is one response of a watch, or its fragments, and later r
     whole[0]!.events.map(({ prevKv }) => prevKv!),
     20_000,
   );
-  const keysOf = (some: typeof responses) =>
-    some.flatMap(({ events }) => events.map(({ kv }) => binaryOf(kv!.key)));
+  const keysOf = (some: typeof responses) => some.flatMap(({ events }) => events.map(({ kv }) => binaryOf(kv!.key)));
   assert.deepEqual([keysOf(pieces), keysOf(single)], [keysOf(whole), [keyOf(7)]]);
-  assert.ok(
-    pieces.length > 2 && pieces.every(({ fragment }, i) => fragment === i < pieces.length - 2),
-  );
+  assert.ok(pieces.length > 2 && pieces.every(({ fragment }, i) => fragment === i < pieces.length - 2));
   let text = "";
   for await (const chunk of lines.body!.pipeThrough(new TextDecoderStream())) {
     text += chunk;

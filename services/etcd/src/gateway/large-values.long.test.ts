@@ -2,12 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import {
-  compactionRequestMessage,
-  compactionResponseMessage,
-  emptyMessage,
-  statusResponse,
-} from "../wire/index.ts";
+import { compactionRequestMessage, compactionResponseMessage, emptyMessage, statusResponse } from "../wire/index.ts";
 import { TestCluster } from "./harness.fixture.ts";
 
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
@@ -23,11 +18,7 @@ test("large values count only for the quota of the whole state, and keys also fo
   }, NO_SPACE);
   const status = await client.call("Maintenance/Status", emptyMessage, statusResponse, {});
   assert.match(status.errors.join(), /NOSPACE/);
-  assert.ok(
-    status.dbSizeInUse > 3_000_000 &&
-      status.dbSizeInUse < 8 * MIB &&
-      status.dbSize >= status.dbSizeInUse,
-  );
+  assert.ok(status.dbSizeInUse > 3_000_000 && status.dbSizeInUse < 8 * MIB && status.dbSize >= status.dbSizeInUse);
 });
 
 test("a physical compaction waits for a snapshot, for longer than other requests may take", async (t) => {
@@ -40,10 +31,7 @@ test("a physical compaction waits for a snapshot, for longer than other requests
   const { revision } = (await client.put("key", "small")).header!;
   const database = member.store.database();
   const compacted = client
-    .call("KV/Compact", compactionRequestMessage, compactionResponseMessage, {
-      revision,
-      physical: true,
-    })
+    .call("KV/Compact", compactionRequestMessage, compactionResponseMessage, { revision, physical: true })
     .then(() => member.store.values.count);
   await pause(1.3 * requestTimeoutMs);
   database.close();

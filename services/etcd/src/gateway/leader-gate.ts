@@ -10,13 +10,7 @@
  */
 
 import { type Clock } from "@quorate/service";
-import {
-  type CallHandler,
-  type GrpcServer,
-  type ServerCall,
-  Status,
-  type UnaryHandler,
-} from "@quorate/grpc";
+import { type CallHandler, type GrpcServer, type ServerCall, Status, type UnaryHandler } from "@quorate/grpc";
 import { MalformedInput } from "@quorate/kernel";
 
 import type { EarlyCalls } from "./early-calls.ts";
@@ -50,13 +44,7 @@ export class LeaderGate {
    * @param tickMs - Interval between checks for a leader. Streams that require a leader end after three ticks without
    *   one.
    */
-  constructor(
-    server: Router,
-    early: EarlyCalls,
-    isolation: Isolation,
-    tickMs: number,
-    clock: Clock,
-  ) {
+  constructor(server: Router, early: EarlyCalls, isolation: Isolation, tickMs: number, clock: Clock) {
     this.early = early;
     this.server = server;
     this.isolation = isolation;

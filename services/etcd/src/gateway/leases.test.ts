@@ -2,13 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import {
-  bytesOf,
-  emptyMessage,
-  leaseLeasesResponse,
-  leaseRevokeRequest,
-  leaseRevokeResponse,
-} from "../wire/index.ts";
+import { bytesOf, emptyMessage, leaseLeasesResponse, leaseRevokeRequest, leaseRevokeResponse } from "../wire/index.ts";
 import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 
 let cluster: TestCluster;
@@ -43,20 +37,14 @@ test("the shortest lease lasts one and a half election timeouts", async (t) => {
 
 test("errors have etcd's codes and messages", async () => {
   await leader.grant(100, "dead");
-  await assert.rejects(follower.grant(100, "dead"), {
-    code: 9,
-    details: "etcdserver: lease already exists",
-  });
-  await assert.rejects(leader.grant(9_000_000_001), {
-    code: 11,
-    details: "etcdserver: too large lease TTL",
-  });
+  await assert.rejects(follower.grant(100, "dead"), { code: 9, details: "etcdserver: lease already exists" });
+  await assert.rejects(leader.grant(9_000_000_001), { code: 11, details: "etcdserver: too large lease TTL" });
   assert.equal((await leader.grant(9_000_000_000)).ttl, 9_000_000_000);
   for (const id of ["", "404"]) {
-    await assert.rejects(
-      leader.call("Lease/LeaseRevoke", leaseRevokeRequest, leaseRevokeResponse, { id }),
-      { code: 5, details: "etcdserver: requested lease not found" },
-    );
+    await assert.rejects(leader.call("Lease/LeaseRevoke", leaseRevokeRequest, leaseRevokeResponse, { id }), {
+      code: 5,
+      details: "etcdserver: requested lease not found",
+    });
   }
 });
 
@@ -95,12 +83,7 @@ test("leases are listed by their remaining time", async () => {
   ] as const) {
     await leader.grant(ttl, id);
   }
-  const { leases } = await follower.call(
-    "Lease/LeaseLeases",
-    emptyMessage,
-    leaseLeasesResponse,
-    {},
-  );
+  const { leases } = await follower.call("Lease/LeaseLeases", emptyMessage, leaseLeasesResponse, {});
   const ours = leases.map(({ id }) => id).filter((id) => ["111", "222", "333"].includes(id));
   assert.deepEqual(ours, ["222", "333", "111"]);
 });

@@ -197,8 +197,7 @@ export class LeaseService {
 
   private respondWithList<T>(call: ServerCall, list: ListResponse<T>): void {
     const { head, items, order, encode } = list;
-    if (items.length > PART_ITEMS)
-      this.responder.start(call, this.store.pin(), sendList(call, list));
+    if (items.length > PART_ITEMS) this.responder.start(call, this.store.pin(), sendList(call, list));
     else call.respond(Buffer.concat([head, encode(items.toSorted(order))]));
   }
 }

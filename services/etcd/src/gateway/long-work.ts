@@ -15,23 +15,14 @@ import { inSteps } from "./steps.ts";
 const RETRY_MS = 50;
 
 /** Calls `respond` after the work, unless the call has ended. */
-export function respondAfter<T>(
-  call: ServerCall,
-  work: Promise<T>,
-  respond: (result: T) => void,
-): void {
-  work
-    .then((result) => (call.done ? undefined : respond(result)))
-    .catch((error: unknown) => abort(call, error));
+export function respondAfter<T>(call: ServerCall, work: Promise<T>, respond: (result: T) => void): void {
+  work.then((result) => (call.done ? undefined : respond(result))).catch((error: unknown) => abort(call, error));
 }
 
 /** Ends a call after an error. */
 export function abort(call: ServerCall, error: unknown): void {
   const reason = error instanceof Error ? error.message : String(error);
-  call.finish(
-    error instanceof ValueLost ? statusOf(error) : Status.internal,
-    `etcdserver: ${reason}`,
-  );
+  call.finish(error instanceof ValueLost ? statusOf(error) : Status.internal, `etcdserver: ${reason}`);
 }
 
 /**
@@ -43,12 +34,7 @@ function statusOf({ isFinal }: ValueLost): StatusCode {
 }
 
 /** Resolves when compacted history is removed, or the call has ended. See {@link EtcdStore.sweepInSteps}. */
-export async function swept(
-  call: ServerCall,
-  store: EtcdStore,
-  isThorough: boolean,
-): Promise<void> {
+export async function swept(call: ServerCall, store: EtcdStore, isThorough: boolean): Promise<void> {
   // oxlint-disable-next-line no-await-in-loop -- the attempts follow each other
-  while (!call.done && !(await inSteps(store.sweepInSteps(isThorough), () => !call.done)))
-    await pause(RETRY_MS);
+  while (!call.done && !(await inSteps(store.sweepInSteps(isThorough), () => !call.done))) await pause(RETRY_MS);
 }

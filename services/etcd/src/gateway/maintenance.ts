@@ -75,9 +75,7 @@ export class MaintenanceService {
     gate.unary(path("Status"), (call) => this.status(call));
     gate.unary(path("Alarm"), (call, message) => this.alarm(call, message, operations));
     operations.unary(path("Defragment"), (call) => {
-      const work = swept(call, this.store, true).then(() =>
-        call.done ? undefined : this.group.defragment(),
-      );
+      const work = swept(call, this.store, true).then(() => (call.done ? undefined : this.group.defragment()));
       respondAfter(call, work, () => {
         call.respond(defragmentResponse.toBytes({ header: this.header() }));
       });

@@ -75,10 +75,7 @@ test("ids never change: not with an address, nor when a node takes the place of 
   const id = newId(["http://h:7061"], "tok-7", 1);
   const place = memberList.addressOf({ node: unstartedMember(id), id }, "h:7061");
   const founders = ["n1", "n2", "n3"].map((node) => voter(node));
-  become([
-    ...founders,
-    { node: unstartedMember(id), part: "learner", address: place, priority: 1 },
-  ]);
+  become([...founders, { node: unstartedMember(id), part: "learner", address: place, priority: 1 }]);
   const vacant = memberList.members.find((member) => member.id === id);
   assert.deepEqual(
     [vacant?.name, vacant?.peerUrls, vacant?.clientUrls, vacant?.isLearner],

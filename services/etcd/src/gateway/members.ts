@@ -36,10 +36,7 @@ export interface MemberListOptions {
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly founders: ReadonlyMap<NodeId, MemberUrls>;
   readonly token: string;
-  readonly group: {
-    readonly members: readonly Member[];
-    readonly log: Pick<Group<unknown>["log"], "configuration">;
-  };
+  readonly group: { readonly members: readonly Member[]; readonly log: Pick<Group<unknown>["log"], "configuration"> };
   /**
    * Returns a member's current URLs, given its address in the log. That address is `HOST:PORT`, or "" for a founder.
    */
@@ -91,9 +88,7 @@ export class MemberList {
     const { configuration } = group.log;
     if (configuration === this.seen) return;
     this.seen = configuration;
-    const told = [...founders.keys()].map(
-      (node) => ({ node, part: "voter", address: "" }) as const,
-    );
+    const told = [...founders.keys()].map((node) => ({ node, part: "voter", address: "" }) as const);
     // A node that is joining has no member list yet, so it lists the founders instead.
     const listed = group.members.length === 0 ? told : group.members;
     this.known = listed
@@ -102,11 +97,7 @@ export class MemberList {
     this.own = this.known.find(({ node }) => node === self) ?? this.own;
   }
 
-  private describe({
-    node,
-    part,
-    address,
-  }: Pick<Member, "node" | "part" | "address">): KnownMember {
+  private describe({ node, part, address }: Pick<Member, "node" | "part" | "address">): KnownMember {
     const [place = "", note] = address.split(NOTE, 2);
     const urls = (): MemberUrls => this.options.urlsOf(node, place) ?? NOWHERE;
     const vacant = isUnstartedMember(node);

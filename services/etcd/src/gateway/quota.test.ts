@@ -94,7 +94,5 @@ test("long keys count for the quota", async () => {
   await client.put(key, "");
   const { live, total } = cluster.members.get("n1")!.store.sizes();
   assert.ok(live >= key.length && total >= live);
-  await client.call("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage, {
-    key: bytesOf(key),
-  });
+  await client.call("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage, { key: bytesOf(key) });
 });

@@ -26,9 +26,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-async function* chunksOf(
-  request: Partial<RangeRequestMessage>,
-): AsyncGenerator<RangeResponseMessage> {
+async function* chunksOf(request: Partial<RangeRequestMessage>): AsyncGenerator<RangeResponseMessage> {
   const call = client.open("KV/RangeStream", rangeRequestMessage, rangeStreamResponse);
   call.end(rangeRequestMessage.create({ ...ALL, ...request }));
   for await (const { rangeResponse } of call) yield rangeResponse;

@@ -18,9 +18,7 @@ const question: MessageCodec<Question> = message("Question", {
   listServices: string(7),
 });
 const files = message("Files", { file: repeated(bytes(1)) });
-const names = message("Names", {
-  service: repeated(nested(1, message("Name", { name: string(1) }))),
-});
+const names = message("Names", { service: repeated(nested(1, message("Name", { name: string(1) }))) });
 const answer = message("Answer", { files: nested(4, files), names: nested(6, names) });
 
 async function ask(client: EtcdClient, version: string, request: Partial<Question>) {

@@ -167,11 +167,7 @@ export function beginMessage(call: ServerCall, length: number): boolean {
 const writer = new Writer();
 
 /** Sends each page of items as one part of the message that {@link beginMessage} has begun. */
-export function* sendPages<T>(
-  call: ServerCall,
-  pages: Pages<T>,
-  write: (writer: Writer, item: T) => void,
-): Steps {
+export function* sendPages<T>(call: ServerCall, pages: Pages<T>, write: (writer: Writer, item: T) => void): Steps {
   for (const page of pages) {
     if (!isPause(page)) {
       writer.length = 0;

@@ -68,8 +68,7 @@ test("status reports the leader and the sizes", async () => {
 
 test("members that have applied the same commands have the same hash", async () => {
   await follower.range("s");
-  const ask = (client: EtcdClient) =>
-    client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {});
+  const ask = (client: EtcdClient) => client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {});
   const [one, other] = [await ask(leader), await ask(follower)];
   assert.equal(one.hash, other.hash);
   const future = { revision: 1e9 };
@@ -108,8 +107,7 @@ test("an alarm that is raised holds on all members until it is disarmed", async 
 
 test("the whole store has a hash, and there is no version to downgrade to", async () => {
   await members(follower, true);
-  const hash = (client: EtcdClient) =>
-    client.call("Maintenance/Hash", emptyMessage, hashResponse, {});
+  const hash = (client: EtcdClient) => client.call("Maintenance/Hash", emptyMessage, hashResponse, {});
   assert.equal((await hash(leader)).hash, (await hash(follower)).hash);
   const downgrade = (action: number, version: string) => {
     const request = { action, version };
@@ -127,12 +125,7 @@ test("the whole store has a hash, and there is no version to downgrade to", asyn
 });
 
 test("defragmentation succeeds without doing anything", async () => {
-  const response = await leader.call(
-    "Maintenance/Defragment",
-    emptyMessage,
-    defragmentResponse,
-    {},
-  );
+  const response = await leader.call("Maintenance/Defragment", emptyMessage, defragmentResponse, {});
   assert.ok(response.header!.revision > 0);
 });
 
@@ -141,15 +134,9 @@ test("only the leader can transfer leadership, and only to a member", async () =
     client.call("Maintenance/MoveLeader", moveLeaderRequest, moveLeaderResponse, { targetId });
   const [{ leader: before }, target] = [await status(leader), await status(follower)];
   const targetId = target.header!.memberId;
-  await assert.rejects(move(follower, targetId), {
-    code: 9,
-    details: "etcdserver: not leader",
-  });
+  await assert.rejects(move(follower, targetId), { code: 9, details: "etcdserver: not leader" });
   for (const unknown of ["99", ""]) {
-    await assert.rejects(move(leader, unknown), {
-      code: 9,
-      details: "etcdserver: bad leader transferee",
-    });
+    await assert.rejects(move(leader, unknown), { code: 9, details: "etcdserver: bad leader transferee" });
   }
   await move(leader, before);
   await move(leader, targetId);
@@ -162,10 +149,10 @@ test("only the leader can transfer leadership, and only to a member", async () =
 test("a client with a password learns that authentication is off, and continues without", async () => {
   const client = cluster.client(await cluster.leader());
   const request = { name: "root", password: "secret" };
-  await assert.rejects(
-    client.call("Auth/Authenticate", authenticateRequest, authenticateResponse, request),
-    { code: 9, details: "etcdserver: authentication is not enabled" },
-  );
+  await assert.rejects(client.call("Auth/Authenticate", authenticateRequest, authenticateResponse, request), {
+    code: 9,
+    details: "etcdserver: authentication is not enabled",
+  });
 });
 
 function get(path: string, method = "GET") {
@@ -181,20 +168,13 @@ test("health and version are served over HTTP/1.1", async () => {
   }
   const version = await get("/version");
   assert.equal(version.headers.get("content-type"), "application/json");
-  assert.deepEqual(await version.json(), {
-    etcdserver: "3.7.1",
-    etcdcluster: "3.7.0",
-    storage: "3.7.0",
-  });
+  assert.deepEqual(await version.json(), { etcdserver: "3.7.1", etcdcluster: "3.7.0", storage: "3.7.0" });
   for (const probe of ["/livez", "/readyz", "/readyz/linearizable_read"]) {
     const found = await get(`${probe}?exclude=non_learner`);
     assert.deepEqual([found.status, await found.text()], [200, "ok\n"]);
   }
   const verbose = await get("/readyz?verbose&exclude=data_corruption");
-  assert.equal(
-    await verbose.text(),
-    "[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
-  );
+  assert.equal(await verbose.text(), "[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n");
   assert.equal((await get("/readyz/nothing")).status, 404);
   const posted = await get("/health", "POST");
   assert.equal(posted.status, 405);
@@ -213,9 +193,7 @@ test("health and version are served over HTTP/1.1", async () => {
 test("web pages may read health and version, but neither metrics nor keys", async () => {
   const allowed = async (path: string, method: string): Promise<readonly (string | null)[]> => {
     const { headers } = await get(path, method);
-    return ["origin", "methods", "headers"].map((name) =>
-      headers.get(`access-control-allow-${name}`),
-    );
+    return ["origin", "methods", "headers"].map((name) => headers.get(`access-control-allow-${name}`));
   };
   for (const method of ["GET", "OPTIONS"]) {
     for (const path of ["/health?serializable=true", "/version", "/livez", "/readyz/non_learner"]) {
@@ -313,8 +291,7 @@ test("puts, deletions, transactions and ranges are counted as in etcd", async ()
     success: [{ request_put: { key: btoa("m/2") } }],
   };
   const { host, port } = member.address;
-  const transact = () =>
-    fetch(`http://${host}:${port}/v3/kv/txn`, { method: "POST", body: JSON.stringify(txn) });
+  const transact = () => fetch(`http://${host}:${port}/v3/kv/txn`, { method: "POST", body: JSON.stringify(txn) });
   assert.deepEqual(await added(transact), [1, 0, 0, 1]);
   assert.deepEqual(await added(() => client.delete("m/", "m0")), [0, 1, 0, 0]);
 });

@@ -137,11 +137,7 @@ export class EtcdServer {
     this.server = member?.httpListeners.length ? new GrpcServer(common) : this.httpServer;
     const access = member ?? USUAL_ACCESS;
     // JSON requests get a higher size limit, because base64 makes values a third longer.
-    const jsonLimits = {
-      requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD),
-      maxTxnOps,
-      maxConcurrentStreams,
-    };
+    const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps, maxConcurrentStreams };
     const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
@@ -151,21 +147,11 @@ export class EtcdServer {
     const clocks = { clock, requestClock: options.requestClock };
     // A client behind a load balancer can only reach another member through a new connection.
     const onCutOff = (): void => this.server.askToReconnect();
-    const parts = {
-      router: this.server,
-      group,
-      store,
-      headers,
-      callers,
-      onError,
-      onCutOff,
-      ...clocks,
-    };
+    const parts = { router: this.server, group, store, headers, callers, onError, onCutOff, ...clocks };
     this.core = new GatewayCore(parts, limits);
     const { capacity } = this.core;
     this.http = new HttpService({ node, group, store, registry, capacity, gateway, access });
-    this.compaction =
-      options.retention && new AutoCompaction(store, group, options.retention, clock);
+    this.compaction = options.retention && new AutoCompaction(store, group, options.retention, clock);
     const users = { store, group, tokens: this.tokens, passwords: this.passwords };
     this.views = etcdViews({ ...users, callers, calls: this.core.groupCalls });
     registerAdministration(this.core, {
@@ -285,8 +271,7 @@ export class EtcdServer {
  * stops the updates.
  */
 function reportHealth(health: HealthService, group: EtcdServerOptions["group"]): () => void {
-  const update = (): void =>
-    health.set("", group.readFault === "" ? Health.serving : Health.notServing);
+  const update = (): void => health.set("", group.readFault === "" ? Health.serving : Health.notServing);
   update();
   return group.listen(({ type }) => {
     if (type === "fault" || type === "caughtUp") update();
@@ -294,9 +279,7 @@ function reportHealth(health: HealthService, group: EtcdServerOptions["group"]):
 }
 
 /** The default for `urlsOf`: founders keep their initial URLs, and other members have only a peer URL. */
-function urlsFrom(
-  founders: ReadonlyMap<NodeId, MemberUrls>,
-): NonNullable<EtcdServerOptions["urlsOf"]> {
+function urlsFrom(founders: ReadonlyMap<NodeId, MemberUrls>): NonNullable<EtcdServerOptions["urlsOf"]> {
   return (name, address) => {
     if (address === "") return founders.get(name);
     return { peerUrls: [`http://${address}`], clientUrls: [] };

@@ -93,10 +93,7 @@ export class SnapshotStream {
   private wait(): void {
     this.stalled = setTimeout(() => {
       this.release();
-      this.call.finish(
-        Status.deadlineExceeded,
-        "etcdserver: the client does not read the snapshot",
-      );
+      this.call.finish(Status.deadlineExceeded, "etcdserver: the client does not read the snapshot");
     }, STALLED_MS);
   }
 

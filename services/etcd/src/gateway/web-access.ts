@@ -30,11 +30,7 @@ export function allowsHost({ hosts }: WebAccess, { headers, socket }: HttpReques
 }
 
 /** Adds the CORS headers that let the requesting page read the response, if its origin is allowed. */
-export function shareWithPage(
-  { origins }: WebAccess,
-  request: HttpRequest,
-  response: HttpResponse,
-): void {
+export function shareWithPage({ origins }: WebAccess, request: HttpRequest, response: HttpResponse): void {
   const { origin } = request.headers;
   if (origin === undefined || !allowsOrigin(origins, origin)) return;
   const added: OutgoingHttpHeaders = {

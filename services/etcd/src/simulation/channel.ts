@@ -25,10 +25,7 @@ export class Channel {
   /** The node to which the channel connects next time. */
   nextNode: NodeId;
   private readonly run: EtcdRun;
-  private readonly calls = new Map<
-    number,
-    { onBytes(bytes: Uint8Array): void; onError: OnError }
-  >();
+  private readonly calls = new Map<number, { onBytes(bytes: Uint8Array): void; onError: OnError }>();
   private link: Link<Frame> | undefined;
   private count = 0;
 
@@ -47,10 +44,7 @@ export class Channel {
   ): ClientCall<Request> {
     const link = (this.link ??= this.connect());
     const call = ++this.count;
-    this.calls.set(call, {
-      onBytes: (bytes) => onResponse(method.response.decode(bytes)),
-      onError,
-    });
+    this.calls.set(call, { onBytes: (bytes) => onResponse(method.response.decode(bytes)), onError });
     const send = (next: Request): void => {
       link.send({ type: "message", call, bytes: method.request.toBytes(next) });
     };

@@ -9,14 +9,7 @@ import type { Channel } from "./channel.ts";
 import type { EtcdRun } from "./frames.ts";
 import type { History } from "./history.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
-import {
-  type Answer,
-  execute,
-  type Operation,
-  pairsText,
-  select,
-  type Transaction,
-} from "./model.ts";
+import { type Answer, execute, type Operation, pairsText, select, type Transaction } from "./model.ts";
 import { foundIn, type KvResponse, rangeOf, txnOf } from "./requests.ts";
 
 /** The objects that one simulated client's KV, watch and lock parts share. */
@@ -71,11 +64,7 @@ export class KvClient {
     if (draw < 15) return this.compact(recent);
     const equals = select(history.stateAt(recent), put.key)[0]?.modRevision ?? 0;
     const guard = { key: put.key, field: "modRevision", equals } as const;
-    const other = {
-      ...put,
-      type: draw < 18 ? "put" : "delete",
-      key: `k/${(at + 1) % KEYS}`,
-    } as const;
+    const other = { ...put, type: draw < 18 ? "put" : "delete", key: `k/${(at + 1) % KEYS}` } as const;
     this.send({ guard, success: draw === 15 ? [get] : [put, get, other], failure: [get] });
   }
 
@@ -85,8 +74,7 @@ export class KvClient {
     const only = transaction.guard === undefined ? txn.success[0]!.request : undefined;
     if (only?.type === "requestPut") this.call(METHODS.put, only.value, transaction);
     else if (only?.type === "requestRange") this.call(METHODS.range, only.value, transaction);
-    else if (only?.type === "requestDeleteRange")
-      this.call(METHODS.deleteRange, only.value, transaction);
+    else if (only?.type === "requestDeleteRange") this.call(METHODS.deleteRange, only.value, transaction);
     else this.call(METHODS.txn, txn, transaction);
   }
 
@@ -118,18 +106,14 @@ export class KvClient {
     this.onShown(revision);
     const succeeded = !("succeeded" in response) || response.succeeded;
     const found = foundIn(response);
-    const hasWritten = (succeeded ? transaction.success : transaction.failure).some(
-      ({ type }, i) => {
-        return type === "put" || (type === "delete" && found[i]?.length !== 0);
-      },
-    );
+    const hasWritten = (succeeded ? transaction.success : transaction.failure).some(({ type }, i) => {
+      return type === "put" || (type === "delete" && found[i]?.length !== 0);
+    });
     const before = hasWritten ? revision - 1 : revision;
     const model = execute(history.stateAt(before), transaction, revision);
-    const actual =
-      answerText({ succeeded, found }) + pairsText(history.changesOf("k/", before + 1, revision));
+    const actual = answerText({ succeeded, found }) + pairsText(history.changesOf("k/", before + 1, revision));
     const expected = answerText(model) + pairsText(model.changes);
-    const fail = (text: string): void =>
-      run.violated("linearizability", `${channel.node} answers ${text}`);
+    const fail = (text: string): void => run.violated("linearizability", `${channel.node} answers ${text}`);
     if (before < least) fail(`from revision ${before} a call that began at ${least}`);
     if (actual !== expected) fail(`${actual} at revision ${revision} instead of ${expected}`);
     if (!succeeded) run.mark(transaction.guard?.field === "createRevision" ? "fenced" : "conflict");
@@ -139,8 +123,7 @@ export class KvClient {
   /** Reads at an earlier revision. With revision 0, it makes a serializable read of whatever state the node has. */
   private readAt(key: string, revision: number): void {
     const { run, channel, history, shown } = this.parts;
-    const fail = (text: string): void =>
-      run.violated("snapshot-reads", `${key} at ${revision}: ${text}`);
+    const fail = (text: string): void => run.violated("snapshot-reads", `${key} at ${revision}: ${text}`);
     // Compare only with responses that arrived before this call began, because responses on different connections may
     // overtake each other.
     const shownBefore = new Map(shown);
@@ -149,16 +132,11 @@ export class KvClient {
       { ...rangeOf(key), revision, serializable: revision === 0 },
       (response) => {
         const actual = pairsText(foundIn(response)[0]!);
-        const expected = pairsText(
-          select(history.stateAt(revision || response.header!.revision), key),
-        );
+        const expected = pairsText(select(history.stateAt(revision || response.header!.revision), key));
         if (actual !== expected) fail(`${actual} instead of ${expected}`);
         const [now, before = 0] = [response.header!.revision, shownBefore.get(channel.node)];
         if (now < before) {
-          run.violated(
-            "monotonic-reads",
-            `${channel.node} returns revision ${now} after ${before}`,
-          );
+          run.violated("monotonic-reads", `${channel.node} returns revision ${now} after ${before}`);
         }
         this.onShown(now);
       },
@@ -192,8 +170,5 @@ function answerText({ succeeded, found }: Answer): string {
  * no member withheld a good copy when it was asked.
  */
 function isExcusedByDamage(refusal: string, settings: EtcdRun["settings"]): boolean {
-  return (
-    settings["damagePermille"] !== 0 &&
-    refusal.includes("no member that is reachable has a good copy")
-  );
+  return settings["damagePermille"] !== 0 && refusal.includes("no member that is reachable has a good copy");
 }

@@ -6,13 +6,7 @@
 import type { Random } from "@quorate/kernel";
 
 import { binaryOf, bytesOf } from "../wire/binary.ts";
-import {
-  lockRequest,
-  type LockResponse,
-  lockResponse,
-  unlockRequest,
-  unlockResponse,
-} from "../wire/lock-messages.ts";
+import { lockRequest, type LockResponse, lockResponse, unlockRequest, unlockResponse } from "../wire/lock-messages.ts";
 import { METHODS } from "../wire/methods.ts";
 import type { ClientCall } from "./channel.ts";
 import { LOCK } from "./history.ts";
@@ -78,10 +72,7 @@ export class LockClient {
     const { held } = this;
     if (held === undefined || leases.hasEnded(held.lease)) return;
     if (this.ownerAt(history.revision)?.createRevision === held.createRevision) return;
-    run.violated(
-      "locks",
-      `${held.key} has lost the lock by revision ${history.revision}, although its lease lives`,
-    );
+    run.violated("locks", `${held.key} has lost the lock by revision ${history.revision}, although its lease lives`);
   }
 
   private grant(id: string): void {
@@ -125,10 +116,7 @@ export class LockClient {
     this.waiting = undefined;
     this.held = this.ownerAt(header!.revision);
     if (this.held?.key === binaryOf(key) && this.held.lease === this.lease) return this.check();
-    run.violated(
-      "locks",
-      `lease ${this.lease} gets the lock of ${pairsText(this.held ? [this.held] : [])}`,
-    );
+    run.violated("locks", `lease ${this.lease} gets the lock of ${pairsText(this.held ? [this.held] : [])}`);
   }
 
   /**

@@ -6,13 +6,7 @@
 import { REPLICA_DEFAULTS, SimulatedValueDisk, virtualLog } from "@quorate/consensus";
 import { changeGroup } from "@quorate/host";
 import { type Format, type NodeId, Random } from "@quorate/kernel";
-import {
-  type GatewayHost,
-  nodeFormat,
-  type NodeVocabulary,
-  rethrow,
-  ServiceNode,
-} from "@quorate/simulation";
+import { type GatewayHost, nodeFormat, type NodeVocabulary, rethrow, ServiceNode } from "@quorate/simulation";
 
 import { Callers } from "../gateway/auth/callers.ts";
 import { ClusterService } from "../gateway/cluster.ts";
@@ -61,10 +55,7 @@ export class EtcdMembers {
     this.nodes = nodes;
     this.disks = new Map(nodes.map((node, i) => [node, new SimulatedValueDisk(new Random(i))]));
     this.urls = new Map(
-      nodes.map((node) => [
-        node,
-        { peerUrls: [`http://${node}:7001`], clientUrls: [`http://${node}:7002`] },
-      ]),
+      nodes.map((node) => [node, { peerUrls: [`http://${node}:7001`], clientUrls: [`http://${node}:7002`] }]),
     );
   }
 

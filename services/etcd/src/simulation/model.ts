@@ -19,11 +19,7 @@ export type Operation =
 
 export interface Transaction {
   /** The transaction's condition: one of the key's revisions must equal `equals`. A missing key has revision 0. */
-  readonly guard?: {
-    readonly key: string;
-    readonly field: "modRevision" | "createRevision";
-    readonly equals: number;
-  };
+  readonly guard?: { readonly key: string; readonly field: "modRevision" | "createRevision"; readonly equals: number };
   readonly success: readonly Operation[];
   readonly failure: readonly Operation[];
 }
@@ -43,8 +39,7 @@ export function execute(
   { guard, success, failure }: Transaction,
   revision: number,
 ): Answer & { readonly changes: readonly Pair[] } {
-  const succeeded =
-    guard === undefined || (select(before, guard.key)[0]?.[guard.field] ?? 0) === guard.equals;
+  const succeeded = guard === undefined || (select(before, guard.key)[0]?.[guard.field] ?? 0) === guard.equals;
   const changes: Pair[] = [];
   const found = (succeeded ? success : failure).map((operation) => {
     const pairs = select(changed(before, changes), operation.key);
@@ -52,14 +47,7 @@ export function execute(
     if (operation.type === "put") {
       const { key, value, lease } = operation;
       const { createRevision = revision, version = 0 } = pairs[0] ?? {};
-      changes.push({
-        key,
-        value,
-        lease,
-        createRevision,
-        modRevision: revision,
-        version: version + 1,
-      });
+      changes.push({ key, value, lease, createRevision, modRevision: revision, version: version + 1 });
     }
     return pairs;
   });
@@ -80,20 +68,11 @@ export function changed(state: State, changes: readonly Pair[]): State {
 }
 
 export function deletions(pairs: readonly Pair[], modRevision: number): readonly Pair[] {
-  return pairs.map(({ key }) => ({
-    key,
-    value: "",
-    lease: "",
-    createRevision: 0,
-    modRevision,
-    version: 0,
-  }));
+  return pairs.map(({ key }) => ({ key, value: "", lease: "", createRevision: 0, modRevision, version: 0 }));
 }
 
 /** Converts a key-value pair from a response or from the store into the model's form. */
-export function pairOf(
-  kv: Omit<KeyValueMessage, "key"> & { readonly key: string | Uint8Array },
-): Pair {
+export function pairOf(kv: Omit<KeyValueMessage, "key"> & { readonly key: string | Uint8Array }): Pair {
   const { lease, createRevision, modRevision, version } = kv;
   const key = typeof kv.key === "string" ? kv.key : binaryOf(kv.key);
   return { key, value: binaryOf(kv.value).trimEnd(), lease, createRevision, modRevision, version };

@@ -30,9 +30,7 @@ export class SimulatedPort implements Router {
       onMessage: (frame) => {
         if (frame.type === "ping") return link.send(frame);
         if (frame.type !== "begin") return calls.get(frame.call)?.onFrame(frame);
-        const call = new SimulatedCall(frame.call, frame.metadata ?? {}, link, () =>
-          calls.delete(frame.call),
-        );
+        const call = new SimulatedCall(frame.call, frame.metadata ?? {}, link, () => calls.delete(frame.call));
         calls.set(frame.call, call);
         call.handler = this.routes.get(frame.path)!(call);
       },
@@ -109,11 +107,7 @@ class SimulatedCall implements ServerCall {
 
   send(bytes: Uint8Array, start?: number, end?: number): void {
     if (this.done) return;
-    this.link.send({
-      type: "message",
-      call: this.id,
-      bytes: Buffer.from(bytes.subarray(start, end)),
-    });
+    this.link.send({ type: "message", call: this.id, bytes: Buffer.from(bytes.subarray(start, end)) });
   }
 
   beginMessage(length: number): void {

@@ -22,11 +22,7 @@ export function rangeOf(key: string): { readonly key: Uint8Array; readonly range
 export function txnOf({ guard, success, failure }: Transaction): TxnRequestMessage {
   const compare = (guard === undefined ? [] : [guard]).map(({ key, field, equals }) => {
     const target = field === "modRevision" ? COMPARE_TARGET.mod : COMPARE_TARGET.create;
-    return compareMessage.create({
-      key: bytesOf(key),
-      target,
-      targetUnion: { type: field, value: equals },
-    });
+    return compareMessage.create({ key: bytesOf(key), target, targetUnion: { type: field, value: equals } });
   });
   return { compare, success: success.map(requestOf), failure: failure.map(requestOf) };
 }
@@ -57,8 +53,7 @@ export type KvResponse = NonNullable<ResponseOpMessage["response"]>["value"];
 
 /** For each operation, the pairs that it has read, replaced or deleted. */
 export function foundIn(response: KvResponse): readonly State[] {
-  if ("responses" in response)
-    return response.responses.flatMap((each) => foundIn(each.response!.value));
+  if ("responses" in response) return response.responses.flatMap((each) => foundIn(each.response!.value));
   if ("prevKv" in response) return [response.prevKv === undefined ? [] : [pairOf(response.prevKv)]];
   return [("kvs" in response ? response.kvs : response.prevKvs).map(pairOf)];
 }

@@ -7,12 +7,7 @@
 
 import { EventEmitter } from "node:events";
 
-import {
-  type Dial,
-  framed,
-  type TransportSession,
-  type TransportStream,
-} from "@quorate/grpc/client";
+import { type Dial, framed, type TransportSession, type TransportStream } from "@quorate/grpc/client";
 import type { Link, LinkHandler } from "@quorate/simulation";
 
 import type { Frame, Metadata } from "./frames.ts";

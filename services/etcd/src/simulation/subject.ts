@@ -32,13 +32,11 @@ export const subject: Subject = serviceSubject({
   guarantees: [
     {
       name: "linearizability",
-      sentence:
-        "a read, write or transaction takes effect atomically, at most once, between its call and its response",
+      sentence: "a read, write or transaction takes effect atomically, at most once, between its call and its response",
     },
     {
       name: "snapshot-reads",
-      sentence:
-        "a serializable read, or one of an earlier revision, returns the state at one revision",
+      sentence: "a serializable read, or one of an earlier revision, returns the state at one revision",
     },
     {
       name: "monotonic-reads",
@@ -52,13 +50,11 @@ export const subject: Subject = serviceSubject({
     },
     {
       name: "leases",
-      sentence:
-        "a lease lives for its TTL after an acknowledged renewal, and its keys end with it in one revision",
+      sentence: "a lease lives for its TTL after an acknowledged renewal, and its keys end with it in one revision",
     },
     {
       name: "locks",
-      sentence:
-        "a lock has one holder, until that releases it or its lease ends, and fencing tokens increase",
+      sentence: "a lock has one holder, until that releases it or its lease ends, and fencing tokens increase",
     },
   ],
   marks: [

@@ -7,11 +7,7 @@
 import type { Random } from "@quorate/kernel";
 
 import { METHODS } from "../wire/methods.ts";
-import {
-  watchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
-} from "../wire/watch-messages.ts";
+import { watchCreateRequest, type WatchRequest, type WatchResponse } from "../wire/watch-messages.ts";
 import type { ClientCall } from "./channel.ts";
 import type { ClientParts } from "./kv-client.ts";
 import { type Pair, pairOf, pairsText } from "./model.ts";
@@ -62,12 +58,7 @@ export class WatchClient {
     this.mayLag = false;
     this.confirmed.clear();
     const onEnd = (): void => void (this.stream = undefined);
-    this.stream = this.parts.channel.call(
-      METHODS.watch,
-      {},
-      (each) => this.onResponse(each),
-      onEnd,
-    );
+    this.stream = this.parts.channel.call(METHODS.watch, {}, (each) => this.onResponse(each), onEnd);
     for (const watch of this.watches) this.create(watch);
     this.stream.send(PROGRESS);
     return this.stream;
@@ -123,8 +114,7 @@ export class WatchClient {
   private advance(watch: Watch, revision: number): void {
     const actual = pairsText(watch.fragments.splice(0));
     const expected = pairsText(this.parts.history.changesOf(watch.key, watch.next, revision));
-    if (actual !== expected)
-      this.fail(watch, `reaches ${revision} with ${actual} instead of ${expected}`);
+    if (actual !== expected) this.fail(watch, `reaches ${revision} with ${actual} instead of ${expected}`);
     watch.next = Math.max(watch.next, revision + 1);
   }
 

@@ -2,13 +2,7 @@
 
 import { Slices } from "@quorate/consensus";
 import type { NodeId, Random } from "@quorate/kernel";
-import {
-  type GatewayHost,
-  type Link,
-  type LinkHandler,
-  rethrow,
-  type ServiceWorkload,
-} from "@quorate/simulation";
+import { type GatewayHost, type Link, type LinkHandler, rethrow, type ServiceWorkload } from "@quorate/simulation";
 
 import { Callers } from "../gateway/auth/callers.ts";
 import { type CoreLimits, GatewayCore } from "../gateway/core.ts";
@@ -81,15 +75,9 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
   gateway(host: GatewayHost<EtcdStore>): (link: Link<Frame>) => LinkHandler<Frame> {
     const { node, group, machine: store, clock } = host;
     const router = new SimulatedPort();
-    const headers = new Headers(
-      { clusterId: "1", self: { id: node.slice(1) } },
-      () => group.log.term,
-    );
+    const headers = new Headers({ clusterId: "1", self: { id: node.slice(1) } }, () => group.log.term);
     const callers = new Callers(store, { callerOf: () => undefined });
-    const core = new GatewayCore(
-      { router, group, store, headers, callers, clock, onError: rethrow },
-      LIMITS,
-    );
+    const core = new GatewayCore({ router, group, store, headers, callers, clock, onError: rethrow }, LIMITS);
     BUGS.find(({ name }) => name === this.run.bug)?.plant(host, core);
     group.listen(({ type }) => {
       if (type !== "restored") return;
@@ -101,8 +89,7 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
   operate(op: number, random: Random, node: NodeId): void {
     const { now, settings } = this.run;
     const isCalm = this.finalRevision !== undefined;
-    if (now > this.operatedMs && now < this.operatedMs + (isCalm ? 500 : settings["pauseMs"]!))
-      return;
+    if (now > this.operatedMs && now < this.operatedMs + (isCalm ? 500 : settings["pauseMs"]!)) return;
     this.operatedMs = now;
     const { channel, kv, watch, lock } = this.clients[random.below(this.clients.length)]!;
     channel.nextNode = node;

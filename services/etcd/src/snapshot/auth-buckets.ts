@@ -16,10 +16,7 @@ const userMessage = message("authpb.User", {
   roles: repeated(string(3)),
   options: nested(4, userAddOptions),
 });
-const roleMessage = message("authpb.Role", {
-  name: bytes(1),
-  permissions: repeated(nested(2, permission)),
-});
+const roleMessage = message("authpb.Role", { name: bytes(1), permissions: repeated(nested(2, permission)) });
 
 /** The kinds of permission, indexed by `Permission.permType`. */
 const ALLOWS = ["read", "write", "readWrite"] as const;
@@ -43,10 +40,7 @@ export function authBuckets(state: AuthState | undefined): readonly BucketRows[]
   });
   const roleRows = roles.map(({ name, permissions }): Row => {
     const key = Buffer.from(name);
-    return {
-      key,
-      value: roleMessage.toBytes({ name: key, permissions: permissions.map(written) }),
-    };
+    return { key, value: roleMessage.toBytes({ name: key, permissions: permissions.map(written) }) };
   });
   return [
     { name: "auth", rows: () => (state === undefined ? [] : settings) },
@@ -91,11 +85,7 @@ function revisionIn(value: Uint8Array | undefined): number {
   return Math.max(1, Number(Buffer.from(value).readBigUInt64BE()));
 }
 
-function permissionOf({
-  permType,
-  key,
-  rangeEnd,
-}: ReturnType<typeof permission.create>): KeyPermission {
+function permissionOf({ permType, key, rangeEnd }: ReturnType<typeof permission.create>): KeyPermission {
   const allows = ALLOWS[permType];
   demand(allows !== undefined, "a permission must be read, write or both");
   return { key: binaryOf(key), rangeEnd: binaryOf(rangeEnd), allows };

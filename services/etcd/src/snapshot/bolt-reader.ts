@@ -2,16 +2,7 @@
 
 import { demand, MalformedInput } from "@quorate/kernel";
 
-import {
-  ELEMENT,
-  fnv64,
-  IS_BUCKET,
-  MAGIC,
-  META_BYTES,
-  PAGE,
-  PAGE_HEAD,
-  VERSION,
-} from "./bolt-format.ts";
+import { ELEMENT, fnv64, IS_BUCKET, MAGIC, META_BYTES, PAGE, PAGE_HEAD, VERSION } from "./bolt-format.ts";
 import type { Row } from "./bolt-writer.ts";
 
 export interface BoltSource {
@@ -56,10 +47,7 @@ export class BoltReader {
     const first = metaAt(source, 0);
     this.pageBytes = first.getUint32(8, true);
     const isPossible = this.pageBytes >= 1024 && this.pageBytes <= LARGEST_PAGE;
-    demand(
-      isPossible && source.size % this.pageBytes === 0,
-      "the file's length is not a multiple of the page size",
-    );
+    demand(isPossible && source.size % this.pageBytes === 0, "the file's length is not a multiple of the page size");
     this.left = source.size / this.pageBytes;
     demand(this.left >= 2, "the file is too short");
     // bbolt's transactions write the two meta pages alternately, so use the one with the higher transaction id.
@@ -147,7 +135,6 @@ function viewOf(bytes: Uint8Array): DataView {
 
 function pageId(view: DataView, at: number): number {
   const id = view.getBigUint64(at, true);
-  if (id > BigInt(Number.MAX_SAFE_INTEGER))
-    throw new MalformedInput("a page number is impossibly large");
+  if (id > BigInt(Number.MAX_SAFE_INTEGER)) throw new MalformedInput("a page number is impossibly large");
   return Number(id);
 }

@@ -6,17 +6,7 @@
 
 import { isPause, type Pause } from "../state/walk.ts";
 import { type Binary, binaryOf, bytesOf } from "../wire/binary.ts";
-import {
-  ELEMENT,
-  fnv64,
-  IS_BUCKET,
-  MAGIC,
-  META_BYTES,
-  PAGE,
-  PAGE_BYTES,
-  PAGE_HEAD,
-  VERSION,
-} from "./bolt-format.ts";
+import { ELEMENT, fnv64, IS_BUCKET, MAGIC, META_BYTES, PAGE, PAGE_BYTES, PAGE_HEAD, VERSION } from "./bolt-format.ts";
 
 export interface Row {
   readonly key: Uint8Array;
@@ -80,8 +70,7 @@ export class BoltWriter {
       const levels = [leaves];
       while (levels.at(-1)!.length > 1) {
         const parents: PlannedPage[] = [];
-        for (const { firstKey } of levels.at(-1)!)
-          add(parents, firstKey, ELEMENT + firstKey.length);
+        for (const { firstKey } of levels.at(-1)!) add(parents, firstKey, ELEMENT + firstKey.length);
         levels.push(parents);
       }
       this.trees.push({ bucket, levels, start: this.pages });

@@ -25,11 +25,7 @@ import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
 const REVISION_BYTES = 17;
 const TOMBSTONE = "t".charCodeAt(0);
 
-const leaseMessage = message("leasepb.Lease", {
-  id: id64(1),
-  ttl: int64(2),
-  remainingTtl: int64(3),
-});
+const leaseMessage = message("leasepb.Lease", { id: id64(1), ttl: int64(2), remainingTtl: int64(3) });
 
 /** Buckets that etcd creates, and that are empty here. */
 const UNUSED = ["alarm", "cluster", "members", "members_removed"];
@@ -70,8 +66,7 @@ function* keyRows(
   const writer = new Writer();
   let lastRevision = 0;
   // Deletions at the compacted revision are included, because a watch may start there. etcd has kept them since 3.5.16.
-  const isWanted = (segment: Segment, slot: number): boolean =>
-    isReadable(segment, slot, compactRevision);
+  const isWanted = (segment: Segment, slot: number): boolean => isReadable(segment, slot, compactRevision);
   // The planning pass needs only the lengths of the values, so it uses zeros instead of reading them.
   let zeros = new Uint8Array(0);
   for (const step of walk(keyspace, revision, isWanted, !isPlan)) {
@@ -110,10 +105,7 @@ function revisionRow(revision: number): Row {
 }
 
 function* leaseRows(leases: readonly Lease[]): Generator<Row, void> {
-  const byKey = leases.map((lease) => ({
-    key: Buffer.from(lease.id.padStart(16, "0"), "hex"),
-    lease,
-  }));
+  const byKey = leases.map((lease) => ({ key: Buffer.from(lease.id.padStart(16, "0"), "hex"), lease }));
   for (const { key, lease } of byKey.toSorted((a, b) => Buffer.compare(a.key, b.key))) {
     const { id, ttl } = lease;
     yield { key, value: leaseMessage.toBytes({ id, ttl, remainingTtl: 0 }) };
@@ -174,8 +166,7 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
   let last = { revision: 0, sub: -1 };
   for (const row of database.rows("key")) {
     const at = revisionIn(row.key);
-    const isLater =
-      at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
+    const isLater = at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
     demand(isLater, "the changes are out of order");
     last = at;
     // `etcdutl snapshot restore --bump-revision` and `revisionRow` add an empty row at a compacted revision.

@@ -41,10 +41,7 @@ const LOG_BYTES = 1 << 16;
  * Reads a freshly restored directory. Returns undefined if `member` is missing or has other content.
  * @param logDir - The member's `--wal-dir`. The log is there only if etcdutl was given that flag, too.
  */
-export function readRestoredDirectory(
-  member: string,
-  logDir?: string,
-): RestoredDirectory | undefined {
+export function readRestoredDirectory(member: string, logDir?: string): RestoredDirectory | undefined {
   const [database, usual] = [path.join(member, "snap", "db"), path.join(member, "wal")];
   const wal = fs.existsSync(usual) ? usual : (logDir ?? usual);
   if (!fs.existsSync(database) || !fs.existsSync(wal)) return undefined;
@@ -53,12 +50,8 @@ export function readRestoredDirectory(
   try {
     const records = recordsIn(path.join(wal, log));
     if (!RESTORED.test(records.map(({ type }) => type).join(""))) return undefined;
-    const { nodeId, clusterId } = metadata.decode(
-      records.find(({ type }) => type === METADATA)!.data,
-    );
-    const founders = records
-      .filter(({ type }) => type === ENTRY)
-      .map(({ data }) => founderIn(data));
+    const { nodeId, clusterId } = metadata.decode(records.find(({ type }) => type === METADATA)!.data);
+    const founders = records.filter(({ type }) => type === ENTRY).map(({ data }) => founderIn(data));
     const self = founders.find(({ id }) => id === nodeId);
     return self && { database, clusterId, founders, self };
   } catch (error) {
@@ -92,9 +85,6 @@ function recordsIn(file: string): readonly { readonly type: number; readonly dat
 function founderIn(data: Uint8Array): Founder {
   const { nodeId: id, context } = change.decode(entry.decode(data).data);
   // The cast describes the JSON in which etcd stores a member.
-  const member = JSON.parse(Buffer.from(context).toString()) as {
-    name: string;
-    peerURLs: [string];
-  };
+  const member = JSON.parse(Buffer.from(context).toString()) as { name: string; peerURLs: [string] };
   return { id, name: member.name, peerUrl: member.peerURLs[0] };
 }

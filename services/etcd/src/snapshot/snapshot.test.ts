@@ -33,10 +33,7 @@ function fileOf(writer: BoltWriter): Buffer {
 
 /** Generates keys with values of various lengths. Some are so long that they need pages of their own. */
 const contents = fc.uniqueArray(
-  fc.record({
-    key: fc.uint8Array({ minLength: 1, maxLength: 40 }),
-    length: fc.oneof(fc.nat(100), fc.nat(20_000)),
-  }),
+  fc.record({ key: fc.uint8Array({ minLength: 1, maxLength: 40 }), length: fc.oneof(fc.nat(100), fc.nat(20_000)) }),
   { maxLength: 300, selector: ({ key }) => Buffer.from(key).toString("hex") },
 );
 
@@ -99,15 +96,9 @@ test("a store is the same after it was a database of etcd, with its history and 
     const copy = new EtcdStore();
     copy.load(sourceOf(databaseOf(store)), "secret");
     assert.deepEqual(copy.hashKv(), store.hashKv());
-    assert.deepEqual(
-      [copy.revision, copy.compactRevision],
-      [store.revision, store.compactRevision],
-    );
+    assert.deepEqual([copy.revision, copy.compactRevision], [store.revision, store.compactRevision]);
     assert.deepEqual(copy.leaseKeys("a1"), store.leaseKeys("a1"));
-    assert.deepEqual(
-      copy.leases().map(leaseText).toSorted(),
-      store.leases().map(leaseText).toSorted(),
-    );
+    assert.deepEqual(copy.leases().map(leaseText).toSorted(), store.leases().map(leaseText).toSorted());
     run(copy, put("k1", "later"));
     run(store, put("k1", "later"));
     assert.deepEqual(copy.hashKv(), store.hashKv());

@@ -24,10 +24,7 @@ export interface AlarmChange extends Alarm {
 const fields = { member: text, kind: uint };
 export const alarmCodec: Codec<Alarm> = struct<Alarm>(fields);
 export const alarmsCodec: Codec<readonly Alarm[]> = list(alarmCodec);
-export const alarmChangeCodec: Codec<AlarmChange> = struct<AlarmChange>({
-  ...fields,
-  raised: bool,
-});
+export const alarmChangeCodec: Codec<AlarmChange> = struct<AlarmChange>({ ...fields, raised: bool });
 
 export class AlarmTable {
   /** The active alarms, in the order in which they were raised. */

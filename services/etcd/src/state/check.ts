@@ -47,9 +47,7 @@ export function checkLeaseTtl(ttl: number): Failure | undefined {
  * transaction may use what its parent has left.
  */
 export function checkTxn(request: TxnRequest, maxTxnOps: number): Failure | undefined {
-  return (
-    checkShape(request, maxTxnOps) ?? checkBranch(request.success) ?? checkBranch(request.failure)
-  );
+  return checkShape(request, maxTxnOps) ?? checkBranch(request.success) ?? checkBranch(request.failure);
 }
 
 /** Whether a transaction, with its nested ones, changes nothing. */

@@ -4,17 +4,7 @@
  * other commands have their own encodings, which this file defines.
  */
 
-import {
-  type Codec,
-  decodes,
-  list,
-  MalformedInput,
-  Reader,
-  struct,
-  text,
-  uint,
-  Writer,
-} from "@quorate/kernel";
+import { type Codec, decodes, list, MalformedInput, Reader, struct, text, uint, Writer } from "@quorate/kernel";
 
 import { type AlarmChange, alarmChangeCodec } from "./alarms.ts";
 import type { Caller } from "./auth/access.ts";

@@ -8,14 +8,7 @@ import type { View } from "./view.ts";
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** Comparisons treat a missing key as if it were this key-value pair. */
-const ABSENT: KeyValue = {
-  key: "",
-  createRevision: 0,
-  modRevision: 0,
-  version: 0,
-  value: NOTHING,
-  lease: "",
-};
+const ABSENT: KeyValue = { key: "", createRevision: 0, modRevision: 0, version: 0, value: NOTHING, lease: "" };
 
 /** Whether a comparison holds: for a range, whether it holds for every key in it. */
 export function* holds(view: View, condition: Compare): Work<boolean> {

@@ -26,10 +26,7 @@ export interface HashResult {
  * Hashes the history up to a revision, where 0 means the current one. This reads all changes and takes seconds for
  * gigabytes, so it runs in short steps.
  */
-export function* hashInSteps(
-  keyspace: Keyspace,
-  upTo: number,
-): Generator<Pause, HashResult | Failure> {
+export function* hashInSteps(keyspace: Keyspace, upTo: number): Generator<Pause, HashResult | Failure> {
   const { revision, compactRevision } = keyspace;
   if (upTo > 0 && upTo < compactRevision) return FAILURES.compacted;
   if (upTo > revision) return FAILURES.futureRevision;
@@ -41,8 +38,7 @@ export function* hashInSteps(
   // hashed revision. If no key exists at that revision, it hashes all of them.
   const keptAt = anyLiving(keyspace, hashRevision) ? hashRevision : compactRevision;
   const isHashed = (segment: Segment, slot: number): boolean =>
-    segment.modAt(slot) > compactRevision ||
-    (segment.versionAt(slot) !== 0 && segment.isNewestAt(slot, keptAt));
+    segment.modAt(slot) > compactRevision || (segment.versionAt(slot) !== 0 && segment.isNewestAt(slot, keptAt));
   const hold = keyspace.hold();
   try {
     for (const step of walk(keyspace, hashRevision, isHashed)) {

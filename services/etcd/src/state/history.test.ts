@@ -2,19 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "@quorate/kernel";
 import { expireCommand, keepAliveCommand } from "./commands.ts";
-import {
-  compact,
-  eventsOf,
-  grant,
-  listed,
-  op,
-  put,
-  refusal,
-  remove,
-  run,
-  textOf,
-  txn,
-} from "./requests.fixture.ts";
+import { compact, eventsOf, grant, listed, op, put, refusal, remove, run, textOf, txn } from "./requests.fixture.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { Segment } from "./segment.ts";
 import { EtcdStore } from "./store.ts";
@@ -79,12 +67,7 @@ test("after compactions, only segments of the log are in memory", () => {
 test("changes are ordered by revision, each with the previous value", () => {
   const store = new EtcdStore();
   run(store, put("a", "1"), txn({ success: [op.put("b", "1"), op.put("a", "2")] }), remove("a"));
-  assert.deepEqual(told(store, 1), [
-    "2 put a=1",
-    "3 put b=1",
-    "3 put a=2 was 1",
-    "4 delete a= was 2",
-  ]);
+  assert.deepEqual(told(store, 1), ["2 put a=1", "3 put b=1", "3 put a=2 was 1", "4 delete a= was 2"]);
 });
 
 test("changes before the compacted revision are removed, those at it are not", () => {
@@ -110,16 +93,8 @@ function due(...ids: string[]): { id: string; renewals: number }[] {
 test("an expiry does not affect a lease that was renewed since", () => {
   const store = new EtcdStore();
   run(store, grant("a1", 7), grant("a2"));
-  assert.deepEqual(run(store, keepAliveCommand("a1")), {
-    type: "leaseKeepAlive",
-    revision: 1,
-    ttl: 7,
-  });
-  assert.deepEqual(run(store, keepAliveCommand("a9")), {
-    type: "leaseKeepAlive",
-    revision: 1,
-    ttl: 0,
-  });
+  assert.deepEqual(run(store, keepAliveCommand("a1")), { type: "leaseKeepAlive", revision: 1, ttl: 7 });
+  assert.deepEqual(run(store, keepAliveCommand("a9")), { type: "leaseKeepAlive", revision: 1, ttl: 0 });
   const result = run(store, expireCommand(due("a1", "a2")));
   assert.deepEqual(result.type === "leaseExpire" && result.expired, ["a2"]);
   assert.equal(store.lease("a1")?.renewals, 1);

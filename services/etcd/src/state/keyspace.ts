@@ -253,11 +253,7 @@ export class Keyspace {
    * Appends a change to the log, updates the indexes and totals, and returns the change's hash. `id` and `last` are the
    * key's id and its previous change, if it has any.
    */
-  private recordAfter(
-    change: Change,
-    id: KeyId | undefined,
-    last: LogPosition | undefined,
-  ): number {
+  private recordAfter(change: Change, id: KeyId | undefined, last: LogPosition | undefined): number {
     const { key, version, value } = change;
     const hash = hashChange(change);
     const wasLive = last !== undefined && isPut(last);

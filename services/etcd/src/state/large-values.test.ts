@@ -30,10 +30,7 @@ function filled(keys: number): EtcdStore {
 }
 
 /** Runs the steps, and returns the largest number of values that any one step has read. */
-function mostReads(
-  store: EtcdStore,
-  steps: Iterable<Uint8Array | Promise<void> | undefined>,
-): number {
+function mostReads(store: EtcdStore, steps: Iterable<Uint8Array | Promise<void> | undefined>): number {
   const { mock: reads } = mock.method(store.values, "read");
   let most = 0;
   for (const step of steps) {
@@ -115,12 +112,7 @@ test("a range reads no value to find its pairs, and few in a step to sort them b
   const store = filled(300);
   const all = { key: "k", rangeEnd: "l" };
   assert.equal(mostReads(store, store.rangeInSteps(rangeOf(all))), 0);
-  const byValue = {
-    ...all,
-    limit: 2,
-    sortOrder: SORT_ORDER.descend,
-    sortTarget: SORT_TARGET.value,
-  };
+  const byValue = { ...all, limit: 2, sortOrder: SORT_ORDER.descend, sortTarget: SORT_TARGET.value };
   const most = mostReads(store, store.rangeInSteps(rangeOf(byValue)));
   assert.ok(most > 0 && most <= 20, `${most} values`);
   assert.deepEqual(listed(store, byValue), [`k9=9${LARGE}`, `k99=99${LARGE}`]);

@@ -71,8 +71,7 @@ export class LeasePreview implements Preview<EtcdResult> {
       case TAG.leaseExpire:
         for (const { id, renewals } of decode(leaseExpiry, command.subarray(1)).leases) {
           const lease = this.leaseOf(id);
-          if (lease !== "uncertain" && lease?.renewals === renewals)
-            this.leases.set(id, "uncertain");
+          if (lease !== "uncertain" && lease?.renewals === renewals) this.leases.set(id, "uncertain");
         }
         break;
       case TAG.put:
@@ -100,9 +99,7 @@ export class LeasePreview implements Preview<EtcdResult> {
     const isCertain = !isShared && this.allows(caller, command);
     const { ttl, renewals } = lease;
     this.leases.set(id, isCertain ? { ttl, renewals: renewals + 1 } : "uncertain");
-    return isCertain
-      ? { type: "leaseKeepAlive", revision: this.keyspace.revision, ttl }
-      : undefined;
+    return isCertain ? { type: "leaseKeepAlive", revision: this.keyspace.revision, ttl } : undefined;
   }
 
   private grant(caller: Caller, command: Uint8Array): EtcdResult | undefined {

@@ -79,11 +79,7 @@ export class ChangeLog {
     // The first segments start small. Later ones are allocated as large as their predecessor, which avoids growing
     // their buffers.
     const isFirst = tail === undefined || number <= 2;
-    const next = new Segment(
-      number * SEGMENT_SLOTS,
-      isFirst ? 16 : SEGMENT_SLOTS,
-      isFirst ? 1024 : tail.byteLength,
-    );
+    const next = new Segment(number * SEGMENT_SLOTS, isFirst ? 16 : SEGMENT_SLOTS, isFirst ? 1024 : tail.byteLength);
     this.directory.set(number, next);
     this.segments.push(next);
     this.tail = next;
@@ -99,11 +95,7 @@ export class ChangeLog {
 
   private ancestryAfter(last: LogPosition): Ancestry {
     const { segment, slot } = last;
-    return {
-      previous: segment.sequenceAt(slot),
-      jump: this.jumpFrom(last),
-      depth: segment.depthAt(slot) + 1,
-    };
+    return { previous: segment.sequenceAt(slot), jump: this.jumpFrom(last), depth: segment.depthAt(slot) + 1 };
   }
 
   /** Finds a change by its sequence number; `undefined` if it was removed. */
@@ -204,8 +196,7 @@ export class ChangeLog {
       for (; slot < segment.count; slot++) yield { segment, slot };
       slot = 0;
       const { first } = segment;
-      if (segments[index] !== segment)
-        index = segments.findLastIndex((each) => each.first <= first);
+      if (segments[index] !== segment) index = segments.findLastIndex((each) => each.first <= first);
     }
   }
 

@@ -16,18 +16,7 @@ import {
   type TxnRequest,
 } from "../wire/kv.ts";
 import { checkTxn } from "./check.ts";
-import {
-  compact,
-  eventsOf,
-  grant,
-  op,
-  put,
-  rangeOf,
-  remove,
-  revoke,
-  textOf,
-  txn,
-} from "./requests.fixture.ts";
+import { compact, eventsOf, grant, op, put, rangeOf, remove, revoke, textOf, txn } from "./requests.fixture.ts";
 import type { EtcdResult, OpResult } from "./results.ts";
 import { listOf } from "./selection.ts";
 import { EtcdStore } from "./store.ts";
@@ -64,9 +53,7 @@ class Model {
 
   within(key: string, rangeEnd: string, revision: number = Infinity): KeyValue[] {
     return KEYS.toSorted()
-      .filter((other) =>
-        rangeEnd === "" ? other === key : other >= key && (rangeEnd === "\0" || other < rangeEnd),
-      )
+      .filter((other) => (rangeEnd === "" ? other === key : other >= key && (rangeEnd === "\0" || other < rangeEnd)))
       .map((other) => this.get(other, revision))
       .filter((kv) => kv !== undefined);
   }
@@ -99,12 +86,9 @@ class Model {
   range(request: RangeRequest, negative: boolean = false): Answer {
     const { revision, limit } = request;
     if (revision > this.now) return "future";
-    if ((revision > 0 || negative) && revision !== 0 && revision < this.compacted)
-      return "compacted";
+    if ((revision > 0 || negative) && revision !== 0 && revision < this.compacted) return "compacted";
     const all = this.within(request.key, request.rangeEnd, revision > 0 ? revision : Infinity);
-    let kvs = all.filter(
-      (kv) => request.minModRevision === 0 || kv.modRevision >= request.minModRevision,
-    );
+    let kvs = all.filter((kv) => request.minModRevision === 0 || kv.modRevision >= request.minModRevision);
     const sign = request.sortOrder === 0 ? 0 : request.sortOrder === 1 ? 1 : -1;
     kvs.sort((a, b) => sign * (a.modRevision - b.modRevision));
     const more = limit > 0 && kvs.length > limit;
@@ -129,16 +113,10 @@ class Model {
   }
 
   /** Returns the operations that a transaction will run. A nested transaction appears as a nested result. */
-  path(request: TxnRequest): {
-    succeeded: boolean;
-    ops: (RequestOp | ReturnType<Model["path"]>)[];
-  } {
+  path(request: TxnRequest): { succeeded: boolean; ops: (RequestOp | ReturnType<Model["path"]>)[] } {
     const succeeded = request.compare.every((compare) => this.holds(compare));
     const ops = succeeded ? request.success : request.failure;
-    return {
-      succeeded,
-      ops: ops.map((each) => (each.type === "txn" ? this.path(each.txn) : each)),
-    };
+    return { succeeded, ops: ops.map((each) => (each.type === "txn" ? this.path(each.txn) : each)) };
   }
 
   refusalOf(path: ReturnType<Model["path"]>): string | undefined {
@@ -226,12 +204,7 @@ class Run {
     else if (draw < 94) {
       const revision = random.below(model.revision + 2);
       const answer = this.apply(compact(revision));
-      const refused =
-        revision <= model.compacted
-          ? "compacted"
-          : revision > model.revision
-            ? "future"
-            : undefined;
+      const refused = revision <= model.compacted ? "compacted" : revision > model.revision ? "future" : undefined;
       assert.equal(answer, refused ?? "compact");
       if (refused === undefined) model.compacted = revision;
     } else if (draw < 97) store.sweep(random.chance(1, 2) ? 30 : Infinity);
@@ -241,10 +214,7 @@ class Run {
 
   private lastRange: RangeRequest = rangeOf({});
 
-  private expect(
-    result: ReturnType<EtcdStore["range"]>,
-    of: (request: RangeRequest) => RangeRequest,
-  ): void {
+  private expect(result: ReturnType<EtcdStore["range"]>, of: (request: RangeRequest) => RangeRequest): void {
     assert.deepEqual(answerOf(result), this.model.range(of(this.lastRange)));
   }
 
@@ -282,9 +252,7 @@ class Run {
     const ignoreValue = random.chance(1, 10);
     return {
       key: this.key(),
-      value: bytesOf(
-        ignoreValue ? "" : `v${random.below(1000)}`.repeat(random.chance(1, 3) ? 200 : 1),
-      ),
+      value: bytesOf(ignoreValue ? "" : `v${random.below(1000)}`.repeat(random.chance(1, 3) ? 200 : 1)),
       lease: random.chance(1, 4) ? LEASES[random.below(LEASES.length)]! : "",
       prevKv: random.chance(1, 2),
       ignoreValue,
@@ -295,9 +263,7 @@ class Run {
   private put(): void {
     const { model } = this;
     const request = this.putRequest();
-    const answer = this.apply(
-      put(request.key, textOf(request.value), { ...request, value: textOf(request.value) }),
-    );
+    const answer = this.apply(put(request.key, textOf(request.value), { ...request, value: textOf(request.value) }));
     if (request.lease !== "" && !model.leases.has(request.lease)) {
       assert.equal(answer, "lease not found");
     } else if (request.ignoreValue && model.get(request.key) === undefined) {

@@ -37,10 +37,7 @@ test("a prepared transaction changes nothing until it commits, and then in one r
   assert.equal(prepare(store, "t", { writes: work }), true);
   assert.deepEqual([store.revision, valueOf(store, "a"), store.prepared], [3, "old", ["t"]]);
   store.apply(settleCommand("t", "1"));
-  assert.deepEqual(
-    [store.revision, valueOf(store, "a"), valueOf(store, "b")],
-    [4, "new", undefined],
-  );
+  assert.deepEqual([store.revision, valueOf(store, "a"), valueOf(store, "b")], [4, "new", undefined]);
   // Recovery may settle the transaction a second time, which must change nothing.
   store.apply(settleCommand("t", "1"));
   assert.deepEqual([store.revision, store.prepared], [4, []]);

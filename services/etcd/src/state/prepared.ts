@@ -156,11 +156,7 @@ export function footprintOf({ reads, writes }: PreparedWork): number {
   return sum;
 }
 
-function includes(
-  locked: Pick<Set<Binary>, "has" | "keys">,
-  key: Binary,
-  rangeEnd: Binary,
-): boolean {
+function includes(locked: Pick<Set<Binary>, "has" | "keys">, key: Binary, rangeEnd: Binary): boolean {
   if (rangeEnd === "") return locked.has(key);
   for (const each of locked.keys()) {
     if (each >= key && isBefore(each, rangeEnd)) return true;

@@ -116,8 +116,7 @@ function* sorted(
   if (ascending === undefined) return (isDescending ? all.toReversed() : all).slice(0, most);
   const order: Order = isDescending ? (a, b) => ascending(b, a) : ascending;
   // Sorting by value reads the values again for each comparison, since they may not all fit into memory.
-  const spend = (a: LogPosition, b: LogPosition): boolean =>
-    keyspace.spendOnValue(a) || keyspace.spendOnValue(b);
+  const spend = (a: LogPosition, b: LogPosition): boolean => keyspace.spendOnValue(a) || keyspace.spendOnValue(b);
   const mustPause = request.sortTarget === SORT_TARGET.value ? spend : undefined;
   return (yield* sortInSteps(all, order, mustPause)).slice(0, most);
 }

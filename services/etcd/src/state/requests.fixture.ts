@@ -73,9 +73,7 @@ export function txn(request: Partial<TxnRequest>): Uint8Array {
 
 /** The protobuf bytes of a transaction. */
 export function txnBytes(request: Partial<TxnRequest>): Uint8Array {
-  return txnRequestMessage.toBytes(
-    txnMessage({ compare: [], success: [], failure: [], ...request }),
-  );
+  return txnRequestMessage.toBytes(txnMessage({ compare: [], success: [], failure: [], ...request }));
 }
 
 function txnMessage(request: TxnRequest): TxnRequestMessage {
@@ -86,12 +84,7 @@ function txnMessage(request: TxnRequest): TxnRequestMessage {
   };
 }
 
-function compareMessage({
-  key,
-  rangeEnd,
-  operand,
-  ...rest
-}: TxnRequest["compare"][number]): CompareMessage {
+function compareMessage({ key, rangeEnd, operand, ...rest }: TxnRequest["compare"][number]): CompareMessage {
   const union =
     operand === undefined
       ? undefined
@@ -130,15 +123,7 @@ export const op = {
   put: (key: string, value: string = "", more: Partial<PutRequest> = {}) =>
     ({
       type: "put",
-      put: {
-        key,
-        value: bytesOf(value),
-        lease: "",
-        prevKv: false,
-        ignoreValue: false,
-        ignoreLease: false,
-        ...more,
-      },
+      put: { key, value: bytesOf(value), lease: "", prevKv: false, ignoreValue: false, ignoreLease: false, ...more },
     }) as const,
   remove: (key: string, rangeEnd: string = "", more: Partial<DeleteRangeRequest> = {}) =>
     ({ type: "deleteRange", deleteRange: { key, rangeEnd, prevKv: false, ...more } }) as const,

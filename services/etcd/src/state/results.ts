@@ -2,18 +2,7 @@
  * Results of commands. They contain the whole response except for the member's part of the header.
  */
 
-import {
-  bool,
-  bytes,
-  type Codec,
-  int,
-  list,
-  option,
-  struct,
-  text,
-  uint,
-  union,
-} from "@quorate/kernel";
+import { bool, bytes, type Codec, int, list, option, struct, text, uint, union } from "@quorate/kernel";
 import { type KeyValue } from "../wire/kv.ts";
 import { type Alarm, alarmCodec } from "./alarms.ts";
 import { binaryCodec } from "./binary-codec.ts";

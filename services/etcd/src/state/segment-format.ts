@@ -3,18 +3,7 @@
  * segment takes only a few copies. Numbers are therefore little-endian, as on all machines on which Quorate has run.
  */
 
-import {
-  bytes,
-  type Codec,
-  demand,
-  list,
-  option,
-  type Reader,
-  struct,
-  text,
-  uint,
-  uintBelow,
-} from "@quorate/kernel";
+import { bytes, type Codec, demand, list, option, type Reader, struct, text, uint, uintBelow } from "@quorate/kernel";
 
 import { type Columns, SEGMENT_SLOTS } from "./segment.ts";
 
@@ -43,10 +32,7 @@ function arrayCodec<Numbers extends ArrayBufferView>(type: {
     },
     read(reader: Reader): Numbers {
       const view = reader.take(uint.read(reader));
-      demand(
-        view.length % type.BYTES_PER_ELEMENT === 0,
-        "an array's length is not a multiple of its element size",
-      );
+      demand(view.length % type.BYTES_PER_ELEMENT === 0, "an array's length is not a multiple of its element size");
       return new type(new Uint8Array(view).buffer);
     },
   };

@@ -142,15 +142,11 @@ export class Segment {
    * @throws MalformedInput if the arrays do not fit together.
    */
   static of(columns: Columns): Segment {
-    const { first, sequences, revisions, numbers, history, ancestry, stored, leases, bytes } =
-      columns;
+    const { first, sequences, revisions, numbers, history, ancestry, stored, leases, bytes } = columns;
     const count = revisions.length;
     const fits = (column: { length: number } | undefined, width: number): boolean =>
       column === undefined || column.length === count * width;
-    demand(
-      count > 0 && count <= SEGMENT_SLOTS && first % SEGMENT_SLOTS === 0,
-      "an impossible segment",
-    );
+    demand(count > 0 && count <= SEGMENT_SLOTS && first % SEGMENT_SLOTS === 0, "an impossible segment");
     demand(
       fits(sequences, 1) &&
         fits(numbers, NUMBERS) &&
@@ -235,9 +231,7 @@ export class Segment {
   }
 
   createAt(slot: number): number {
-    return this.history === undefined
-      ? this.revisions[slot]!
-      : this.history[slot * HISTORY + CREATE]!;
+    return this.history === undefined ? this.revisions[slot]! : this.history[slot * HISTORY + CREATE]!;
   }
 
   /** Number of puts since the key was created; 0 for a deletion. */
@@ -360,11 +354,7 @@ export class Segment {
   get footprint(): number {
     const { bytes, revisions, numbers, history, ancestry, stored, leases } = this;
     const wide =
-      revisions.length +
-      (history?.length ?? 0) +
-      (ancestry?.length ?? 0) +
-      (stored?.length ?? 0) +
-      leases.length;
+      revisions.length + (history?.length ?? 0) + (ancestry?.length ?? 0) + (stored?.length ?? 0) + leases.length;
     return bytes.length + 8 * wide + 4 * numbers.length;
   }
 
@@ -502,10 +492,7 @@ function copyOf(from: Buffer, byteLength: number): Buffer {
 }
 
 /** Copies as many numbers as fit. */
-function resized<Numbers extends Float64Array | Uint32Array>(
-  from: Numbers,
-  into: Numbers,
-): Numbers {
+function resized<Numbers extends Float64Array | Uint32Array>(from: Numbers, into: Numbers): Numbers {
   into.set(from.subarray(0, into.length));
   return into;
 }

@@ -144,9 +144,7 @@ test("a read-only transaction compares many keys in steps, and sees no later cha
   const compare = [{ ...versionIs("k", 2, COMPARE_RESULT.less), rangeEnd: "l" }];
   const request = { compare, success: [op.range("k", { ...ALL, countOnly: true })], failure: [] };
   const { revision } = store;
-  const result = interrupted(store.readTxn(request), () =>
-    run(store, put(keyOf(KEYS - 1)), put("kk")),
-  );
+  const result = interrupted(store.readTxn(request), () => run(store, put(keyOf(KEYS - 1)), put("kk")));
   const count = { type: "range", revision, kvs: [], more: false, count: KEYS };
   assert.deepEqual(result, { type: "txn", revision, succeeded: true, responses: [count] });
 });

@@ -95,8 +95,7 @@ export class Selection {
    */
   *encoded(tag: number): Generator<Uint8Array | Pause, void> {
     const { keyspace, keysOnly } = this.source;
-    const valueBytes = ({ segment, slot }: LogPosition): number =>
-      keysOnly ? 0 : segment.valueLengthAt(slot);
+    const valueBytes = ({ segment, slot }: LogPosition): number => (keysOnly ? 0 : segment.valueLengthAt(slot));
     for (const pages of batchesOf(this.source.places(), valueBytes, this.length)) {
       yield pages === undefined || keysOnly ? undefined : keyspace.pageIn(pages);
       for (const page of pages ?? []) {
@@ -226,12 +225,7 @@ export function* select(
 }
 
 /** Selects a single pair. It is copied if it fits into `room`, and otherwise returned as a {@link Selection}. */
-export function selectOne(
-  keyspace: Keyspace,
-  put: LogPosition,
-  keysOnly: boolean,
-  room: Room,
-): KeyValues {
+export function selectOne(keyspace: Keyspace, put: LogPosition, keysOnly: boolean, room: Room): KeyValues {
   if (room.take(put, keysOnly)) return [keyspace.keyValueAt(put, keysOnly)];
   const source = { keyspace, places: () => [put], keysOnly };
   return new Selection(source, 1, fieldLength(lengthAt(put, keysOnly)));

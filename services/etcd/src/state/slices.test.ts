@@ -15,9 +15,7 @@ const ALL = { key: "k", rangeEnd: "l" };
 /** Builds a store whose keys were put out of order, and whose compacted history has not been removed yet. */
 function filled(): EtcdStore {
   const store = new EtcdStore();
-  const keys = Array.from({ length: KEYS }, (_, i) =>
-    put(`k${(i * 11) % KEYS}`, "v", { lease: "a" }),
-  );
+  const keys = Array.from({ length: KEYS }, (_, i) => put(`k${(i * 11) % KEYS}`, "v", { lease: "a" }));
   run(store, grant("a"), ...keys, ...keys.slice(0, 2000), compact(KEYS + 2000));
   return store;
 }
@@ -40,9 +38,7 @@ for (const [name, command] of Object.entries(DELETIONS)) {
       store.range(rangeOf({ ...ALL, limit: 2 })),
       store.range(rangeOf({ ...ALL, countOnly: true })),
       store.range(rangeOf({ key: "k0" })),
-      Slices.finish(
-        Slices.begin(store.readTxn({ compare: [], success: [op.range("k1")], failure: [] })),
-      ),
+      Slices.finish(Slices.begin(store.readTxn({ compare: [], success: [op.range("k1")], failure: [] }))),
     ];
     const before = view();
     const begun = store.applyInSlices(command);
@@ -50,10 +46,7 @@ for (const [name, command] of Object.entries(DELETIONS)) {
     let slices = 0;
     for (; !begun.isDone; begun.step(), slices++) {
       assert.deepEqual(view(), before);
-      assert.equal(
-        store.range(rangeOf({ ...ALL, revision: revision + 1 })),
-        FAILURES.futureRevision,
-      );
+      assert.equal(store.range(rangeOf({ ...ALL, revision: revision + 1 })), FAILURES.futureRevision);
       store.sweep(1024);
     }
     assert.ok(slices >= 2);

@@ -40,9 +40,7 @@ function busy(): EtcdStore {
   for (let i = 0; i < 3000; i++) {
     const lease = i % 7 === 0 ? "a1" : "";
     store.apply(
-      i % 5 === 4
-        ? remove(`k${(i * 7) % 50}`)
-        : put(`k${i % 50}`, `v${i}`.repeat(i % 11 === 0 ? 200 : 1), { lease }),
+      i % 5 === 4 ? remove(`k${(i * 7) % 50}`) : put(`k${i % 50}`, `v${i}`.repeat(i % 11 === 0 ? 200 : 1), { lease }),
     );
   }
   run(store, compact(1500));
@@ -82,14 +80,7 @@ test("a snapshot contains the state at its start, whatever changes while it is r
   const expected = snapshotOf(store);
   const source = snapshotWithValues(store);
   const pieces = [source.next()!];
-  run(
-    store,
-    put("k1", "x".repeat(999)),
-    put("new", "x"),
-    revoke("a1"),
-    remove("\0", "\0"),
-    compact(store.revision),
-  );
+  run(store, put("k1", "x".repeat(999)), put("new", "x"), revoke("a1"), remove("\0", "\0"), compact(store.revision));
   store.sweep(Infinity);
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
   source.close();
@@ -183,10 +174,7 @@ test("a snapshot with rows of a retired kind is rejected", () => {
   const retired =
     "09000000010105049abadce00e0700000002010261311e000e00000003000300016b02020261316e65770c0000000300040004676f6e6504010009" +
     "0000000301050004676f6e650f0000000403a0f6bba2aca3c70b90b7b49108";
-  assert.throws(
-    () => fromRows([Buffer.from(retired, "hex")]),
-    /kind 3.*run the release that wrote it/,
-  );
+  assert.throws(() => fromRows([Buffer.from(retired, "hex")]), /kind 3.*run the release that wrote it/);
 });
 
 test("a restored tree of several levels counts, adds and removes keys", () => {

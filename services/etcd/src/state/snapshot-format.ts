@@ -31,14 +31,7 @@ import { LEAF_KEYS } from "./tree.ts";
 
 const FORMAT = 1;
 /** Kinds of rows. They are stored on disks, so never renumber them. Kind 3 is retired. */
-const KIND = {
-  leases: 2,
-  prepared: 5,
-  auth: 6,
-  alarms: 7,
-  segment: 8,
-  keys: 9,
-} as const;
+const KIND = { leases: 2, prepared: 5, auth: 6, alarms: 7, segment: 8, keys: 9 } as const;
 
 /** Number of keys that are examined to write one row of the snapshot's key index. */
 const KEYS_PER_ROW = 64 * LEAF_KEYS;
@@ -51,16 +44,10 @@ interface Header {
   readonly history: number;
 }
 
-const headerCodec: Codec<Header> = struct<Header>({
-  revision: uint,
-  compacted: uint,
-  history: uint,
-});
+const headerCodec: Codec<Header> = struct<Header>({ revision: uint, compacted: uint, history: uint });
 
 type LeaseRow = Pick<Lease, "id" | "ttl" | "renewals">;
-const leasesCodec: Codec<readonly LeaseRow[]> = list(
-  struct<LeaseRow>({ id: text, ttl: uint, renewals: uint }),
-);
+const leasesCodec: Codec<readonly LeaseRow[]> = list(struct<LeaseRow>({ id: text, ttl: uint, renewals: uint }));
 
 interface Totals {
   readonly changes: number;
@@ -213,8 +200,7 @@ export class KeyspaceReader implements RowSink {
     }
     if (kind !== KIND.leases) throw unknownRow(kind);
     for (const { id, ttl, renewals } of leasesCodec.read(reader)) {
-      if (this.keyspace.leases.get(id) !== undefined)
-        throw new MalformedInput("a lease occurs twice");
+      if (this.keyspace.leases.get(id) !== undefined) throw new MalformedInput("a lease occurs twice");
       this.keyspace.leases.grant(id, ttl, renewals);
     }
   }
@@ -225,10 +211,7 @@ export class KeyspaceReader implements RowSink {
     for (let slot = 0; slot < segment.count; slot++) {
       this.noteChange(segment.modAt(slot), segment.subAt(slot));
       const sequence = segment.sequenceAt(slot);
-      demand(
-        Number.isSafeInteger(sequence) && sequence > this.lastSequence,
-        "sequence numbers do not ascend",
-      );
+      demand(Number.isSafeInteger(sequence) && sequence > this.lastSequence, "sequence numbers do not ascend");
       this.lastSequence = sequence;
       if (segment.isNewestAt(slot, Infinity)) this.unindexed++;
     }
@@ -241,10 +224,7 @@ export class KeyspaceReader implements RowSink {
     for (let at = 0; at < sequences.length; at += LEAF_KEYS) {
       const leaf = Array.from(sequences.subarray(at, at + LEAF_KEYS), (sequence) => {
         const newest = Number.isInteger(sequence) ? keyspace.log.find(sequence) : undefined;
-        demand(
-          newest?.segment.isNewestAt(newest.slot, Infinity) === true,
-          "a key refers to no change",
-        );
+        demand(newest?.segment.isNewestAt(newest.slot, Infinity) === true, "a key refers to no change");
         const key = newest.segment.keyAt(newest.slot);
         demand(this.lastKey === undefined || this.lastKey < key, "keys do not ascend");
         this.lastKey = key;
@@ -256,8 +236,7 @@ export class KeyspaceReader implements RowSink {
   }
 
   private noteChange(revision: number, sub: number): void {
-    const isLater =
-      revision > this.lastRevision || (revision === this.lastRevision && sub > this.lastSub);
+    const isLater = revision > this.lastRevision || (revision === this.lastRevision && sub > this.lastSub);
     if (!isLater || revision > this.revision) throw new MalformedInput("changes are out of order");
     this.lastRevision = revision;
     this.lastSub = sub;

@@ -23,9 +23,7 @@ export function* sortInSteps<T>(
     const merged: T[][] = [];
     for (let at = 0; at < runs.length; at += 2) {
       const other = runs[at + 1];
-      merged.push(
-        other === undefined ? runs[at]! : yield* merge(runs[at]!, other, order, mustPause),
-      );
+      merged.push(other === undefined ? runs[at]! : yield* merge(runs[at]!, other, order, mustPause));
     }
     runs = merged;
   }

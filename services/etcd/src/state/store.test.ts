@@ -50,12 +50,7 @@ test("a key has the revisions of its creation and last change, and a version", (
 
 test("a deletion without matching keys does not change the revision", () => {
   const store = filled("a");
-  assert.deepEqual(run(store, remove("b", "c")), {
-    type: "deleteRange",
-    revision: 2,
-    deleted: 0,
-    prevKvs: [],
-  });
+  assert.deepEqual(run(store, remove("b", "c")), { type: "deleteRange", revision: 2, deleted: 0, prevKvs: [] });
 });
 
 test("a range excludes its end, has no end with \\0, and is empty when reversed", () => {
@@ -69,13 +64,7 @@ test("a range excludes its end, has no end with \\0, and is empty when reversed"
 test("keys are ordered by their bytes", () => {
   const store = filled("\xff", "b", "ab", "a", "a\0");
   const result = store.range(rangeOf({ key: "\0", rangeEnd: "\0" }));
-  assert.deepEqual(result.type === "range" && result.kvs.map((kv) => kv.key), [
-    "a",
-    "a\0",
-    "ab",
-    "b",
-    "\xff",
-  ]);
+  assert.deepEqual(result.type === "range" && result.kvs.map((kv) => kv.key), ["a", "a\0", "ab", "b", "\xff"]);
 });
 
 test("the count includes all keys in the range, also those removed by limit and filters", () => {
@@ -170,22 +159,14 @@ test("revoking a lease deletes its keys in one revision", () => {
 
 test("a lease is granted once, with a TTL of at most nine billion seconds", () => {
   const store = new EtcdStore();
-  assert.deepEqual(run(store, grant("ab", 7)), {
-    type: "leaseGrant",
-    revision: 1,
-    id: "ab",
-    ttl: 7,
-  });
+  assert.deepEqual(run(store, grant("ab", 7)), { type: "leaseGrant", revision: 1, id: "ab", ttl: 7 });
   assert.equal(refusal(run(store, grant("ab", 7))), "lease already exists");
   assert.equal(refusal(run(store, grant("ac", 9_000_000_001))), "too large lease TTL");
 });
 
 test("all operations of a transaction have one revision, and see earlier ones", () => {
   const store = filled("a");
-  const result = run(
-    store,
-    txn({ success: [op.range("n"), op.put("n", "1"), op.range("n"), op.remove("zz")] }),
-  );
+  const result = run(store, txn({ success: [op.range("n"), op.put("n", "1"), op.range("n"), op.remove("zz")] }));
   assert.ok(result.type === "txn");
   assert.deepEqual(
     result.responses.map((response) => response.revision),
@@ -204,11 +185,7 @@ test("a transaction without changes does not change the revision", () => {
 
 test("the branches of nested transactions are chosen before the first operation", () => {
   const store = new EtcdStore();
-  const nested = {
-    compare: [versionIs("a", 0)],
-    success: [op.put("yes")],
-    failure: [op.put("no")],
-  };
+  const nested = { compare: [versionIs("a", 0)], success: [op.put("yes")], failure: [op.put("no")] };
   run(store, txn({ success: [op.put("a"), op.txn(nested)] }));
   assert.deepEqual(listed(store), ["a=", "yes="]);
 });
@@ -276,10 +253,7 @@ test("a transaction with an unknown lease or a compacted revision changes nothin
   run(store, compact(3));
   const before = store.digest();
   const lease = op.put("z", "", { lease: "1" });
-  assert.equal(
-    refusal(run(store, txn({ success: [op.put("y"), lease] }))),
-    "requested lease not found",
-  );
+  assert.equal(refusal(run(store, txn({ success: [op.put("y"), lease] }))), "requested lease not found");
   const past = op.range("a", { revision: 2 });
   assert.equal(
     refusal(run(store, txn({ success: [op.put("y"), past] }))),

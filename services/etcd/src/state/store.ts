@@ -40,22 +40,8 @@ import { Access, type Caller } from "./auth/access.ts";
 import { authChangeCodec } from "./auth/auth-changes.ts";
 import { type Accounts } from "./auth/auth-table.ts";
 import { refuseCommand, splitCaller } from "./auth/guard.ts";
-import {
-  checkDeleteRange,
-  checkLeaseTtl,
-  checkPut,
-  checkRange,
-  checkTxn,
-  isReadOnly,
-} from "./check.ts";
-import {
-  isAboutData,
-  type LeaseExpiry,
-  leaseExpiry,
-  settlement,
-  TAG,
-  versionOf,
-} from "./commands.ts";
+import { checkDeleteRange, checkLeaseTtl, checkPut, checkRange, checkTxn, isReadOnly } from "./check.ts";
+import { isAboutData, type LeaseExpiry, leaseExpiry, settlement, TAG, versionOf } from "./commands.ts";
 import { Sweeper } from "./compaction.ts";
 import { failing, type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
@@ -184,17 +170,14 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   readTxn(request: TxnRequest): Work<TxnResult | Failure> {
     if (this.alarms.has(ALARM.corrupt)) return failing(FAILURES.corrupt);
     const refused = checkTxn(request, Infinity);
-    if (refused !== undefined || !isReadOnly(request))
-      return failing(refused ?? FAILURES.malformed);
+    if (refused !== undefined || !isReadOnly(request)) return failing(refused ?? FAILURES.malformed);
     return this.transact(request);
   }
 
   /** Whether a linearizable read has to wait until prepared transactions have ended. */
   isLocked(request: RangeRequest | TxnRequest): boolean {
     const { keyspace } = this;
-    return "key" in request
-      ? isRangeLocked(keyspace, request)
-      : isTxnLocked(keyspace.prepared, request);
+    return "key" in request ? isRangeLocked(keyspace, request) : isTxnLocked(keyspace.prepared, request);
   }
 
   /** Users and roles. */
@@ -424,10 +407,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   private transact(request: TxnRequest): Work<TxnResult | Failure> {
-    return this.operations.ofTxn(
-      request,
-      transact(new View(this.keyspace, this.revision), request),
-    );
+    return this.operations.ofTxn(request, transact(new View(this.keyspace, this.revision), request));
   }
 
   /** Runs a command's work, and then commits its changes as one revision. */
@@ -517,9 +497,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   private holdsLocked(lease: Lease): boolean {
     const { prepared } = this.keyspace;
     if (prepared.size === 0) return false;
-    return (
-      prepared.needsLease(lease.id) || [...lease.keys].some((key) => prepared.blocksWrite(key))
-    );
+    return prepared.needsLease(lease.id) || [...lease.keys].some((key) => prepared.blocksWrite(key));
   }
 }
 
@@ -527,9 +505,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
  * Returns the error of a put outside a transaction, if any. As in etcd, such a put checks its lease before its key,
  * whereas a put in a transaction checks the key first.
  */
-function refuseInOrder(
-  keyspace: Keyspace,
-  request: Parameters<typeof refusePut>[1],
-): Failure | undefined {
+function refuseInOrder(keyspace: Keyspace, request: Parameters<typeof refusePut>[1]): Failure | undefined {
   return refuseLease(keyspace, request.lease) ?? refusePut(keyspace, request);
 }

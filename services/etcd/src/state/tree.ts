@@ -81,11 +81,7 @@ export class KeyTree {
   private grow(right: Split | undefined): void {
     if (right === undefined) return;
     const { root } = this;
-    this.root = {
-      children: [root, right.node],
-      bounds: [right.bound],
-      live: root.live + right.node.live,
-    };
+    this.root = { children: [root, right.node], bounds: [right.bound], live: root.live + right.node.live };
   }
 
   /** Updates the counts after a key in the tree was created again (+1) or deleted (-1). */
@@ -133,9 +129,7 @@ export class KeyTree {
   firstLive(from: Binary, node: Node = this.root): LogPosition | undefined {
     if (node.live === 0) return undefined;
     if (node.children === undefined) {
-      const id = node.ids
-        .slice(this.placeOf(node, from))
-        .find((each) => isPut(this.keys.newestOf(each)));
+      const id = node.ids.slice(this.placeOf(node, from)).find((each) => isPut(this.keys.newestOf(each)));
       return id === undefined ? undefined : this.keys.newestOf(id);
     }
     for (let at = childFor(node, from); at < node.children.length; at++) {
@@ -269,11 +263,7 @@ function appendTo(node: Node, leaf: Split): Split | undefined {
 
 function splitInner(node: Inner): Split {
   const half = node.children.length >> 1;
-  const right: Inner = {
-    children: node.children.splice(half),
-    bounds: node.bounds.splice(half),
-    live: 0,
-  };
+  const right: Inner = { children: node.children.splice(half), bounds: node.bounds.splice(half), live: 0 };
   for (const child of right.children) right.live += child.live;
   node.live -= right.live;
   return { node: right, bound: node.bounds.pop()! };

@@ -52,8 +52,7 @@ interface Emptied {
  */
 export function* transact(before: View, request: TxnRequest): Work<TxnResult | Failure> {
   const path = yield* pathOf(before, request);
-  const refused =
-    refusePuts(before.keyspace, path, { from: undefined }) ?? refuseRanges(before, path);
+  const refused = refusePuts(before.keyspace, path, { from: undefined }) ?? refuseRanges(before, path);
   if (refused !== undefined) return refused;
   const progress = { view: before, room: new Room() };
   const responses = yield* run(progress, path);
@@ -136,12 +135,7 @@ function* run(progress: Progress, path: Path): Work<OpResult[]> {
       case "txn": {
         const nested = path.nested[next++]!;
         const { succeeded } = nested;
-        responses.push({
-          type: "txn",
-          revision: 0,
-          succeeded,
-          responses: yield* run(progress, nested),
-        });
+        responses.push({ type: "txn", revision: 0, succeeded, responses: yield* run(progress, nested) });
         break;
       }
       case "none":

@@ -84,8 +84,7 @@ function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnReques
   for (const op of [...success, ...failure]) {
     if (op.type === "put") readForPut(keyspace, op.put);
     else if (op.type === "txn") readForTxn(keyspace, op.txn);
-    else if (op.type === "deleteRange" && op.deleteRange.prevKv)
-      readRange(keyspace, op.deleteRange);
+    else if (op.type === "deleteRange" && op.deleteRange.prevKv) readRange(keyspace, op.deleteRange);
     else if (op.type === "range") {
       const { countOnly, keysOnly, sortTarget, revision } = op.range;
       const needsValues = !countOnly && (!keysOnly || sortTarget === SORT_TARGET.value);

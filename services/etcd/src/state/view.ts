@@ -135,11 +135,7 @@ export function limitOf({ key, rangeEnd }: KeyRange): Binary | undefined {
 }
 
 /** Whether the key of a change is at least `key`, and less than `end`. */
-export function isWithin(
-  { segment, slot }: LogPosition,
-  key: Binary,
-  end: Binary | undefined,
-): boolean {
+export function isWithin({ segment, slot }: LogPosition, key: Binary, end: Binary | undefined): boolean {
   if (segment.compareKey(slot, key) < 0) return false;
   return end === undefined || segment.compareKey(slot, end) < 0;
 }

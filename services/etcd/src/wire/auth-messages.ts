@@ -1,16 +1,6 @@
 /** Messages of the Auth service. */
 
-import {
-  bool,
-  bytes,
-  enumeration,
-  message,
-  type MessageCodec,
-  nested,
-  repeated,
-  string,
-  uint64,
-} from "@quorate/grpc";
+import { bool, bytes, enumeration, message, type MessageCodec, nested, repeated, string, uint64 } from "@quorate/grpc";
 import { type HeaderMessage, headerMessage } from "./header.ts";
 
 /** A permission for a range of keys. `permType` is 0 for read, 1 for write, and 2 for both. */
@@ -30,35 +20,27 @@ export interface UserAddOptions {
   readonly noPassword: boolean;
 }
 
-export const userAddOptions: MessageCodec<UserAddOptions> = message("authpb.UserAddOptions", {
-  noPassword: bool(1),
-});
+export const userAddOptions: MessageCodec<UserAddOptions> = message("authpb.UserAddOptions", { noPassword: bool(1) });
 
 export interface AuthenticateRequest {
   readonly name: string;
   readonly password: string;
 }
 
-export const authenticateRequest: MessageCodec<AuthenticateRequest> = message(
-  "etcdserverpb.AuthenticateRequest",
-  {
-    name: string(1),
-    password: string(2),
-  },
-);
+export const authenticateRequest: MessageCodec<AuthenticateRequest> = message("etcdserverpb.AuthenticateRequest", {
+  name: string(1),
+  password: string(2),
+});
 
 export interface AuthenticateResponse {
   readonly header: HeaderMessage | undefined;
   readonly token: string;
 }
 
-export const authenticateResponse: MessageCodec<AuthenticateResponse> = message(
-  "etcdserverpb.AuthenticateResponse",
-  {
-    header: nested(1, headerMessage),
-    token: string(2),
-  },
-);
+export const authenticateResponse: MessageCodec<AuthenticateResponse> = message("etcdserverpb.AuthenticateResponse", {
+  header: nested(1, headerMessage),
+  token: string(2),
+});
 
 export interface AuthStatusResponse {
   readonly header: HeaderMessage | undefined;
@@ -66,14 +48,11 @@ export interface AuthStatusResponse {
   readonly authRevision: number;
 }
 
-export const authStatusResponse: MessageCodec<AuthStatusResponse> = message(
-  "etcdserverpb.AuthStatusResponse",
-  {
-    header: nested(1, headerMessage),
-    enabled: bool(2),
-    authRevision: uint64(3),
-  },
-);
+export const authStatusResponse: MessageCodec<AuthStatusResponse> = message("etcdserverpb.AuthStatusResponse", {
+  header: nested(1, headerMessage),
+  enabled: bool(2),
+  authRevision: uint64(3),
+});
 
 export interface AuthUserAddRequest {
   readonly name: string;
@@ -82,15 +61,12 @@ export interface AuthUserAddRequest {
   readonly hashedPassword: string;
 }
 
-export const authUserAddRequest: MessageCodec<AuthUserAddRequest> = message(
-  "etcdserverpb.AuthUserAddRequest",
-  {
-    name: string(1),
-    password: string(2),
-    options: nested(3, userAddOptions),
-    hashedPassword: string(4),
-  },
-);
+export const authUserAddRequest: MessageCodec<AuthUserAddRequest> = message("etcdserverpb.AuthUserAddRequest", {
+  name: string(1),
+  password: string(2),
+  options: nested(3, userAddOptions),
+  hashedPassword: string(4),
+});
 
 export interface AuthUserChangePasswordRequest {
   readonly name: string;
@@ -100,11 +76,7 @@ export interface AuthUserChangePasswordRequest {
 
 export const authUserChangePasswordRequest: MessageCodec<AuthUserChangePasswordRequest> = message(
   "etcdserverpb.AuthUserChangePasswordRequest",
-  {
-    name: string(1),
-    password: string(2),
-    hashedPassword: string(3),
-  },
+  { name: string(1), password: string(2), hashedPassword: string(3) },
 );
 
 export interface AuthUserGrantRoleRequest {
@@ -114,10 +86,7 @@ export interface AuthUserGrantRoleRequest {
 
 export const authUserGrantRoleRequest: MessageCodec<AuthUserGrantRoleRequest> = message(
   "etcdserverpb.AuthUserGrantRoleRequest",
-  {
-    user: string(1),
-    role: string(2),
-  },
+  { user: string(1), role: string(2) },
 );
 
 export interface AuthUserRevokeRoleRequest {
@@ -127,10 +96,7 @@ export interface AuthUserRevokeRoleRequest {
 
 export const authUserRevokeRoleRequest: MessageCodec<AuthUserRevokeRoleRequest> = message(
   "etcdserverpb.AuthUserRevokeRoleRequest",
-  {
-    name: string(1),
-    role: string(2),
-  },
+  { name: string(1), role: string(2) },
 );
 
 export interface AuthUserGetResponse {
@@ -138,64 +104,49 @@ export interface AuthUserGetResponse {
   readonly roles: readonly string[];
 }
 
-export const authUserGetResponse: MessageCodec<AuthUserGetResponse> = message(
-  "etcdserverpb.AuthUserGetResponse",
-  {
-    header: nested(1, headerMessage),
-    roles: repeated(string(2)),
-  },
-);
+export const authUserGetResponse: MessageCodec<AuthUserGetResponse> = message("etcdserverpb.AuthUserGetResponse", {
+  header: nested(1, headerMessage),
+  roles: repeated(string(2)),
+});
 
 export interface AuthUserListResponse {
   readonly header: HeaderMessage | undefined;
   readonly users: readonly string[];
 }
 
-export const authUserListResponse: MessageCodec<AuthUserListResponse> = message(
-  "etcdserverpb.AuthUserListResponse",
-  {
-    header: nested(1, headerMessage),
-    users: repeated(string(2)),
-  },
-);
+export const authUserListResponse: MessageCodec<AuthUserListResponse> = message("etcdserverpb.AuthUserListResponse", {
+  header: nested(1, headerMessage),
+  users: repeated(string(2)),
+});
 
 /** Requests to get or delete a role. */
 export interface AuthRoleRequest {
   readonly role: string;
 }
 
-export const authRoleRequest: MessageCodec<AuthRoleRequest> = message(
-  "etcdserverpb.AuthRoleGetRequest",
-  {
-    role: string(1),
-  },
-);
+export const authRoleRequest: MessageCodec<AuthRoleRequest> = message("etcdserverpb.AuthRoleGetRequest", {
+  role: string(1),
+});
 
 export interface AuthRoleGetResponse {
   readonly header: HeaderMessage | undefined;
   readonly perm: readonly Permission[];
 }
 
-export const authRoleGetResponse: MessageCodec<AuthRoleGetResponse> = message(
-  "etcdserverpb.AuthRoleGetResponse",
-  {
-    header: nested(1, headerMessage),
-    perm: repeated(nested(2, permission)),
-  },
-);
+export const authRoleGetResponse: MessageCodec<AuthRoleGetResponse> = message("etcdserverpb.AuthRoleGetResponse", {
+  header: nested(1, headerMessage),
+  perm: repeated(nested(2, permission)),
+});
 
 export interface AuthRoleListResponse {
   readonly header: HeaderMessage | undefined;
   readonly roles: readonly string[];
 }
 
-export const authRoleListResponse: MessageCodec<AuthRoleListResponse> = message(
-  "etcdserverpb.AuthRoleListResponse",
-  {
-    header: nested(1, headerMessage),
-    roles: repeated(string(2)),
-  },
-);
+export const authRoleListResponse: MessageCodec<AuthRoleListResponse> = message("etcdserverpb.AuthRoleListResponse", {
+  header: nested(1, headerMessage),
+  roles: repeated(string(2)),
+});
 
 export interface AuthRoleGrantPermissionRequest {
   readonly name: string;
@@ -204,10 +155,7 @@ export interface AuthRoleGrantPermissionRequest {
 
 export const authRoleGrantPermissionRequest: MessageCodec<AuthRoleGrantPermissionRequest> = message(
   "etcdserverpb.AuthRoleGrantPermissionRequest",
-  {
-    name: string(1),
-    perm: nested(2, permission),
-  },
+  { name: string(1), perm: nested(2, permission) },
 );
 
 export interface AuthRoleRevokePermissionRequest {
@@ -216,33 +164,25 @@ export interface AuthRoleRevokePermissionRequest {
   readonly rangeEnd: Uint8Array;
 }
 
-export const authRoleRevokePermissionRequest: MessageCodec<AuthRoleRevokePermissionRequest> =
-  message("etcdserverpb.AuthRoleRevokePermissionRequest", {
-    role: string(1),
-    key: bytes(2),
-    rangeEnd: bytes(3),
-  });
+export const authRoleRevokePermissionRequest: MessageCodec<AuthRoleRevokePermissionRequest> = message(
+  "etcdserverpb.AuthRoleRevokePermissionRequest",
+  { role: string(1), key: bytes(2), rangeEnd: bytes(3) },
+);
 
 /** Requests to get or delete a user, or to add a role. */
 export interface AuthNameRequest {
   readonly name: string;
 }
 
-export const authNameRequest: MessageCodec<AuthNameRequest> = message(
-  "etcdserverpb.AuthUserGetRequest",
-  {
-    name: string(1),
-  },
-);
+export const authNameRequest: MessageCodec<AuthNameRequest> = message("etcdserverpb.AuthUserGetRequest", {
+  name: string(1),
+});
 
 /** Responses with only a header. */
 export interface HeaderResponse {
   readonly header: HeaderMessage | undefined;
 }
 
-export const headerResponse: MessageCodec<HeaderResponse> = message(
-  "etcdserverpb.AuthEnableResponse",
-  {
-    header: nested(1, headerMessage),
-  },
-);
+export const headerResponse: MessageCodec<HeaderResponse> = message("etcdserverpb.AuthEnableResponse", {
+  header: nested(1, headerMessage),
+});

@@ -24,13 +24,10 @@ export interface MemberAddRequest {
   readonly isLearner: boolean;
 }
 
-export const memberAddRequest: MessageCodec<MemberAddRequest> = message(
-  "etcdserverpb.MemberAddRequest",
-  {
-    peerUrls: repeated(string(1)),
-    isLearner: bool(2),
-  },
-);
+export const memberAddRequest: MessageCodec<MemberAddRequest> = message("etcdserverpb.MemberAddRequest", {
+  peerUrls: repeated(string(1)),
+  isLearner: bool(2),
+});
 
 export interface MemberAddResponse {
   readonly header: HeaderMessage | undefined;
@@ -38,60 +35,45 @@ export interface MemberAddResponse {
   readonly members: readonly Member[];
 }
 
-export const memberAddResponse: MessageCodec<MemberAddResponse> = message(
-  "etcdserverpb.MemberAddResponse",
-  {
-    header: nested(1, headerMessage),
-    member: nested(2, member),
-    members: repeated(nested(3, member)),
-  },
-);
+export const memberAddResponse: MessageCodec<MemberAddResponse> = message("etcdserverpb.MemberAddResponse", {
+  header: nested(1, headerMessage),
+  member: nested(2, member),
+  members: repeated(nested(3, member)),
+});
 
 export interface MemberRemoveRequest {
   readonly id: string;
 }
 
-export const memberRemoveRequest: MessageCodec<MemberRemoveRequest> = message(
-  "etcdserverpb.MemberRemoveRequest",
-  {
-    id: id64(1),
-  },
-);
+export const memberRemoveRequest: MessageCodec<MemberRemoveRequest> = message("etcdserverpb.MemberRemoveRequest", {
+  id: id64(1),
+});
 
 export interface MemberUpdateRequest {
   readonly id: string;
   readonly peerUrls: readonly string[];
 }
 
-export const memberUpdateRequest: MessageCodec<MemberUpdateRequest> = message(
-  "etcdserverpb.MemberUpdateRequest",
-  {
-    id: id64(1),
-    peerUrls: repeated(string(2)),
-  },
-);
+export const memberUpdateRequest: MessageCodec<MemberUpdateRequest> = message("etcdserverpb.MemberUpdateRequest", {
+  id: id64(1),
+  peerUrls: repeated(string(2)),
+});
 
 export interface MemberListRequest {
   readonly linearizable: boolean;
 }
 
-export const memberListRequest: MessageCodec<MemberListRequest> = message(
-  "etcdserverpb.MemberListRequest",
-  {
-    linearizable: bool(1),
-  },
-);
+export const memberListRequest: MessageCodec<MemberListRequest> = message("etcdserverpb.MemberListRequest", {
+  linearizable: bool(1),
+});
 
 export interface MemberPromoteRequest {
   readonly id: string;
 }
 
-export const memberPromoteRequest: MessageCodec<MemberPromoteRequest> = message(
-  "etcdserverpb.MemberPromoteRequest",
-  {
-    id: id64(1),
-  },
-);
+export const memberPromoteRequest: MessageCodec<MemberPromoteRequest> = message("etcdserverpb.MemberPromoteRequest", {
+  id: id64(1),
+});
 
 /** The response to MemberList. MemberRemove, MemberUpdate and MemberPromote have responses of the same shape. */
 export interface MemberListResponse {
@@ -99,10 +81,7 @@ export interface MemberListResponse {
   readonly members: readonly Member[];
 }
 
-export const memberListResponse: MessageCodec<MemberListResponse> = message(
-  "etcdserverpb.MemberListResponse",
-  {
-    header: nested(1, headerMessage),
-    members: repeated(nested(2, member)),
-  },
-);
+export const memberListResponse: MessageCodec<MemberListResponse> = message("etcdserverpb.MemberListResponse", {
+  header: nested(1, headerMessage),
+  members: repeated(nested(2, member)),
+});

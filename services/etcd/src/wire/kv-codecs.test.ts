@@ -70,16 +70,8 @@ test("a transaction with all kinds of operations and operands is decoded", () =>
       versionIs("a", 3, 1, "b"),
       { ...versionIs("a", 0), target: 3, operand: { type: "value", value: bytesOf("v") } as const },
       { ...versionIs("a", 0), target: 4, operand: { type: "lease", lease: "ffff" } as const },
-      {
-        ...versionIs("a", 0),
-        target: 1,
-        operand: { type: "createRevision", createRevision: -1 } as const,
-      },
-      {
-        ...versionIs("a", 0),
-        target: 2,
-        operand: { type: "modRevision", modRevision: 7 } as const,
-      },
+      { ...versionIs("a", 0), target: 1, operand: { type: "createRevision", createRevision: -1 } as const },
+      { ...versionIs("a", 0), target: 2, operand: { type: "modRevision", modRevision: 7 } as const },
       { ...versionIs("a", 0), operand: undefined },
     ],
     success: [op.put("a", "b"), op.range("c"), op.remove("d", "e")],

@@ -17,16 +17,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "./kv.ts";
-import {
-  idLength,
-  ProtoReader,
-  varintLength,
-  writeBytes,
-  writeId,
-  writeInt,
-  writeKey,
-  writeVarint,
-} from "./proto.ts";
+import { idLength, ProtoReader, varintLength, writeBytes, writeId, writeInt, writeKey, writeVarint } from "./proto.ts";
 
 /** Maximum nesting depth of transactions. etcd's default limit on operations allows no deeper nesting. */
 const MAX_DEPTH = 128;
@@ -153,8 +144,7 @@ function opFrom(reader: ProtoReader, depth: number): RequestOp {
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === 0x0a) op = { type: "range", range: rangeFrom(reader.message()) };
     else if (tag === 0x12) op = { type: "put", put: putFrom(reader.message()) };
-    else if (tag === 0x1a)
-      op = { type: "deleteRange", deleteRange: deleteRangeFrom(reader.message()) };
+    else if (tag === 0x1a) op = { type: "deleteRange", deleteRange: deleteRangeFrom(reader.message()) };
     else if (tag === 0x22) op = { type: "txn", txn: txnFrom(reader.message(), depth + 1) };
     else reader.skip(tag);
   }
@@ -213,11 +203,7 @@ export function readLeaseGrant(
 }
 
 /** Reads a LeaseRevokeRequest from `bytes[start, end)`. */
-export function readLeaseRevoke(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): { readonly id: string } {
+export function readLeaseRevoke(bytes: Uint8Array, start: number, end: number): { readonly id: string } {
   const reader = new ProtoReader(bytes, start, end);
   let id = "";
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {

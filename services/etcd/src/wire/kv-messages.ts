@@ -52,24 +52,21 @@ export interface RangeRequestMessage {
   readonly maxCreateRevision: number;
 }
 
-export const rangeRequestMessage: MessageCodec<RangeRequestMessage> = message(
-  "etcdserverpb.RangeRequest",
-  {
-    key: bytes(1),
-    rangeEnd: bytes(2),
-    limit: int64(3),
-    revision: int64(4),
-    sortOrder: enumeration(5),
-    sortTarget: enumeration(6),
-    serializable: bool(7),
-    keysOnly: bool(8),
-    countOnly: bool(9),
-    minModRevision: int64(10),
-    maxModRevision: int64(11),
-    minCreateRevision: int64(12),
-    maxCreateRevision: int64(13),
-  },
-);
+export const rangeRequestMessage: MessageCodec<RangeRequestMessage> = message("etcdserverpb.RangeRequest", {
+  key: bytes(1),
+  rangeEnd: bytes(2),
+  limit: int64(3),
+  revision: int64(4),
+  sortOrder: enumeration(5),
+  sortTarget: enumeration(6),
+  serializable: bool(7),
+  keysOnly: bool(8),
+  countOnly: bool(9),
+  minModRevision: int64(10),
+  maxModRevision: int64(11),
+  minCreateRevision: int64(12),
+  maxCreateRevision: int64(13),
+});
 
 export interface RangeResponseMessage {
   readonly header: HeaderMessage | undefined;
@@ -78,24 +75,20 @@ export interface RangeResponseMessage {
   readonly count: number;
 }
 
-export const rangeResponseMessage: MessageCodec<RangeResponseMessage> = message(
-  "etcdserverpb.RangeResponse",
-  {
-    header: nested(1, headerMessage),
-    kvs: repeated(nested(2, keyValueMessage)),
-    more: bool(3),
-    count: int64(4),
-  },
-);
+export const rangeResponseMessage: MessageCodec<RangeResponseMessage> = message("etcdserverpb.RangeResponse", {
+  header: nested(1, headerMessage),
+  kvs: repeated(nested(2, keyValueMessage)),
+  more: bool(3),
+  count: int64(4),
+});
 
 export interface RangeStreamResponse {
   readonly rangeResponse: RangeResponseMessage | undefined;
 }
 
-export const rangeStreamResponse: MessageCodec<RangeStreamResponse> = message(
-  "etcdserverpb.RangeStreamResponse",
-  { rangeResponse: nested(1, rangeResponseMessage) },
-);
+export const rangeStreamResponse: MessageCodec<RangeStreamResponse> = message("etcdserverpb.RangeStreamResponse", {
+  rangeResponse: nested(1, rangeResponseMessage),
+});
 
 export interface PutRequestMessage {
   readonly key: Uint8Array;
@@ -106,30 +99,24 @@ export interface PutRequestMessage {
   readonly ignoreLease: boolean;
 }
 
-export const putRequestMessage: MessageCodec<PutRequestMessage> = message(
-  "etcdserverpb.PutRequest",
-  {
-    key: bytes(1),
-    value: bytes(2),
-    lease: id64(3),
-    prevKv: bool(4),
-    ignoreValue: bool(5),
-    ignoreLease: bool(6),
-  },
-);
+export const putRequestMessage: MessageCodec<PutRequestMessage> = message("etcdserverpb.PutRequest", {
+  key: bytes(1),
+  value: bytes(2),
+  lease: id64(3),
+  prevKv: bool(4),
+  ignoreValue: bool(5),
+  ignoreLease: bool(6),
+});
 
 export interface PutResponseMessage {
   readonly header: HeaderMessage | undefined;
   readonly prevKv: KeyValueMessage | undefined;
 }
 
-export const putResponseMessage: MessageCodec<PutResponseMessage> = message(
-  "etcdserverpb.PutResponse",
-  {
-    header: nested(1, headerMessage),
-    prevKv: nested(2, keyValueMessage),
-  },
-);
+export const putResponseMessage: MessageCodec<PutResponseMessage> = message("etcdserverpb.PutResponse", {
+  header: nested(1, headerMessage),
+  prevKv: nested(2, keyValueMessage),
+});
 
 export interface DeleteRangeRequestMessage {
   readonly key: Uint8Array;
@@ -139,11 +126,7 @@ export interface DeleteRangeRequestMessage {
 
 export const deleteRangeRequestMessage: MessageCodec<DeleteRangeRequestMessage> = message(
   "etcdserverpb.DeleteRangeRequest",
-  {
-    key: bytes(1),
-    rangeEnd: bytes(2),
-    prevKv: bool(3),
-  },
+  { key: bytes(1), rangeEnd: bytes(2), prevKv: bool(3) },
 );
 
 export interface DeleteRangeResponseMessage {
@@ -154,11 +137,7 @@ export interface DeleteRangeResponseMessage {
 
 export const deleteRangeResponseMessage: MessageCodec<DeleteRangeResponseMessage> = message(
   "etcdserverpb.DeleteRangeResponse",
-  {
-    header: nested(1, headerMessage),
-    deleted: int64(2),
-    prevKvs: repeated(nested(3, keyValueMessage)),
-  },
+  { header: nested(1, headerMessage), deleted: int64(2), prevKvs: repeated(nested(3, keyValueMessage)) },
 );
 
 export type CompareMessageTargetUnion =
@@ -215,14 +194,11 @@ export interface TxnRequestMessage {
   readonly failure: readonly RequestOpMessage[];
 }
 
-export const txnRequestMessage: MessageCodec<TxnRequestMessage> = message(
-  "etcdserverpb.TxnRequest",
-  {
-    compare: repeated(nested(1, compareMessage)),
-    success: repeated(nested(2, requestOpMessage)),
-    failure: repeated(nested(3, requestOpMessage)),
-  },
-);
+export const txnRequestMessage: MessageCodec<TxnRequestMessage> = message("etcdserverpb.TxnRequest", {
+  compare: repeated(nested(1, compareMessage)),
+  success: repeated(nested(2, requestOpMessage)),
+  failure: repeated(nested(3, requestOpMessage)),
+});
 
 export type ResponseOpMessageResponse =
   | { readonly type: "responseRange"; readonly value: RangeResponseMessage }
@@ -234,17 +210,14 @@ export interface ResponseOpMessage {
   readonly response: ResponseOpMessageResponse | undefined;
 }
 
-export const responseOpMessage: MessageCodec<ResponseOpMessage> = message(
-  "etcdserverpb.ResponseOp",
-  {
-    response: oneof({
-      responseRange: nested(1, rangeResponseMessage),
-      responsePut: nested(2, putResponseMessage),
-      responseDeleteRange: nested(3, deleteRangeResponseMessage),
-      responseTxn: nested(4, () => txnResponseMessage),
-    }),
-  },
-);
+export const responseOpMessage: MessageCodec<ResponseOpMessage> = message("etcdserverpb.ResponseOp", {
+  response: oneof({
+    responseRange: nested(1, rangeResponseMessage),
+    responsePut: nested(2, putResponseMessage),
+    responseDeleteRange: nested(3, deleteRangeResponseMessage),
+    responseTxn: nested(4, () => txnResponseMessage),
+  }),
+});
 
 export interface TxnResponseMessage {
   readonly header: HeaderMessage | undefined;
@@ -252,14 +225,11 @@ export interface TxnResponseMessage {
   readonly responses: readonly ResponseOpMessage[];
 }
 
-export const txnResponseMessage: MessageCodec<TxnResponseMessage> = message(
-  "etcdserverpb.TxnResponse",
-  {
-    header: nested(1, headerMessage),
-    succeeded: bool(2),
-    responses: repeated(nested(3, responseOpMessage)),
-  },
-);
+export const txnResponseMessage: MessageCodec<TxnResponseMessage> = message("etcdserverpb.TxnResponse", {
+  header: nested(1, headerMessage),
+  succeeded: bool(2),
+  responses: repeated(nested(3, responseOpMessage)),
+});
 
 export interface CompactionRequestMessage {
   readonly revision: number;
@@ -268,10 +238,7 @@ export interface CompactionRequestMessage {
 
 export const compactionRequestMessage: MessageCodec<CompactionRequestMessage> = message(
   "etcdserverpb.CompactionRequest",
-  {
-    revision: int64(1),
-    physical: bool(2),
-  },
+  { revision: int64(1), physical: bool(2) },
 );
 
 export interface CompactionResponseMessage {
@@ -280,7 +247,5 @@ export interface CompactionResponseMessage {
 
 export const compactionResponseMessage: MessageCodec<CompactionResponseMessage> = message(
   "etcdserverpb.CompactionResponse",
-  {
-    header: nested(1, headerMessage),
-  },
+  { header: nested(1, headerMessage) },
 );

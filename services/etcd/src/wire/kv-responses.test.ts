@@ -40,11 +40,7 @@ const op: fc.Arbitrary<OpResult> = fc.letrec<{ op: OpResult; txn: TxnResult }>((
   op: fc.oneof(
     { depthSize: "small" },
     range,
-    fc.record({
-      type: fc.constant("put" as const),
-      revision,
-      prevKv: fc.option(keyValue, { nil: undefined }),
-    }),
+    fc.record({ type: fc.constant("put" as const), revision, prevKv: fc.option(keyValue, { nil: undefined }) }),
     fc.record({
       type: fc.constant("deleteRange" as const),
       revision,
@@ -104,10 +100,7 @@ test("hand-written responses equal the described ones", () => {
       const kvs = result.kvs.map(described);
       const { revision: at, more, count } = result;
       const expected = { header: { ...header, revision: at }, kvs, more, count };
-      assert.deepEqual(
-        Buffer.from(writer.view()),
-        Buffer.from(rangeResponseMessage.toBytes(expected)),
-      );
+      assert.deepEqual(Buffer.from(writer.view()), Buffer.from(rangeResponseMessage.toBytes(expected)));
       const txn: TxnResult = { type: "txn", revision: at, succeeded: true, responses };
       writer.length = 0;
       writeResponse(writer, encoded, txn);

@@ -52,11 +52,7 @@ export function writeIdentity(writer: Writer, clusterId: string, memberId: strin
 }
 
 /** Writes a RangeResponse, PutResponse, DeleteRangeResponse or TxnResponse. */
-export function writeResponse(
-  writer: ResponseWriter,
-  header: EncodedHeader,
-  result: OpResult,
-): void {
+export function writeResponse(writer: ResponseWriter, header: EncodedHeader, result: OpResult): void {
   writeHeader(writer, header);
   writeOp(writer, result);
 }

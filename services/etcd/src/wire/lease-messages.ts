@@ -1,16 +1,6 @@
 /** Messages of the Lease service. Durations are seconds. */
 
-import {
-  bool,
-  bytes,
-  id64,
-  int64,
-  message,
-  type MessageCodec,
-  nested,
-  repeated,
-  string,
-} from "@quorate/grpc";
+import { bool, bytes, id64, int64, message, type MessageCodec, nested, repeated, string } from "@quorate/grpc";
 import { type HeaderMessage, headerMessage } from "./header.ts";
 
 export interface LeaseGrantRequest {
@@ -18,13 +8,10 @@ export interface LeaseGrantRequest {
   readonly id: string;
 }
 
-export const leaseGrantRequest: MessageCodec<LeaseGrantRequest> = message(
-  "etcdserverpb.LeaseGrantRequest",
-  {
-    ttl: int64(1),
-    id: id64(2),
-  },
-);
+export const leaseGrantRequest: MessageCodec<LeaseGrantRequest> = message("etcdserverpb.LeaseGrantRequest", {
+  ttl: int64(1),
+  id: id64(2),
+});
 
 export interface LeaseGrantResponse {
   readonly header: HeaderMessage | undefined;
@@ -33,37 +20,28 @@ export interface LeaseGrantResponse {
   readonly error: string;
 }
 
-export const leaseGrantResponse: MessageCodec<LeaseGrantResponse> = message(
-  "etcdserverpb.LeaseGrantResponse",
-  {
-    header: nested(1, headerMessage),
-    id: id64(2),
-    ttl: int64(3),
-    error: string(4),
-  },
-);
+export const leaseGrantResponse: MessageCodec<LeaseGrantResponse> = message("etcdserverpb.LeaseGrantResponse", {
+  header: nested(1, headerMessage),
+  id: id64(2),
+  ttl: int64(3),
+  error: string(4),
+});
 
 export interface LeaseRevokeRequest {
   readonly id: string;
 }
 
-export const leaseRevokeRequest: MessageCodec<LeaseRevokeRequest> = message(
-  "etcdserverpb.LeaseRevokeRequest",
-  {
-    id: id64(1),
-  },
-);
+export const leaseRevokeRequest: MessageCodec<LeaseRevokeRequest> = message("etcdserverpb.LeaseRevokeRequest", {
+  id: id64(1),
+});
 
 export interface LeaseRevokeResponse {
   readonly header: HeaderMessage | undefined;
 }
 
-export const leaseRevokeResponse: MessageCodec<LeaseRevokeResponse> = message(
-  "etcdserverpb.LeaseRevokeResponse",
-  {
-    header: nested(1, headerMessage),
-  },
-);
+export const leaseRevokeResponse: MessageCodec<LeaseRevokeResponse> = message("etcdserverpb.LeaseRevokeResponse", {
+  header: nested(1, headerMessage),
+});
 
 export interface LeaseKeepAliveRequest {
   readonly id: string;
@@ -71,9 +49,7 @@ export interface LeaseKeepAliveRequest {
 
 export const leaseKeepAliveRequest: MessageCodec<LeaseKeepAliveRequest> = message(
   "etcdserverpb.LeaseKeepAliveRequest",
-  {
-    id: id64(1),
-  },
+  { id: id64(1) },
 );
 
 export interface LeaseKeepAliveResponse {
@@ -84,11 +60,7 @@ export interface LeaseKeepAliveResponse {
 
 export const leaseKeepAliveResponse: MessageCodec<LeaseKeepAliveResponse> = message(
   "etcdserverpb.LeaseKeepAliveResponse",
-  {
-    header: nested(1, headerMessage),
-    id: id64(2),
-    ttl: int64(3),
-  },
+  { header: nested(1, headerMessage), id: id64(2), ttl: int64(3) },
 );
 
 export interface LeaseTimeToLiveRequest {
@@ -98,10 +70,7 @@ export interface LeaseTimeToLiveRequest {
 
 export const leaseTimeToLiveRequest: MessageCodec<LeaseTimeToLiveRequest> = message(
   "etcdserverpb.LeaseTimeToLiveRequest",
-  {
-    id: id64(1),
-    keys: bool(2),
-  },
+  { id: id64(1), keys: bool(2) },
 );
 
 export interface LeaseTimeToLiveResponse {
@@ -114,32 +83,21 @@ export interface LeaseTimeToLiveResponse {
 
 export const leaseTimeToLiveResponse: MessageCodec<LeaseTimeToLiveResponse> = message(
   "etcdserverpb.LeaseTimeToLiveResponse",
-  {
-    header: nested(1, headerMessage),
-    id: id64(2),
-    ttl: int64(3),
-    grantedTtl: int64(4),
-    keys: repeated(bytes(5)),
-  },
+  { header: nested(1, headerMessage), id: id64(2), ttl: int64(3), grantedTtl: int64(4), keys: repeated(bytes(5)) },
 );
 
 export interface LeaseStatus {
   readonly id: string;
 }
 
-export const leaseStatus: MessageCodec<LeaseStatus> = message("etcdserverpb.LeaseStatus", {
-  id: id64(1),
-});
+export const leaseStatus: MessageCodec<LeaseStatus> = message("etcdserverpb.LeaseStatus", { id: id64(1) });
 
 export interface LeaseLeasesResponse {
   readonly header: HeaderMessage | undefined;
   readonly leases: readonly LeaseStatus[];
 }
 
-export const leaseLeasesResponse: MessageCodec<LeaseLeasesResponse> = message(
-  "etcdserverpb.LeaseLeasesResponse",
-  {
-    header: nested(1, headerMessage),
-    leases: repeated(nested(2, leaseStatus)),
-  },
-);
+export const leaseLeasesResponse: MessageCodec<LeaseLeasesResponse> = message("etcdserverpb.LeaseLeasesResponse", {
+  header: nested(1, headerMessage),
+  leases: repeated(nested(2, leaseStatus)),
+});

@@ -28,9 +28,7 @@ export interface UnlockRequest {
   readonly key: Uint8Array;
 }
 
-export const unlockRequest: MessageCodec<UnlockRequest> = message("v3lockpb.UnlockRequest", {
-  key: bytes(1),
-});
+export const unlockRequest: MessageCodec<UnlockRequest> = message("v3lockpb.UnlockRequest", { key: bytes(1) });
 
 export interface UnlockResponse {
   readonly header: HeaderMessage | undefined;
@@ -60,60 +58,46 @@ export interface CampaignRequest {
   readonly value: Uint8Array;
 }
 
-export const campaignRequest: MessageCodec<CampaignRequest> = message(
-  "v3electionpb.CampaignRequest",
-  {
-    name: bytes(1),
-    lease: id64(2),
-    value: bytes(3),
-  },
-);
+export const campaignRequest: MessageCodec<CampaignRequest> = message("v3electionpb.CampaignRequest", {
+  name: bytes(1),
+  lease: id64(2),
+  value: bytes(3),
+});
 
 export interface CampaignResponse {
   readonly header: HeaderMessage | undefined;
   readonly leader: LeaderKey | undefined;
 }
 
-export const campaignResponse: MessageCodec<CampaignResponse> = message(
-  "v3electionpb.CampaignResponse",
-  {
-    header: nested(1, headerMessage),
-    leader: nested(2, leaderKey),
-  },
-);
+export const campaignResponse: MessageCodec<CampaignResponse> = message("v3electionpb.CampaignResponse", {
+  header: nested(1, headerMessage),
+  leader: nested(2, leaderKey),
+});
 
 export interface ProclaimRequest {
   readonly leader: LeaderKey | undefined;
   readonly value: Uint8Array;
 }
 
-export const proclaimRequest: MessageCodec<ProclaimRequest> = message(
-  "v3electionpb.ProclaimRequest",
-  {
-    leader: nested(1, leaderKey),
-    value: bytes(2),
-  },
-);
+export const proclaimRequest: MessageCodec<ProclaimRequest> = message("v3electionpb.ProclaimRequest", {
+  leader: nested(1, leaderKey),
+  value: bytes(2),
+});
 
 export interface ProclaimResponse {
   readonly header: HeaderMessage | undefined;
 }
 
-export const proclaimResponse: MessageCodec<ProclaimResponse> = message(
-  "v3electionpb.ProclaimResponse",
-  {
-    header: nested(1, headerMessage),
-  },
-);
+export const proclaimResponse: MessageCodec<ProclaimResponse> = message("v3electionpb.ProclaimResponse", {
+  header: nested(1, headerMessage),
+});
 
 /** The request of the Leader call, and also of Observe. */
 export interface LeaderRequest {
   readonly name: Uint8Array;
 }
 
-export const leaderRequest: MessageCodec<LeaderRequest> = message("v3electionpb.LeaderRequest", {
-  name: bytes(1),
-});
+export const leaderRequest: MessageCodec<LeaderRequest> = message("v3electionpb.LeaderRequest", { name: bytes(1) });
 
 export interface LeaderResponse {
   readonly header: HeaderMessage | undefined;

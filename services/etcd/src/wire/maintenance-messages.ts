@@ -58,26 +58,20 @@ export interface DowngradeRequest {
   readonly version: string;
 }
 
-export const downgradeRequest: MessageCodec<DowngradeRequest> = message(
-  "etcdserverpb.DowngradeRequest",
-  {
-    action: enumeration(1),
-    version: string(2),
-  },
-);
+export const downgradeRequest: MessageCodec<DowngradeRequest> = message("etcdserverpb.DowngradeRequest", {
+  action: enumeration(1),
+  version: string(2),
+});
 
 export interface DowngradeResponse {
   readonly header: HeaderMessage | undefined;
   readonly version: string;
 }
 
-export const downgradeResponse: MessageCodec<DowngradeResponse> = message(
-  "etcdserverpb.DowngradeResponse",
-  {
-    header: nested(1, headerMessage),
-    version: string(2),
-  },
-);
+export const downgradeResponse: MessageCodec<DowngradeResponse> = message("etcdserverpb.DowngradeResponse", {
+  header: nested(1, headerMessage),
+  version: string(2),
+});
 
 export interface DowngradeInfo {
   readonly enabled: boolean;
@@ -125,12 +119,9 @@ export interface DefragmentResponse {
   readonly header: HeaderMessage | undefined;
 }
 
-export const defragmentResponse: MessageCodec<DefragmentResponse> = message(
-  "etcdserverpb.DefragmentResponse",
-  {
-    header: nested(1, headerMessage),
-  },
-);
+export const defragmentResponse: MessageCodec<DefragmentResponse> = message("etcdserverpb.DefragmentResponse", {
+  header: nested(1, headerMessage),
+});
 
 export interface HashResponse {
   readonly header: HeaderMessage | undefined;
@@ -146,9 +137,7 @@ export interface HashKvRequest {
   readonly revision: number;
 }
 
-export const hashKvRequest: MessageCodec<HashKvRequest> = message("etcdserverpb.HashKVRequest", {
-  revision: int64(1),
-});
+export const hashKvRequest: MessageCodec<HashKvRequest> = message("etcdserverpb.HashKVRequest", { revision: int64(1) });
 
 export interface HashKvResponse {
   readonly header: HeaderMessage | undefined;
@@ -171,34 +160,25 @@ export interface SnapshotResponse {
   readonly version: string;
 }
 
-export const snapshotResponse: MessageCodec<SnapshotResponse> = message(
-  "etcdserverpb.SnapshotResponse",
-  {
-    header: nested(1, headerMessage),
-    remainingBytes: uint64(2),
-    blob: bytes(3),
-    version: string(4),
-  },
-);
+export const snapshotResponse: MessageCodec<SnapshotResponse> = message("etcdserverpb.SnapshotResponse", {
+  header: nested(1, headerMessage),
+  remainingBytes: uint64(2),
+  blob: bytes(3),
+  version: string(4),
+});
 
 export interface MoveLeaderRequest {
   readonly targetId: string;
 }
 
-export const moveLeaderRequest: MessageCodec<MoveLeaderRequest> = message(
-  "etcdserverpb.MoveLeaderRequest",
-  {
-    targetId: id64(1),
-  },
-);
+export const moveLeaderRequest: MessageCodec<MoveLeaderRequest> = message("etcdserverpb.MoveLeaderRequest", {
+  targetId: id64(1),
+});
 
 export interface MoveLeaderResponse {
   readonly header: HeaderMessage | undefined;
 }
 
-export const moveLeaderResponse: MessageCodec<MoveLeaderResponse> = message(
-  "etcdserverpb.MoveLeaderResponse",
-  {
-    header: nested(1, headerMessage),
-  },
-);
+export const moveLeaderResponse: MessageCodec<MoveLeaderResponse> = message("etcdserverpb.MoveLeaderResponse", {
+  header: nested(1, headerMessage),
+});

@@ -50,12 +50,7 @@ import {
   type LeaseRevokeResponse,
   leaseRevokeResponse,
 } from "./lease-messages.ts";
-import {
-  type WatchRequest,
-  watchRequest,
-  type WatchResponse,
-  watchResponse,
-} from "./watch-messages.ts";
+import { type WatchRequest, watchRequest, type WatchResponse, watchResponse } from "./watch-messages.ts";
 
 export interface EtcdMethod<Request, Response> extends GrpcMethod<Request, Response> {
   /** Whether the call changes nothing, so that it can be repeated. */
@@ -78,42 +73,22 @@ export interface EtcdMethods {
 }
 
 export const METHODS: EtcdMethods = {
-  range: {
-    path: "/etcdserverpb.KV/Range",
-    request: rangeRequestMessage,
-    response: rangeResponseMessage,
-    isRead: true,
-  },
-  put: {
-    path: "/etcdserverpb.KV/Put",
-    request: putRequestMessage,
-    response: putResponseMessage,
-    isRead: false,
-  },
+  range: { path: "/etcdserverpb.KV/Range", request: rangeRequestMessage, response: rangeResponseMessage, isRead: true },
+  put: { path: "/etcdserverpb.KV/Put", request: putRequestMessage, response: putResponseMessage, isRead: false },
   deleteRange: {
     path: "/etcdserverpb.KV/DeleteRange",
     request: deleteRangeRequestMessage,
     response: deleteRangeResponseMessage,
     isRead: false,
   },
-  txn: {
-    path: "/etcdserverpb.KV/Txn",
-    request: txnRequestMessage,
-    response: txnResponseMessage,
-    isRead: false,
-  },
+  txn: { path: "/etcdserverpb.KV/Txn", request: txnRequestMessage, response: txnResponseMessage, isRead: false },
   compact: {
     path: "/etcdserverpb.KV/Compact",
     request: compactionRequestMessage,
     response: compactionResponseMessage,
     isRead: false,
   },
-  watch: {
-    path: "/etcdserverpb.Watch/Watch",
-    request: watchRequest,
-    response: watchResponse,
-    isRead: true,
-  },
+  watch: { path: "/etcdserverpb.Watch/Watch", request: watchRequest, response: watchResponse, isRead: true },
   leaseGrant: {
     path: "/etcdserverpb.Lease/LeaseGrant",
     request: leaseGrantRequest,

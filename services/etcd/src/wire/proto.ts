@@ -111,8 +111,7 @@ export class ProtoReader {
   }
 
   private advance(length: number): void {
-    if (this.at + length > this.end)
-      throw new MalformedInput("field beyond the end of the message");
+    if (this.at + length > this.end) throw new MalformedInput("field beyond the end of the message");
     this.at += length;
   }
 

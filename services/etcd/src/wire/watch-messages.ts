@@ -40,30 +40,24 @@ export interface WatchCreateRequest {
   readonly fragment: boolean;
 }
 
-export const watchCreateRequest: MessageCodec<WatchCreateRequest> = message(
-  "etcdserverpb.WatchCreateRequest",
-  {
-    key: bytes(1),
-    rangeEnd: bytes(2),
-    startRevision: int64(3),
-    progressNotify: bool(4),
-    filters: repeated(enumeration(5)),
-    prevKv: bool(6),
-    watchId: int64(7),
-    fragment: bool(8),
-  },
-);
+export const watchCreateRequest: MessageCodec<WatchCreateRequest> = message("etcdserverpb.WatchCreateRequest", {
+  key: bytes(1),
+  rangeEnd: bytes(2),
+  startRevision: int64(3),
+  progressNotify: bool(4),
+  filters: repeated(enumeration(5)),
+  prevKv: bool(6),
+  watchId: int64(7),
+  fragment: bool(8),
+});
 
 export interface WatchCancelRequest {
   readonly watchId: number;
 }
 
-export const watchCancelRequest: MessageCodec<WatchCancelRequest> = message(
-  "etcdserverpb.WatchCancelRequest",
-  {
-    watchId: int64(1),
-  },
-);
+export const watchCancelRequest: MessageCodec<WatchCancelRequest> = message("etcdserverpb.WatchCancelRequest", {
+  watchId: int64(1),
+});
 
 export type WatchRequestRequestUnion =
   | { readonly type: "createRequest"; readonly value: WatchCreateRequest }

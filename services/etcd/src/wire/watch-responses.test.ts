@@ -44,17 +44,10 @@ test("hand-written event messages are decoded by the description", () => {
       for (const each of events.events) writeEvent(writer, each);
       const read = watchResponse.decode(writer.finish());
       assert.deepEqual(read.header, { clusterId: "abc", memberId: member, revision, raftTerm: 7 });
-      assert.deepEqual(
-        [read.watchId, read.fragment, read.created],
-        [events.watchId, fragment, false],
-      );
+      assert.deepEqual([read.watchId, read.fragment, read.created], [events.watchId, fragment, false]);
       assert.deepEqual(
         read.events.map(({ type, kv, prevKv }) => [type, plain(kv), plain(prevKv)]),
-        events.events.map(({ type, kv, prevKv }) => [
-          type === "put" ? 0 : 1,
-          plain(kv),
-          plain(prevKv),
-        ]),
+        events.events.map(({ type, kv, prevKv }) => [type === "put" ? 0 : 1, plain(kv), plain(prevKv)]),
       );
     }),
   );

@@ -20,12 +20,7 @@ export interface Event {
  * Writes the fields of a WatchResponse that precede its events.
  * @param fragment - Whether more events of the same revisions follow in another response.
  */
-export function writeWatchHead(
-  writer: Writer,
-  header: EncodedHeader,
-  watchId: number,
-  fragment: boolean,
-): void {
+export function writeWatchHead(writer: Writer, header: EncodedHeader, watchId: number, fragment: boolean): void {
   writeHeader(writer, header);
   writeInt(writer, 0x10, watchId);
   writeBool(writer, 0x38, fragment);

@@ -145,11 +145,7 @@ export class Chain {
   async addSkipped(block: ExecutedBlock, nodes: TrieNodes): Promise<void> {
     const { blocks } = this;
     const indexes = blocks.replacing([], [block], await blocks.lastWithLogs(numberOf(block) - 1));
-    await nodes.write([
-      ...blocks.adding(block),
-      ...indexes,
-      blocks.marking("lastExecuted", block.hash),
-    ]);
+    await nodes.write([...blocks.adding(block), ...indexes, blocks.marking("lastExecuted", block.hash)]);
     this.setSkipped(numberOf(block) + 1, this.skipped!.last);
   }
 

@@ -81,13 +81,7 @@ export function decodeExecuted(bytes: Uint8Array, rules: Rules): ExecutedBlock {
   }));
   const transactions = items.map((item, i) => decodeInBlock(item, rules, receipts[i]!.sender));
   const options = { common: rules };
-  const block = new Block(
-    createBlockHeaderFromBytesArray(header, options),
-    transactions,
-    [],
-    [],
-    options,
-  );
+  const block = new Block(createBlockHeaderFromBytesArray(header, options), transactions, [], [], options);
   return {
     hash: bytesToHex(block.hash()),
     block,

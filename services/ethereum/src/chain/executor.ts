@@ -1,10 +1,6 @@
 /** Builds blocks from transactions, and validates blocks of other nodes by executing them. */
 
-import {
-  type BlockHeader,
-  createBlockHeader,
-  createBlockHeaderFromBytesArray,
-} from "@ethereumjs/block";
+import { type BlockHeader, createBlockHeader, createBlockHeaderFromBytesArray } from "@ethereumjs/block";
 import { RLP } from "@ethereumjs/rlp";
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Address, bytesToHex } from "@ethereumjs/util";
@@ -228,8 +224,7 @@ export class Executor {
     if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
     try {
       const values = RLP.decode(decodable(bytes));
-      if (!Array.isArray(values) || values.length !== 2)
-        return "a block must have a header and a list";
+      if (!Array.isArray(values) || values.length !== 2) return "a block must have a header and a list";
       const [fields, items] = values as [Uint8Array[], BlockItem[]];
       const header = createBlockHeaderFromBytesArray(fields, { common: rules });
       if (header.extraData.length > EXTRA_BYTES) return "the extra data is too long";

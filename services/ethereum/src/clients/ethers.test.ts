@@ -6,14 +6,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import {
-  type Contract,
-  ContractFactory,
-  HDNodeWallet,
-  JsonRpcProvider,
-  Mnemonic,
-  Wallet,
-} from "ethers";
+import { type Contract, ContractFactory, HDNodeWallet, JsonRpcProvider, Mnemonic, Wallet } from "ethers";
 
 import { DEVELOPMENT_KEYS } from "../development/accounts.ts";
 import { startNode } from "./node.fixture.ts";
@@ -32,8 +25,7 @@ async function deploy(owner: Wallet, supply: bigint) {
   const factory = new ContractFactory(TOKEN.abi, TOKEN.bytecode, owner);
   const token = await factory.deploy(supply);
   await token.waitForDeployment();
-  return token as unknown as Contract &
-    Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
+  return token as unknown as Contract & Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
 }
 
 test("the funded accounts are those of the usual mnemonic", () => {
@@ -78,10 +70,7 @@ test("a token is deployed, read, written, and its events arrive", async (t) => {
 test("errors have the client's codes", async (t) => {
   const { alice, bob, provider } = await connect(t);
   const token = await deploy(alice, 1n);
-  await assert.rejects(token["transfer"]!(bob.address, 2n), {
-    code: "CALL_EXCEPTION",
-    reason: "balance too low",
-  });
+  await assert.rejects(token["transfer"]!(bob.address, 2n), { code: "CALL_EXCEPTION", reason: "balance too low" });
   const fixed = { to: bob.address, gasLimit: 21_000n, gasPrice: 2_000_000_000n };
   const { chainId } = await provider.getNetwork();
   const raw = (tx: object) => alice.signTransaction({ ...fixed, chainId, ...tx });
@@ -110,11 +99,7 @@ test("an authorization of EIP-7702 takes effect, since the base fee is never 0",
   const target = "0x00000000000000000000000000000000000000aa";
   const nonce = await bob.getNonce();
   const authorization = await bob.authorize({ address: target, nonce });
-  const response = await alice.sendTransaction({
-    to: bob.address,
-    type: 4,
-    authorizationList: [authorization],
-  });
+  const response = await alice.sendTransaction({ to: bob.address, type: 4, authorizationList: [authorization] });
   await response.wait();
   assert.equal(await provider.getCode(bob.address), `0xef0100${target.slice(2)}`);
 });

@@ -26,23 +26,18 @@ const NO_BUILDING = "the method, which serves tests of execution clients, is not
 const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
   "debug_getRawReceipts/get-block-n": OLD_RECEIPT,
   "eth_config/get-config": "it lists several hardforks; chains here have one",
-  "eth_feeHistory/fee-history":
-    "blocks before Cancun have no fee for blobs; chains here begin later",
+  "eth_feeHistory/fee-history": "blocks before Cancun have no fee for blobs; chains here begin later",
   "eth_getBlockReceipts/get-block-receipts-by-hash": OLD_RECEIPT,
   "eth_getBlockReceipts/get-block-receipts-n": OLD_RECEIPT,
   "eth_getTransactionReceipt/get-legacy-contract": OLD_RECEIPT,
   "eth_getTransactionReceipt/get-legacy-input": OLD_RECEIPT,
   "eth_getTransactionReceipt/get-legacy-receipt": OLD_RECEIPT,
-  "eth_simulateV1/ethSimulate-blobs":
-    "the override blobBaseFee is refused: blob fees are not simulated",
-  "eth_simulateV1/ethSimulate-empty-with-block-num-set-firstblock":
-    "blocks before the merge are not simulated",
-  "eth_simulateV1/ethSimulate-overflow-nonce":
-    "the highest nonce is refused, also without validation",
+  "eth_simulateV1/ethSimulate-blobs": "the override blobBaseFee is refused: blob fees are not simulated",
+  "eth_simulateV1/ethSimulate-empty-with-block-num-set-firstblock": "blocks before the merge are not simulated",
+  "eth_simulateV1/ethSimulate-overflow-nonce": "the highest nonce is refused, also without validation",
   "eth_simulateV1/ethSimulate-override-ecrecover":
     "the first call of a moved precompiled contract costs 2,500 gas less",
-  "eth_simulateV1/ethSimulate-use-as-many-features-as-possible":
-    "logIndex does not count the logs of failed calls",
+  "eth_simulateV1/ethSimulate-use-as-many-features-as-possible": "logIndex does not count the logs of failed calls",
   "testing_buildBlockV1/build-block-empty-transactions": NO_BUILDING,
   "testing_buildBlockV1/build-block-from-mempool": NO_BUILDING,
   "testing_buildBlockV1/build-block-invalid-transaction": NO_BUILDING,
@@ -60,10 +55,7 @@ type Answer = (request: string) => Promise<Response>;
  * Replays one test file. Returns the first wrong response together with the expected one, or undefined if all are
  * right.
  */
-async function differenceOf(
-  file: string,
-  answer: Answer,
-): Promise<readonly [unknown, unknown] | undefined> {
+async function differenceOf(file: string, answer: Answer): Promise<readonly [unknown, unknown] | undefined> {
   const lines = readFileSync(file, "utf8").split("\n");
   // A test marked `speconly` specifies only the shape of the response, and not its values.
   const isExample = lines.some((line) => line.startsWith("// speconly"));
@@ -91,17 +83,14 @@ test("the public tests for JSON-RPC pass, except for the expected failures", asy
     return JSON.parse((await dispatcher.answer(request, ""))!) as Response;
   };
   const files = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  const names = files
-    .filter((file) => file.endsWith(".io"))
-    .map((file) => file.slice(0, -".io".length));
+  const names = files.filter((file) => file.endsWith(".io")).map((file) => file.slice(0, -".io".length));
   const missing = Object.keys(EXPECTED_FAILURES).filter((name) => !names.includes(name));
   assert.deepEqual(missing, [], "the directory has the tests that are listed");
   for (const name of names.toSorted()) {
     const reason = EXPECTED_FAILURES[name];
     await t.test(reason === undefined ? name : `${name} fails as expected: ${reason}`, async () => {
       const difference = await differenceOf(path.join(directory, `${name}.io`), answer);
-      if (reason !== undefined)
-        assert.ok(difference, "it passes: remove it from the expected failures");
+      if (reason !== undefined) assert.ok(difference, "it passes: remove it from the expected failures");
       else if (difference !== undefined) assert.deepEqual(...difference);
     });
   }

@@ -45,13 +45,8 @@ const NO_BLOBS = {
  */
 export async function importChain(directory: string): Promise<ExecutionClient> {
   // The genesis file is in go-ethereum's format.
-  const genesis = JSON.parse(
-    readFileSync(path.join(directory, "genesis.json"), "utf8"),
-  ) as GethGenesis;
-  const common = createCommonFromGethGenesis(genesis, {
-    chain: "public tests",
-    customCrypto: { kzg: NO_BLOBS },
-  });
+  const genesis = JSON.parse(readFileSync(path.join(directory, "genesis.json"), "utf8")) as GethGenesis;
+  const common = createCommonFromGethGenesis(genesis, { chain: "public tests", customCrypto: { kzg: NO_BLOBS } });
   const client = await ExecutionClient.open(new MemoryStore(), {
     chainId: Number(common.chainId()),
     hardfork: "osaka",
@@ -77,21 +72,12 @@ export async function importChain(directory: string): Promise<ExecutionClient> {
     rest = remainder;
     all.push(await execute(vm, data as never, common.copy(), all.at(-1)!));
   }
-  await nodes.write([
-    ...all.flatMap((each) => blocks.adding(each)),
-    ...blocks.replacing([], all, -1),
-  ]);
+  await nodes.write([...all.flatMap((each) => blocks.adding(each)), ...blocks.replacing([], all, -1)]);
   const head = all.at(-1)!;
-  return Object.assign(client, {
-    chain: Object.assign(chain, { genesis: all[0], head, safe: head, finalized: head }),
-  });
+  return Object.assign(client, { chain: Object.assign(chain, { genesis: all[0], head, safe: head, finalized: head }) });
 }
 
-async function firstBlock(
-  state: MerkleStateManager,
-  genesis: GethGenesis,
-  common: Common,
-): Promise<ExecutedBlock> {
+async function firstBlock(state: MerkleStateManager, genesis: GethGenesis, common: Common): Promise<ExecutedBlock> {
   for (const [key, { balance, nonce, code, storage }] of Object.entries(genesis.alloc)) {
     const address = createAddressFromString(key.startsWith("0x") ? key : `0x${key}`);
     const account = { balance: BigInt(balance), nonce: BigInt(nonce ?? 0) };
@@ -136,11 +122,5 @@ async function execute(
     contract: transactions[i]!.to === undefined ? createdAddress : undefined,
     logs: receipt.logs,
   }));
-  return {
-    hash: bytesToHex(block.hash()),
-    block,
-    receipts,
-    offenders: [],
-    stateRoot: header.stateRoot,
-  };
+  return { hash: bytesToHex(block.hash()), block, receipts, offenders: [], stateRoot: header.stateRoot };
 }

@@ -50,42 +50,27 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const contract = { address: token, abi: TOKEN.abi };
     await client.dealErc20({ address: stranger, token, amount: 70n });
     await client.setErc20Allowance({ owner: stranger, spender: bob.address, token, amount: 8n });
+    assert.equal(await client.readContract({ ...contract, functionName: "balanceOf", args: [stranger] }), 70n);
     assert.equal(
-      await client.readContract({ ...contract, functionName: "balanceOf", args: [stranger] }),
-      70n,
-    );
-    assert.equal(
-      await client.readContract({
-        ...contract,
-        functionName: "allowance",
-        args: [stranger, bob.address],
-      }),
+      await client.readContract({ ...contract, functionName: "allowance", args: [stranger, bob.address] }),
       8n,
     );
-    await assert.rejects(
-      client.dealErc20({ address: stranger, token: stranger, amount: 1n }),
-      /no storage slot/,
-    );
+    await assert.rejects(client.dealErc20({ address: stranger, token: stranger, amount: 1n }), /no storage slot/);
   },
-  "mine increaseTime setTime setNextBlockTimestamp setBlockTimestampInterval removeBlockTimestampInterval":
-    async (client) => {
-      // From here on, the chain's time is ahead of the real clock.
-      await client.mine({ blocks: 100 });
-      assert.equal(await step(client, () => client.increaseTime({ seconds: 60 })), 60n);
-      assert.equal(await step(client, (last) => client.setTime({ timestamp: last + 500n })), 500n);
-      assert.equal(
-        await step(client, (last) => client.setNextBlockTimestamp({ timestamp: last + 9n })),
-        9n,
-      );
-      assert.equal(await step(client, () => client.mine({ blocks: 3, interval: 20 })), 42n);
-      assert.equal(
-        await step(client, () => client.setBlockTimestampInterval({ interval: 12 })),
-        12n,
-      );
-      assert.equal(await step(client, () => client.increaseTime({ seconds: 60 })), 72n);
-      assert.equal(await step(client, () => client.removeBlockTimestampInterval()), 1n);
-      await assert.rejects(client.setTime({ timestamp: 1n }), /lower than previous/);
-    },
+  "mine increaseTime setTime setNextBlockTimestamp setBlockTimestampInterval removeBlockTimestampInterval": async (
+    client,
+  ) => {
+    // From here on, the chain's time is ahead of the real clock.
+    await client.mine({ blocks: 100 });
+    assert.equal(await step(client, () => client.increaseTime({ seconds: 60 })), 60n);
+    assert.equal(await step(client, (last) => client.setTime({ timestamp: last + 500n })), 500n);
+    assert.equal(await step(client, (last) => client.setNextBlockTimestamp({ timestamp: last + 9n })), 9n);
+    assert.equal(await step(client, () => client.mine({ blocks: 3, interval: 20 })), 42n);
+    assert.equal(await step(client, () => client.setBlockTimestampInterval({ interval: 12 })), 12n);
+    assert.equal(await step(client, () => client.increaseTime({ seconds: 60 })), 72n);
+    assert.equal(await step(client, () => client.removeBlockTimestampInterval()), 1n);
+    await assert.rejects(client.setTime({ timestamp: 1n }), /lower than previous/);
+  },
   "setIntervalMining getIntervalMining": async (client, _url, t) => {
     const timers = t.mock.method(globalThis, "setTimeout");
     await client.setIntervalMining({ interval: 77 });
@@ -127,14 +112,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
     await client.revert({ id });
     await client.mine({ blocks: 1 });
     const { transactions, miner, gasLimit, baseFeePerGas } = await client.getBlock();
-    assert.deepEqual(
-      [transactions, miner, gasLimit, baseFeePerGas],
-      [[hash], stranger, 1_000_000n, 10n],
-    );
+    assert.deepEqual([transactions, miner, gasLimit, baseFeePerGas], [[hash], stranger, 1_000_000n, 10n]);
   },
-  "impersonateAccount stopImpersonatingAccount setAutoImpersonate sendUnsignedTransaction": async (
-    client,
-  ) => {
+  "impersonateAccount stopImpersonatingAccount setAutoImpersonate sendUnsignedTransaction": async (client) => {
     const send = () => client.sendTransaction({ account: stranger, to: bob.address });
     await client.setBalance({ address: stranger, value: 10n ** 18n });
     await client.sendUnsignedTransaction({ from: stranger, to: bob.address });
@@ -147,10 +127,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     assert.equal(await client.getTransactionCount({ address: stranger }), 3);
   },
   "rollback dumpState loadState reset getMetadata": async (client, url) => {
-    const status = async () => [
-      await client.getBlockNumber(),
-      await client.getBalance({ address: stranger }),
-    ];
+    const status = async () => [await client.getBlockNumber(), await client.getBalance({ address: stranger })];
     for (let i = 0; i < 3; i++) await pay(client);
     const state = await client.dumpState();
     await client.rollback({ depth: 2 });
@@ -169,18 +146,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   "reorg setChainId setMinGasPrice setRpcUrl": async (client) => {
     await assert.rejects(client.reorg({ depth: 1 }), /_reorg does not exist.*anvil_rollback/);
-    await assert.rejects(
-      client.setChainId({ chainId: 1 }),
-      /_setChainId does not exist.*--chain-id/,
-    );
-    await assert.rejects(
-      client.setMinGasPrice({ gasPrice: 1n }),
-      /_setMinGasPrice does not exist.*BaseFee/,
-    );
-    await assert.rejects(
-      client.setRpcUrl("http://127.0.0.1:1"),
-      /_setRpcUrl does not exist.*cannot fork/,
-    );
+    await assert.rejects(client.setChainId({ chainId: 1 }), /_setChainId does not exist.*--chain-id/);
+    await assert.rejects(client.setMinGasPrice({ gasPrice: 1n }), /_setMinGasPrice does not exist.*BaseFee/);
+    await assert.rejects(client.setRpcUrl("http://127.0.0.1:1"), /_setRpcUrl does not exist.*cannot fork/);
   },
 };
 
@@ -199,8 +167,5 @@ test("every method of viem's test client is checked", () => {
   const client = viemClient("http://127.0.0.1:1");
   // `setLoggingEnabled` has no check here, because the test of `console.log` covers it.
   const checked = [...Object.keys(CHECKS).join(" ").split(" "), "setLoggingEnabled"];
-  assert.deepEqual(
-    checked.toSorted(),
-    Object.keys(testActions({ mode: "anvil" })(client)).toSorted(),
-  );
+  assert.deepEqual(checked.toSorted(), Object.keys(testActions({ mode: "anvil" })(client)).toSorted());
 });

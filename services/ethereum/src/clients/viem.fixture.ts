@@ -32,11 +32,7 @@ export function viemChain(url: string): Chain {
 }
 
 /** Creates one client that has viem's test, public and wallet actions. */
-export function viemClient(
-  url: string,
-  account: Account = alice,
-  mode: Mode = "anvil",
-): ViemClient {
+export function viemClient(url: string, account: Account = alice, mode: Mode = "anvil"): ViemClient {
   const chain = viemChain(url);
   return createTestClient({ mode, chain, transport: http(url), cacheTime: 0, account })
     .extend(publicActions)

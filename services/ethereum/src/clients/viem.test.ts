@@ -45,12 +45,7 @@ test("ether is transferred, and the receipt has what the client needs", async (t
  * for each cell.
  */
 function withCellProofs(transaction: Hex): Hex {
-  const [payload, blobs, commitments, [proof]] = fromRlp(`0x${transaction.slice(4)}`) as [
-    Hex[],
-    Hex[],
-    Hex[],
-    [Hex],
-  ];
+  const [payload, blobs, commitments, [proof]] = fromRlp(`0x${transaction.slice(4)}`) as [Hex[], Hex[], Hex[], [Hex]];
   const proofs = Array.from({ length: 128 }, () => proof);
   return concat(["0x03", toRlp([payload, "0x01", blobs, commitments, proofs])]);
 }
@@ -131,9 +126,7 @@ test("reverts arrive with their reason, and custom errors with their arguments",
     assert.ok(revert instanceof ContractFunctionRevertedError, error.message);
     return revert;
   };
-  const tooMuch = await revertOf(
-    client.writeContract({ ...token, functionName: "transfer", args: [bob.address, 6n] }),
-  );
+  const tooMuch = await revertOf(client.writeContract({ ...token, functionName: "transfer", args: [bob.address, 6n] }));
   assert.equal(tooMuch.reason, "balance too low");
   const notAllowed = await revertOf(
     client.simulateContract({

@@ -39,12 +39,7 @@ test("a block of this node is written once, and names the first block of its cha
   const { client, store, asked, output, link } = await start(t);
   await client.pool.add(transfer(0, 0, addresses[1]!));
   const written = t.mock.method(store, "write");
-  const place = {
-    parent: "first",
-    height: 1,
-    timestamp: genesis.timestamp + 1,
-    proposer: addresses[2]!.toString(),
-  };
+  const place = { parent: "first", height: 1, timestamp: genesis.timestamp + 1, proposer: addresses[2]!.toString() };
   await output({ type: "build", ...place, offenders: [] });
   const [built] = asked;
   assert.ok(built?.type === "built");

@@ -5,12 +5,7 @@
 
 import { createHash } from "node:crypto";
 
-import {
-  type EngineOutput,
-  type EngineRequest,
-  ForeignChain,
-  type Hash,
-} from "@quorate/blockchain";
+import { type EngineOutput, type EngineRequest, ForeignChain, type Hash } from "@quorate/blockchain";
 import { invariant, OneAtATime, unreachable } from "@quorate/kernel";
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 

@@ -3,13 +3,7 @@
  * hashes, one in the engine and one in the execution layer, and these entries also map the first to the second.
  */
 
-import {
-  type Block,
-  blockCodec,
-  type ChainCheckpoint,
-  type Hash,
-  recordCodec,
-} from "@quorate/blockchain";
+import { type Block, blockCodec, type ChainCheckpoint, type Hash, recordCodec } from "@quorate/blockchain";
 import { decode, encode, invariant } from "@quorate/kernel";
 
 import type { Hex } from "../execution/transactions.ts";

@@ -40,19 +40,13 @@ test("a node is told why it is not accepted as a neighbour", async (t) => {
   const closed = network.running.get("n1")!;
   const refusalOf = async ({ url }: Running): Promise<string> => {
     const socket = new WebSocket(url, { headers: { "quorate-chain": "0x00" } });
-    const [, response] = (await once(socket, "unexpected-response")) as [
-      unknown,
-      AsyncIterable<Buffer>,
-    ];
+    const [, response] = (await once(socket, "unexpected-response")) as [unknown, AsyncIterable<Buffer>];
     let text = "";
     for await (const chunk of response) text += chunk.toString();
     return text;
   };
   assert.match(await refusalOf(closed), /without --accept-followers/);
   const follower = await network.follow("f1", closed);
-  assert.match(
-    await refusalOf(follower),
-    /different chain.*--chain proof-of-authority .*--validators 0x/,
-  );
+  assert.match(await refusalOf(follower), /different chain.*--chain proof-of-authority .*--validators 0x/);
   assert.equal(follower.chain.stats()["height"], 0);
 });

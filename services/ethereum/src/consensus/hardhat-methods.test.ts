@@ -8,12 +8,7 @@ import { hardhatMethods } from "./hardhat-methods.ts";
 
 async function start(chainId: number = 31_337) {
   const client = await ExecutionClient.open(new MemoryStore(), { ...settings, chainId });
-  const methods = hardhatMethods({
-    client,
-    version: "",
-    send: () => assert.fail(),
-    peers: () => 0,
-  });
+  const methods = hardhatMethods({ client, version: "", send: () => assert.fail(), peers: () => 0 });
   const instanceId = async () => {
     return ((await methods["hardhat_metadata"]!([])) as { instanceId: string }).instanceId;
   };

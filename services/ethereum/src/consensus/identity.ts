@@ -19,12 +19,7 @@ export const crypto: Crypto = Object.freeze({
     const bytes = hexToBytes(signature as Hex);
     try {
       const v = BigInt(bytes[64]!);
-      const key = recover(
-        hexToBytes(hash as Hex),
-        v,
-        bytes.subarray(0, 32),
-        bytes.subarray(32, 64),
-      );
+      const key = recover(hexToBytes(hash as Hex), v, bytes.subarray(0, 32), bytes.subarray(32, 64));
       return bytesToHex(publicToAddress(key)) === signer;
     } catch {
       return false;

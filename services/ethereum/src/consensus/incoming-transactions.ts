@@ -27,11 +27,7 @@ export class IncomingTransactions {
     this.onAccepted = onAccepted;
   }
 
-  async receive(
-    client: ExecutionClient,
-    from: NodeId,
-    transactions: readonly Uint8Array[],
-  ): Promise<void> {
+  async receive(client: ExecutionClient, from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
     const bytes = transactions.reduce((sum, { length }) => sum + length, 0);
     if (this.waiting + bytes > WAITING_BYTES || this.isBanned(from)) return;
     this.waiting += bytes;

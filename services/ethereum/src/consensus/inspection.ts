@@ -87,23 +87,14 @@ export function inspectionOf(
       const { head } = chain;
       const address = createAddressFromString(text);
       const { accountProof } = await client.stateAfter(head).proof(address, []);
-      return {
-        header: bytesToHex(head.block.header.serialize()),
-        address: text,
-        nodes: accountProof,
-      };
+      return { header: bytesToHex(head.block.header.serialize()), address: text, nodes: accountProof };
     },
     account: async (text) => {
       const address = createAddressFromString(text);
       const state = client.stateAfter(chain.head);
       const { balance, nonce } = await state.account(address);
       const codeBytes = (await state.code(address)).length;
-      return {
-        address: address.toString(),
-        balance: balance.toString(),
-        nonce: nonce.toString(),
-        codeBytes,
-      };
+      return { address: address.toString(), balance: balance.toString(), nonce: nonce.toString(), codeBytes };
     },
   };
 }

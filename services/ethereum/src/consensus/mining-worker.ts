@@ -44,10 +44,7 @@ async function search(): Promise<void> {
       if (digestOf(input, candidate).compare(limit) <= 0) nonce = candidate;
     }
     if (nonce !== undefined) current = undefined;
-    const report: MiningReport = {
-      attempts,
-      ...(nonce !== undefined && { found: { header, nonce } }),
-    };
+    const report: MiningReport = { attempts, ...(nonce !== undefined && { found: { header, nonce } }) };
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
     port.postMessage(report);
     await messages();

@@ -12,14 +12,7 @@ import type { Socket } from "node:net";
 import { type AcceptUpgrade, refuseUpgrade } from "@quorate/http";
 import { WebSocketPort } from "@quorate/http/websocket";
 import { MalformedInput, type NodeId } from "@quorate/kernel";
-import {
-  formatAddress,
-  isLoopback,
-  parseAddress,
-  type PortTls,
-  RenewableTls,
-  resolver,
-} from "@quorate/net";
+import { formatAddress, isLoopback, parseAddress, type PortTls, RenewableTls, resolver } from "@quorate/net";
 import { WebSocket } from "ws";
 
 export interface LinkOptions {
@@ -139,9 +132,7 @@ export class NeighbourLinks {
     if (this.self === undefined) return "it runs without --accept-followers";
     if (headers[CHAIN] !== chain) return `it is on a different chain: ${remedy}`;
     if (node === this.self) return "it is this node";
-    return this.links.size < LINKS_MAX
-      ? undefined
-      : "it already has too many connections to other nodes";
+    return this.links.size < LINKS_MAX ? undefined : "it already has too many connections to other nodes";
   }
 
   private dial(node: NodeId): WebSocket | undefined {

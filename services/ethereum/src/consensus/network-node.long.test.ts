@@ -27,8 +27,7 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   const network = await startNetwork(t, { kind });
   const [first, second, third, fourth] = [...network.running.values()] as Running[];
   const one = await transfer(first!.url, 0);
-  for (const { url } of network.running.values())
-    await until("a block has it", isIn(url, one), CHAIN_MS);
+  for (const { url } of network.running.values()) await until("a block has it", isIn(url, one), CHAIN_MS);
   await fourth!.stop();
   const two = await transfer(second!.url, 1);
   await until("three validators go on", isIn(third!.url, two), CHAIN_MS);
@@ -52,8 +51,7 @@ test("a node reports a block that it has executed with another result", async (t
   const execute = t.mock.method(Executor.prototype, "execute");
   execute.mock.mockImplementationOnce(() => Promise.resolve({ type: "invalid", reason: "a bug" }));
   const { running } = await startNetwork(t, { kind: "proof-of-authority" });
-  const counts = () =>
-    [...running.values()].flatMap((n) => n.chain.stats()["blocksRejected"] ?? []);
+  const counts = () => [...running.values()].flatMap((n) => n.chain.stats()["blocksRejected"] ?? []);
   await until("a node reports it", () => Promise.resolve(counts().length > 0), CHAIN_MS);
   assert.deepEqual(counts(), [1]);
 });

@@ -140,9 +140,7 @@ export class NetworkNode {
   private demand: BlockDemand | undefined;
   /** Manages this validator's stake. It exists only under proof of stake, and only if the node has a key. */
   private stake: OwnStake | undefined;
-  private readonly incoming = new IncomingTransactions((...accepted) =>
-    this.overlay.spread(...accepted),
-  );
+  private readonly incoming = new IncomingTransactions((...accepted) => this.overlay.spread(...accepted));
   private repeating: NodeJS.Timeout | undefined;
   private awaitingClock: NodeJS.Timeout | undefined;
 
@@ -368,8 +366,7 @@ export class NetworkNode {
     const height = numberOf(chain.head);
     // Before the first block, measure the time since this node started. The genesis block's timestamp is a fixed
     // setting, and says nothing about when the chain began.
-    const blockMs =
-      height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
+    const blockMs = height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
     const { kind, node } = this.options;
     const ageS = Math.max(0, Math.floor((node.clock.wallMs() - blockMs) / 1000));
     const waitedS = Math.floor((this.demand?.waitedMs ?? 0) / 1000);
@@ -516,11 +513,7 @@ function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
  * Opens the chain's store and its execution client.
  * @throws HostError if the disk cannot be used, or ForeignChain if it holds a different chain.
  */
-async function openExecution(
-  dataDir: string,
-  chain: ChainSettings,
-  genesis: Hash,
-): Promise<OpenStore> {
+async function openExecution(dataDir: string, chain: ChainSettings, genesis: Hash): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkOrigin(store, genesis);
@@ -545,11 +538,8 @@ function flagsOf({ kind, chain, validators }: NetworkOptions): string {
  */
 function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
-  const text = JSON.stringify(
-    { ...rules, ...timing, ...genesis, accounts },
-    (_key, value: unknown) => {
-      return typeof value === "bigint" ? value.toString() : value;
-    },
-  );
+  const text = JSON.stringify({ ...rules, ...timing, ...genesis, accounts }, (_key, value: unknown) => {
+    return typeof value === "bigint" ? value.toString() : value;
+  });
   return Buffer.from(text);
 }

@@ -11,15 +11,7 @@ import { type Input, RLP } from "@ethereumjs/rlp";
 import { createLegacyTx } from "@ethereumjs/tx";
 
 import { encodePayload } from "../chain/executor.ts";
-import {
-  addresses,
-  genesis,
-  keys,
-  proposal,
-  rules,
-  settings,
-  transfer,
-} from "../execution-client.fixture.ts";
+import { addresses, genesis, keys, proposal, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { hashOf } from "../execution/transactions.ts";
 import { NETWORK_GAS } from "../genesis/parameters.ts";
@@ -87,9 +79,7 @@ function senderOf(bytes: Uint8Array): readonly `0x${string}`[] {
 /** Offers each transaction to a proposer, and has a block made of those that its pool accepts. Returns their number. */
 async function survive(transactions: readonly Uint8Array[]): Promise<number> {
   // An altered transaction keeps its signature, which then yields an unknown sender. Give each of them ether.
-  const senders = transactions
-    .flatMap(senderOf)
-    .map((sender) => [sender, { balance: 2n ** 200n }] as const);
+  const senders = transactions.flatMap(senderOf).map((sender) => [sender, { balance: 2n ** 200n }] as const);
   const accounts = new Map([...genesis.accounts, ...senders]);
   const funded = { ...FREE, genesis: { ...FREE.genesis, accounts } };
   const store = new MemoryStore();
@@ -108,15 +98,8 @@ async function survive(transactions: readonly Uint8Array[]): Promise<number> {
     }
     const { head } = proposer.chain;
     const block = await proposer.executor.build(head, proposal(head), proposer.candidates());
-    const verdict = await other.executor.execute(
-      encodePayload(block),
-      other.chain.head,
-      proposal(head),
-    );
-    assert.ok(
-      verdict.type === "valid",
-      `${JSON.stringify(verdict.type === "invalid" && verdict.reason)}: ${text}`,
-    );
+    const verdict = await other.executor.execute(encodePayload(block), other.chain.head, proposal(head));
+    assert.ok(verdict.type === "valid", `${JSON.stringify(verdict.type === "invalid" && verdict.reason)}: ${text}`);
     for (const [{ chain }, own] of [
       [proposer, block],
       [other, verdict.block],
@@ -172,9 +155,7 @@ test("with unlimited free gas, a proposer drops endless transactions and include
   });
   for (const tx of [loop!, rounds!, payment!]) await pool.add(tx);
   for (const slow of [loop!, rounds!]) {
-    const { block } = await executor.build(chain.head, proposal(chain.head), client.candidates(), {
-      largeMs: 50,
-    });
+    const { block } = await executor.build(chain.head, proposal(chain.head), client.candidates(), { largeMs: 50 });
     assert.deepEqual(block.transactions.map(hashOf), [hashOf(payment!)]);
     assert.match(pool.dropped(hashOf(slow))!.message, /takes more than 50 ms/);
   }

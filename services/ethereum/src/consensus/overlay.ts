@@ -16,12 +16,7 @@ import type { Driver, ServiceNode } from "@quorate/host";
 import { type Codec, decode, demand, encode, type NodeId, union } from "@quorate/kernel";
 import type { PortTls } from "@quorate/net";
 
-import {
-  downloadCodec,
-  type DownloadMessage,
-  Relay,
-  type RelayVocabulary,
-} from "../sync/downloads.ts";
+import { downloadCodec, type DownloadMessage, Relay, type RelayVocabulary } from "../sync/downloads.ts";
 import { crypto } from "./identity.ts";
 import { NeighbourLinks } from "./neighbour-links.ts";
 

@@ -35,16 +35,11 @@ const CONFIRMATIONS = 12;
  * empty block, as in Besu.
  */
 export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
-  const periodS =
-    timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
+  const periodS = timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);
   const isAutomatic = kind !== "proof-of-work" && timing.emptyBlockPeriodSeconds === undefined;
   const emptyPeriodS = isAutomatic ? EMPTY_PERIOD_S : (timing.emptyBlockPeriodSeconds ?? periodS);
   const confirmations = isByzantine(kind) ? CONFIRMATIONS : CHAIN_DEFAULTS.finalityDepth;
-  return {
-    periodS,
-    emptyPeriodS: Math.max(periodS, emptyPeriodS),
-    confirmations: isAutomatic ? confirmations : 0,
-  };
+  return { periodS, emptyPeriodS: Math.max(periodS, emptyPeriodS), confirmations: isAutomatic ? confirmations : 0 };
 }
 
 /** Whether more than two thirds of the validators decide on each block, which is then final at once. */

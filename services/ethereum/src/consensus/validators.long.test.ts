@@ -7,14 +7,7 @@ import { until } from "@quorate/testkit/wait";
 import { alice, call } from "../clients/node.fixture.ts";
 import { readGenesisFile } from "../genesis/genesis-file.ts";
 import { addressOf } from "./identity.ts";
-import {
-  CHAIN_MS,
-  keyOf,
-  type Network,
-  type Running,
-  startNetwork,
-  transfer,
-} from "./network.fixture.ts";
+import { CHAIN_MS, keyOf, type Network, type Running, startNetwork, transfer } from "./network.fixture.ts";
 import { networkChain } from "./network-node.ts";
 
 const ETHER = 10n ** 18n;
@@ -32,12 +25,7 @@ async function becomes(node: Running, address: string, status: string): Promise<
 }
 
 /** Makes these validators vote on an account. */
-async function vote(
-  network: Network,
-  voters: readonly string[],
-  address: string,
-  authorize: boolean,
-) {
+async function vote(network: Network, voters: readonly string[], address: string, authorize: boolean) {
   for (const name of voters) {
     assert.ok(await network.running.get(name)!.chain.inspection!.vote(address, authorize));
   }
@@ -48,9 +36,7 @@ async function pay({ url }: Running, nonce: number): Promise<number> {
   const hash = await transfer(url, nonce);
   const isMined = async () => (await call(url, "eth_getTransactionReceipt", hash)).result ?? false;
   // The casts are safe because other tests check the formats of receipts and blocks.
-  const { blockNumber } = (await until("a block has it", isMined, CHAIN_MS)) as {
-    blockNumber: string;
-  };
+  const { blockNumber } = (await until("a block has it", isMined, CHAIN_MS)) as { blockNumber: string };
   const { result } = await call(url, "eth_getBlockByNumber", "finalized", false);
   assert.ok(Number((result as { number: string }).number) >= Number(blockNumber));
   return Number(blockNumber);
@@ -82,18 +68,14 @@ function voteTwice(t: TestContext, { chain }: Running): void {
 
 test("a consortium expels a running validator and admits another one, on a chain that is idle", async (t) => {
   // The test never lasts an hour, so only its votes and transfers can cause blocks.
-  const network = await startNetwork(t, {
-    kind: "bft",
-    timing: { emptyBlockPeriodSeconds: 3_600 },
-  });
+  const network = await startNetwork(t, { kind: "bft", timing: { emptyBlockPeriodSeconds: 3_600 } });
   const founder = network.running.get("n1")!;
   const validatorsAre = (...names: readonly string[]) => {
     const expected = names
       .map((name) => addressOf(keyOf(name)))
       .toSorted()
       .join();
-    const areThese = () =>
-      founder.chain.engine.validators.map(({ address }) => address).join() === expected;
+    const areThese = () => founder.chain.engine.validators.map(({ address }) => address).join() === expected;
     return until(`the validators are ${names.join()}`, () => Promise.resolve(areThese()), CHAIN_MS);
   };
   await pay(founder, 0);

@@ -47,8 +47,7 @@ export class Clock {
    * @throws RpcError if `now` is before `last`, the head block's timestamp.
    */
   set(now: number, last: number): void {
-    if (now < last)
-      throw refused(`Timestamp ${now} is lower than previous block's timestamp ${last}`);
+    if (now < last) throw refused(`Timestamp ${now} is lower than previous block's timestamp ${last}`);
     this.restore({ now, skipped: now - last, next: undefined, interval: this.interval });
   }
 
@@ -58,9 +57,7 @@ export class Clock {
    */
   setNext(timestamp: number, last: number): void {
     if (timestamp <= last) {
-      throw refused(
-        `Timestamp ${timestamp} is lower than or equal to previous block's timestamp ${last}`,
-      );
+      throw refused(`Timestamp ${timestamp} is lower than or equal to previous block's timestamp ${last}`);
     }
     this.next = timestamp;
   }

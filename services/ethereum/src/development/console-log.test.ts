@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  concat,
-  encodeAbiParameters,
-  type Hex,
-  parseAbiParameters,
-  toFunctionSelector,
-} from "viem";
+import { concat, encodeAbiParameters, type Hex, parseAbiParameters, toFunctionSelector } from "viem";
 
 import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 import { viemClient } from "../clients/viem.fixture.ts";
@@ -46,9 +40,7 @@ test("console.log prints its arguments once for a call, a transaction or a faile
   const hash = await client.sendTransaction({ to, data });
   await call(url, "debug_traceTransaction", hash);
   assert.deepEqual(lines.splice(0), ["once"]);
-  await assert.rejects(
-    client.estimateGas({ account: alice.address, to, data, value: 1n, prepare: false }),
-  );
+  await assert.rejects(client.estimateGas({ account: alice.address, to, data, value: 1n, prepare: false }));
   assert.deepEqual(lines.splice(0), ["once"]);
   await client.setLoggingEnabled(false);
   await client.call({ to, data });

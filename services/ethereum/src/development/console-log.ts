@@ -50,9 +50,7 @@ function allSignatures(): ReadonlyMap<string, readonly string[]> {
   const all = [[], ["string", "int256"], ...single.map((type) => [type])];
   let lists: string[][] = [[]];
   for (let count = 1; count <= 4; count++) {
-    lists = lists.flatMap((list) =>
-      ["uint256", "string", "bool", "address"].map((type) => list.concat(type)),
-    );
+    lists = lists.flatMap((list) => ["uint256", "string", "bool", "address"].map((type) => list.concat(type)));
     all.push(...lists);
   }
   const bySelector = new Map<string, readonly string[]>();

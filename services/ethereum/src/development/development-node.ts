@@ -14,11 +14,7 @@ import { ExecutionClient } from "../execution-client.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
-import {
-  type BlockTiming,
-  DEFAULT_CHAIN_ID,
-  type ExecutionParameters,
-} from "../genesis/parameters.ts";
+import { type BlockTiming, DEFAULT_CHAIN_ID, type ExecutionParameters } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { settings } from "../settings.ts";
 import { MemoryStore } from "../storage/store.ts";
@@ -61,22 +57,12 @@ export class DevelopmentNode {
   private readonly chain: DevelopmentChain;
   private readonly endpoint: Endpoint;
 
-  private constructor(
-    client: ExecutionClient,
-    wallet: Wallet,
-    log: ConsoleLog,
-    options: DevelopmentOptions,
-  ) {
+  private constructor(client: ExecutionClient, wallet: Wallet, log: ConsoleLog, options: DevelopmentOptions) {
     const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
     this.chain.keepTime(options.timing ?? {});
-    const node: RpcNode = {
-      client,
-      send: (tx) => this.chain.send(tx),
-      version: VERSION,
-      peers: () => 0,
-    };
+    const node: RpcNode = { client, send: (tx) => this.chain.send(tx), version: VERSION, peers: () => 0 };
     const methods = developmentMethods(node, this.chain, wallet, log);
     this.endpoint = new Endpoint({
       node,

@@ -62,11 +62,7 @@ function collect(writes: Writes, header: BlockHeader): void {
 }
 
 /** Applies the writes to the state after `parent`, and returns the new state root. */
-async function stateWith(
-  client: ExecutionClient,
-  parent: ExecutedBlock,
-  writes: Writes,
-): Promise<Uint8Array> {
+async function stateWith(client: ExecutionClient, parent: ExecutedBlock, writes: Writes): Promise<Uint8Array> {
   const accounts: (readonly [Uint8Array, Uint8Array])[] = [];
   for (const [address, slots] of writes) {
     const account = await client.stateAfter(parent).account(address);

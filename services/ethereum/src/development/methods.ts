@@ -10,17 +10,7 @@ import { type AccountOverride, applyOverrides } from "../execution/overrides.ts"
 import { invalidParams, refused } from "../rpc/errors.ts";
 import { hex, word } from "../rpc/format.ts";
 import type { Method, Methods, RpcNode } from "../rpc/method.ts";
-import {
-  address,
-  bytes,
-  fields,
-  flag,
-  hash,
-  optional,
-  options,
-  quantity,
-  wholeNumber,
-} from "../rpc/parameters.ts";
+import { address, bytes, fields, flag, hash, optional, options, quantity, wholeNumber } from "../rpc/parameters.ts";
 import { suggestedTip } from "../rpc/suggested-tip.ts";
 import type { ConsoleLog } from "./console-log.ts";
 import type { DevelopmentChain } from "./development-chain.ts";
@@ -30,12 +20,7 @@ import { tokenOverride } from "./token-storage.ts";
 import type { Wallet } from "./wallet.ts";
 import { walletMethods } from "./wallet-methods.ts";
 
-export function developmentMethods(
-  node: RpcNode,
-  chain: DevelopmentChain,
-  wallet: Wallet,
-  log: ConsoleLog,
-): Methods {
+export function developmentMethods(node: RpcNode, chain: DevelopmentChain, wallet: Wallet, log: ConsoleLog): Methods {
   // These methods originated in Ganache, so they are also offered under its `evm_` prefix.
   const oldest: Methods = {
     ...timeMethods(chain),
@@ -60,9 +45,7 @@ export function developmentMethods(
 }
 
 function prefixed(prefix: string, methods: Methods): Methods {
-  return Object.fromEntries(
-    Object.entries(methods).map(([name, method]) => [`${prefix}_${name}`, method]),
-  );
+  return Object.fromEntries(Object.entries(methods).map(([name, method]) => [`${prefix}_${name}`, method]));
 }
 
 /** Wraps a handler so that the RPC method returns true once the work is done. */
@@ -77,9 +60,7 @@ function done(work: Method): Method {
 function accountMethods({ client }: RpcNode, chain: DevelopmentChain): Methods {
   const edit = (account: AccountOverride) => chain.edit((vm) => applyOverrides(vm, [account]));
   const set = (read: (values: readonly unknown[]) => Omit<AccountOverride, "address">): Method => {
-    return done(([account, ...values]) =>
-      edit({ address: address(account, "address"), ...read(values) }),
-    );
+    return done(([account, ...values]) => edit({ address: address(account, "address"), ...read(values) }));
   };
   return {
     setBalance: set(([balance]) => ({ balance: quantity(balance, "balance") })),
@@ -96,33 +77,19 @@ function accountMethods({ client }: RpcNode, chain: DevelopmentChain): Methods {
       const [owner, added] = [address(account, "address"), quantity(value, "balance")];
       return chain.edit(async (vm) => {
         const { balance = 0n } = (await vm.stateManager.getAccount(owner)) ?? {};
-        await applyOverrides(vm, [
-          { address: owner, balance: quantity(hex(balance + added), "balance") },
-        ]);
+        await applyOverrides(vm, [{ address: owner, balance: quantity(hex(balance + added), "balance") }]);
       });
     }),
     dealERC20: done(async ([owner, token, amount]) => {
       const accounts = [address(owner, "address")];
       await edit(
-        await tokenOverride(
-          client,
-          address(token, "token"),
-          "balanceOf",
-          accounts,
-          quantity(amount, "amount"),
-        ),
+        await tokenOverride(client, address(token, "token"), "balanceOf", accounts, quantity(amount, "amount")),
       );
     }),
     setERC20Allowance: done(async ([owner, spender, token, amount]) => {
       const accounts = [address(owner, "owner"), address(spender, "spender")];
       await edit(
-        await tokenOverride(
-          client,
-          address(token, "token"),
-          "allowance",
-          accounts,
-          quantity(amount, "amount"),
-        ),
+        await tokenOverride(client, address(token, "token"), "allowance", accounts, quantity(amount, "amount")),
       );
     }),
   };
@@ -135,9 +102,7 @@ function historyMethods({ client: { rules } }: RpcNode, chain: DevelopmentChain)
       const { forking, ...others } = optional(fields, given, "options") ?? {};
       // viem always sends a `forking` object, so refuse only if it contains a value.
       if (Object.values(optional(fields, forking, "forking") ?? {}).some((each) => each !== null)) {
-        throw refused(
-          "this node cannot fork another chain: deploy the contracts, or use hardhat_setCode",
-        );
+        throw refused("this node cannot fork another chain: deploy the contracts, or use hardhat_setCode");
       }
       options(others, "options", []);
       return chain.reset();
@@ -145,35 +110,23 @@ function historyMethods({ client: { rules } }: RpcNode, chain: DevelopmentChain)
     rollback: done(([depth]) => chain.rollback(optional(wholeNumber, depth, "depth") ?? 1)),
     dumpState: async () => `0x${(await encodeState(await chain.save(), rules)).toString("hex")}`,
     loadState: done(async ([state]) => {
-      if (typeof state !== "string")
-        throw invalidParams("invalid state: it must be the result of anvil_dumpState");
+      if (typeof state !== "string") throw invalidParams("invalid state: it must be the result of anvil_dumpState");
       await chain.load(await decodeState(bytes(state, "state"), rules));
     }),
   };
 }
 
-function controlMethods(
-  { client }: RpcNode,
-  chain: DevelopmentChain,
-  wallet: Wallet,
-  log: ConsoleLog,
-): Methods {
+function controlMethods({ client }: RpcNode, chain: DevelopmentChain, wallet: Wallet, log: ConsoleLog): Methods {
   const { impersonated } = wallet;
   return {
     dropTransaction: ([key]) => client.pool.drop(hash(key, "transaction hash")),
     dropAllTransactions: done(() => chain.dropWaiting()),
     removePoolTransactions: done(([sender]) => chain.dropWaiting(address(sender, "address"))),
-    impersonateAccount: done(([account]) =>
-      impersonated.add(address(account, "address").toString()),
-    ),
-    stopImpersonatingAccount: done(([account]) =>
-      impersonated.delete(address(account, "address").toString()),
-    ),
+    impersonateAccount: done(([account]) => impersonated.add(address(account, "address").toString())),
+    stopImpersonatingAccount: done(([account]) => impersonated.delete(address(account, "address").toString())),
     autoImpersonateAccount: done(([on]) => (wallet.impersonatesAll = flag(on, "enabled"))),
     setCoinbase: done(([account]) => (chain.choices.coinbase = address(account, "address"))),
-    setNextBlockBaseFeePerGas: done(
-      ([fee]) => (chain.choices.baseFeePerGas = quantity(fee, "base fee")),
-    ),
+    setNextBlockBaseFeePerGas: done(([fee]) => (chain.choices.baseFeePerGas = quantity(fee, "base fee"))),
     setPrevRandao: done(([random]) => (chain.choices.random = wordOf(random, "prevRandao"))),
     setLoggingEnabled: done(([on]) => (log.isEnabled = flag(on, "enabled"))),
     removeBlockTimestampInterval: () => {

@@ -46,9 +46,7 @@ export function miningMethods(chain: DevelopmentChain): Methods {
   };
   const setTimestampInterval = (seconds: number): null => {
     if (seconds < 1 || !Number.isInteger(seconds)) {
-      throw invalidParams(
-        "invalid interval: blocks must be a whole number of seconds apart, and at least one",
-      );
+      throw invalidParams("invalid interval: blocks must be a whole number of seconds apart, and at least one");
     }
     chain.clock.interval = seconds;
     return null;
@@ -68,11 +66,9 @@ export function miningMethods(chain: DevelopmentChain): Methods {
       await chain.mine(count);
       return "0x0";
     },
-    anvil_setBlockTimestampInterval: ([seconds]) =>
-      setTimestampInterval(wholeNumber(seconds, "interval")),
+    anvil_setBlockTimestampInterval: ([seconds]) => setTimestampInterval(wholeNumber(seconds, "interval")),
     // Hardhat itself has no such method, but viem calls it in Hardhat mode, with milliseconds.
-    hardhat_setBlockTimestampInterval: ([ms]) =>
-      setTimestampInterval(wholeNumber(ms, "interval") / 1000),
+    hardhat_setBlockTimestampInterval: ([ms]) => setTimestampInterval(wholeNumber(ms, "interval") / 1000),
   };
 }
 
@@ -113,10 +109,7 @@ function modeMethods(chain: DevelopmentChain): Methods {
  */
 function readInterval(value: unknown, unitMs: number): Interval | undefined {
   const [first, last = first] = Array.isArray(value) ? list(value, "interval", 2) : [value];
-  const [shortest, longest] = [
-    wholeNumber(first, "interval") * unitMs,
-    wholeNumber(last, "interval") * unitMs,
-  ];
+  const [shortest, longest] = [wholeNumber(first, "interval") * unitMs, wholeNumber(last, "interval") * unitMs];
   if (longest > INTERVAL_MS) throw invalidParams(`invalid interval: at most ${INTERVAL_MS} ms`);
   if (shortest > longest) throw invalidParams("invalid interval: the range ends before it begins");
   return longest === 0 ? undefined : [shortest, longest];

@@ -42,8 +42,7 @@ test("another node continues a saved chain, with its blocks, logs, earlier state
 test("a state that is damaged, of anvil or of another chain is refused", async (t) => {
   const { url } = await startNode(t, { chainId: 5 });
   const state = await viemClient((await startNode(t)).url).dumpState();
-  const refusal = async (given: string) =>
-    (await call(url, "anvil_loadState", given)).error!.message;
+  const refusal = async (given: string) => (await call(url, "anvil_loadState", given)).error!.message;
   assert.match(await refusal(state), /of chain 31337 .* this is chain 5/);
   assert.match(await refusal(state.slice(0, -2)), /damaged/);
   // This request is larger than a chain with validators would accept, but a development node must still read it.

@@ -62,9 +62,7 @@ export async function encodeState(state: SavedState, rules: Rules): Promise<Buff
  */
 export async function decodeState(bytes: Uint8Array, rules: Rules): Promise<SavedState> {
   if (!FORMAT.equals(bytes.subarray(0, FORMAT.length))) {
-    throw invalidParams(
-      "invalid state: it is not from Quorate's anvil_dumpState; states of anvil cannot be loaded",
-    );
+    throw invalidParams("invalid state: it is not from Quorate's anvil_dumpState; states of anvil cannot be loaded");
   }
   const packed = bytes.subarray(FORMAT.length + CHECKSUM_BYTES);
   const checksum = bytes.subarray(FORMAT.length, FORMAT.length + CHECKSUM_BYTES);

@@ -3,12 +3,7 @@
  * so this tries each slot that the getter reads.
  */
 
-import {
-  type Address,
-  createZeroAddress,
-  createAddressFromString,
-  hexToBytes,
-} from "@ethereumjs/util";
+import { type Address, createZeroAddress, createAddressFromString, hexToBytes } from "@ethereumjs/util";
 
 import type { AccountOverride } from "../execution/overrides.ts";
 import type { Hex } from "../execution/transactions.ts";
@@ -43,8 +38,7 @@ export async function tokenOverride(
   for (const { address, storageKeys } of accessList) {
     for (const slot of storageKeys) {
       // Test the slot with two different values, because the getter might happen to return one of them anyway.
-      if (!(await returns(address, slot, amount)) || !(await returns(address, slot, amount ^ 1n)))
-        continue;
+      if (!(await returns(address, slot, amount)) || !(await returns(address, slot, amount ^ 1n))) continue;
       const stateDiff = [{ key: hexToBytes(slot), value: hexToBytes(word(amount)) }];
       return { address: createAddressFromString(address), stateDiff };
     }

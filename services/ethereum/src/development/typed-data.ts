@@ -29,12 +29,9 @@ export async function signTypedData(given: unknown, key: Uint8Array): Promise<st
  * them.
  */
 function declared(types: Types, type: string, value: unknown): unknown {
-  if (Array.isArray(value))
-    return value.map((item) => declared(types, type.replace(/\[\d*\]$/, ""), item));
+  if (Array.isArray(value)) return value.map((item) => declared(types, type.replace(/\[\d*\]$/, ""), item));
   const members = types[type];
   if (members === undefined) return value;
   const struct = fields(value, type);
-  return Object.fromEntries(
-    members.map(({ name, type }) => [name, declared(types, type, struct[name])]),
-  );
+  return Object.fromEntries(members.map(({ name, type }) => [name, declared(types, type, struct[name])]));
 }

@@ -39,9 +39,7 @@ export function walletMethods({ client, send }: RpcNode, wallet: Wallet): Method
     eth_sendTransaction: ([given]) => sending.run(async () => send(await signed(given))),
     eth_sendUnsignedTransaction: ([given]) => {
       const message = readMessage(given);
-      return sending.run(async () =>
-        send(impersonate(await complete(client, message), message.from)),
-      );
+      return sending.run(async () => send(impersonate(await complete(client, message), message.from)));
     },
     eth_signTransaction: async ([given]) => {
       const tx = await signed(given);

@@ -9,14 +9,7 @@ import { Block, type BlockHeader, createBlockHeader, type HeaderData } from "@et
 import type { Common } from "@ethereumjs/common";
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { bytesToHex } from "@ethereumjs/util";
-import {
-  Bloom,
-  encodeReceipt,
-  runTx,
-  type RunTxOpts,
-  type RunTxResult,
-  type VM,
-} from "@ethereumjs/vm";
+import { Bloom, encodeReceipt, runTx, type RunTxOpts, type RunTxResult, type VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock, Receipt } from "../chain/executed-block.ts";
 import { listRoot } from "./tries.ts";
@@ -97,10 +90,7 @@ export class BlockExecution {
    * @param options - Overrides for blocks that are only simulated.
    * @throws an EthereumJS error if the transaction is not valid in this block.
    */
-  async include(
-    tx: TypedTransaction,
-    options: Pick<RunTxOpts, "block" | "skipNonce"> = {},
-  ): Promise<RunTxResult> {
+  async include(tx: TypedTransaction, options: Pick<RunTxOpts, "block" | "skipNonce"> = {}): Promise<RunTxResult> {
     const { vm, block } = this;
     const result = await runTx(vm, { tx, block, blockGasUsed: this.gasUsed, ...options });
     const { totalGasSpent, createdAddress, execResult, receipt } = result;

@@ -27,11 +27,7 @@ const STIPEND = 2300n;
  * Searches for the gas limit between the transaction's minimum and `maximum`.
  * @param attempt - Runs the transaction with a given gas limit. It must not throw for any limit in that range.
  */
-export async function estimateGas(
-  attempt: Attempt,
-  tx: TypedTransaction,
-  maximum: bigint,
-): Promise<Estimate> {
+export async function estimateGas(attempt: Attempt, tx: TypedTransaction, maximum: bigint): Promise<Estimate> {
   const result = await attempt(maximum);
   if (result.execResult.exceptionError !== undefined) return { type: "failed", result };
   const minimum = tx.getMinimumGasLimit();

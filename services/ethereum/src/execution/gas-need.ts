@@ -64,11 +64,7 @@ export function watchedInstructions(rules: Common): Instructions {
  * @param result - A successful execution with the gas limit `limit`.
  * @param intrinsic - The gas that the transaction pays before its execution begins.
  */
-export function exactGas(
-  { execResult }: RunTxResult,
-  limit: bigint,
-  intrinsic: bigint,
-): bigint | undefined {
+export function exactGas({ execResult }: RunTxResult, limit: bigint, intrinsic: bigint): bigint | undefined {
   const used = intrinsic + execResult.executionGasUsed;
   // There is no call frame if the recipient has no code, or is a precompiled contract.
   const frame = execResult.runState?.interpreter;

@@ -4,13 +4,7 @@
  */
 
 import { Block, createBlockHeader } from "@ethereumjs/block";
-import {
-  createAccount,
-  createAddressFromString,
-  bytesToHex,
-  hexToBytes,
-  setLengthLeft,
-} from "@ethereumjs/util";
+import { createAccount, createAddressFromString, bytesToHex, hexToBytes, setLengthLeft } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
@@ -56,15 +50,8 @@ const CONTRACTS: ReadonlyMap<string, GenesisAccount> = new Map([
 ]);
 
 /** Writes the genesis state and creates its block. The VM must start on the empty state. */
-export async function createGenesis(
-  { stateManager }: VM,
-  rules: Rules,
-  genesis: Genesis,
-): Promise<ExecutedBlock> {
-  for (const [text, { balance, nonce = 0n, code, storage = {} }] of [
-    ...CONTRACTS,
-    ...genesis.accounts,
-  ]) {
+export async function createGenesis({ stateManager }: VM, rules: Rules, genesis: Genesis): Promise<ExecutedBlock> {
+  for (const [text, { balance, nonce = 0n, code, storage = {} }] of [...CONTRACTS, ...genesis.accounts]) {
     const address = createAddressFromString(text);
     await stateManager.putAccount(address, createAccount({ balance, nonce }));
     if (code !== undefined) await stateManager.putCode(address, hexToBytes(code));

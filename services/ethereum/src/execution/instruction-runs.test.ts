@@ -38,11 +38,7 @@ function programOf(random: Random): Uint8Array {
 
 async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
   await evm.journal.checkpoint();
-  const { executionGasUsed, exceptionError, runState } = await evm.runCode({
-    code,
-    gasLimit,
-    block,
-  });
+  const { executionGasUsed, exceptionError, runState } = await evm.runCode({ code, gasLimit, block });
   await evm.journal.revert();
   await evm.journal.cleanup();
   evm.transientStorage.clear();

@@ -50,11 +50,7 @@ const analyses = new WeakMap<Uint8Array, Analysis>();
  */
 export function instructionRuns({ rules, isTraced, onDestination }: RunOptions): Opcode[] {
   const opcodeMap = watchedInstructions(rules);
-  const own: Readonly<Record<number, Handler>> = {
-    [MLOAD]: loadWord,
-    [MSTORE]: storeWord,
-    [JUMPDEST]: onDestination,
-  };
+  const own: Readonly<Record<number, Handler>> = { [MLOAD]: loadWord, [MSTORE]: storeWord, [JUMPDEST]: onDestination };
   const instructions = opcodeMap.map(({ opcodeInfo, opHandler, gasHandler }, opcode) => {
     const { name, fee, dynamicGas, isAsync, isInvalid } = opcodeInfo;
     if (isAsync || isInvalid) return undefined;
@@ -96,9 +92,7 @@ export function instructionRuns({ rules, isTraced, onDestination }: RunOptions):
     if (isInvalid) return [];
     const execute = instructions[opcode]?.execute;
     const logicFunction: Handler =
-      execute === undefined
-        ? opHandler
-        : (frame) => execute(frame, rules) ?? (isTraced() ? undefined : run(frame));
+      execute === undefined ? opHandler : (frame) => execute(frame, rules) ?? (isTraced() ? undefined : run(frame));
     const gas = dynamicGas && { gasFunction: gasHandler };
     return [{ opcode, opcodeName: name, baseFee: fee, logicFunction, ...gas }];
   });
@@ -109,10 +103,7 @@ export function instructionRuns({ rules, isTraced, onDestination }: RunOptions):
  * frame in which it meets a jump or MCOPY itself, which costs more than most calls do. The method is private, so with a
  * library version that lacks it, this function does nothing.
  */
-function cacheAnalysis(
-  interpreter: Frame["interpreter"],
-  cache: WeakMap<Uint8Array, unknown>,
-): void {
+function cacheAnalysis(interpreter: Frame["interpreter"], cache: WeakMap<Uint8Array, unknown>): void {
   const analyse: unknown = Reflect.get(interpreter, LIBRARY_ANALYSIS);
   if (typeof analyse !== "function") return;
   Reflect.set(interpreter, LIBRARY_ANALYSIS, (code: Uint8Array) => {

@@ -28,11 +28,7 @@ let context: { run?: () => unknown } | undefined;
  * @param leftMs - Returns how much time the current execution has left.
  * @param timeout - Creates the error to throw on a timeout.
  */
-export function interruptPrecompiles(
-  { evm }: VM,
-  leftMs: () => number,
-  timeout: () => Error,
-): void {
+export function interruptPrecompiles({ evm }: VM, leftMs: () => number, timeout: () => Error): void {
   for (const [address, contract] of evm.precompiles) {
     evm.precompiles.set(address, (input) => {
       if (!isLong(address, input.data) || leftMs() === Infinity) return contract(input);

@@ -148,8 +148,7 @@ export class Machine {
       const units = this.work.sliceMs > SLICE_MS ? UNITS : CALL_UNITS;
       void Promise.resolve(this.count(units)).then(resolve);
     });
-    if (this.options.onMessage !== undefined)
-      vm.evm.events?.on("beforeMessage", this.options.onMessage);
+    if (this.options.onMessage !== undefined) vm.evm.events?.on("beforeMessage", this.options.onMessage);
     const leftMs = (): number => this.limitMs - this.work.spentMs - this.work.sliceMs;
     interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
     return { vm, precompiles: new Precompiles(vm) };
@@ -161,11 +160,7 @@ export class Machine {
       const hash = await this.options.ancestorOf(this.head, number);
       return { hash: () => (hash === undefined ? new Uint8Array(32) : hexToBytes(hash)) };
     };
-    const blockchain = {
-      getBlock,
-      putBlock: () => Promise.resolve(),
-      shallowCopy: () => blockchain,
-    };
+    const blockchain = { getBlock, putBlock: () => Promise.resolve(), shallowCopy: () => blockchain };
     return blockchain;
   }
 

@@ -3,12 +3,7 @@
  * traces.
  */
 
-import {
-  Block,
-  createBlockHeader,
-  type HeaderData,
-  valuesArrayToHeaderData,
-} from "@ethereumjs/block";
+import { Block, createBlockHeader, type HeaderData, valuesArrayToHeaderData } from "@ethereumjs/block";
 import type { Message as Call } from "@ethereumjs/evm";
 import { type AccessList, createTx, TransactionType, type TypedTransaction } from "@ethereumjs/tx";
 import type { Address, EOACode7702AuthorizationListItem } from "@ethereumjs/util";
@@ -102,11 +97,7 @@ export function blockFor(message: Message, block: Block, common: Rules): Block {
 /** Returns a block without transactions, whose header is the given block's with `changes` applied. */
 export function emptyBlock({ header }: Block, changes: HeaderData, common: Rules): Block {
   // A genesis file may give block 0 values that the header of a later block must not have.
-  const reset = header.isGenesis() && {
-    difficulty: 0n,
-    nonce: new Uint8Array(8),
-    extraData: new Uint8Array(0),
-  };
+  const reset = header.isGenesis() && { difficulty: 0n, nonce: new Uint8Array(8), extraData: new Uint8Array(0) };
   const data = { ...valuesArrayToHeaderData(header.raw()), ...reset, ...changes };
   const options = { common };
   return new Block(createBlockHeader(data, options), [], [], [], options);
@@ -166,11 +157,7 @@ export async function runMessage(vm: VM, message: Message, run: MessageRun): Pro
  * code is an EIP-7702 delegation. It checks this with a single read before execution. So this function makes that one
  * read return a fake delegation.
  */
-export async function asAnySender<T>(
-  { stateManager }: VM,
-  sender: Address,
-  run: () => Promise<T>,
-): Promise<T> {
+export async function asAnySender<T>({ stateManager }: VM, sender: Address, run: () => Promise<T>): Promise<T> {
   const account = await stateManager.getAccount(sender);
   if (account?.isContract() !== true) return run();
   const getCode = stateManager.getCode.bind(stateManager);

@@ -32,8 +32,7 @@ export async function runForOutput(vm: VM, message: Message, run: MessageRun): P
   const { evm } = vm;
   // A transaction begins with these addresses already accessed (EIP-2929, EIP-3651).
   for (const address of evm.precompiles.keys()) evm.journal.addAlwaysWarmAddress(address);
-  for (const address of [from, to, block.header.coinbase])
-    evm.journal.addAlwaysWarmAddress(address.toString());
+  for (const address of [from, to, block.header.coinbase]) evm.journal.addAlwaysWarmAddress(address.toString());
   if (onMessage !== undefined) evm.events?.on("beforeMessage", onMessage);
   try {
     return (await evm.runCall({ block, caller: from, to, data, gasLimit })).execResult;

@@ -32,10 +32,7 @@ const CONTRACTS = [0xa1n, 0xa2n, 0xa3n, 0xa4n].map((each) => createAddressFromBi
 /** The account that delegates its code to one contract after another (EIP-7702). */
 const DELEGATOR = 1;
 const TARGETS = [...CONTRACTS, addresses[DELEGATOR]!, createAddressFromBigInt(0xeen)];
-const block = createBlock(
-  { header: { number: 1n, baseFeePerGas: 0n, gasLimit: 30_000_000n } },
-  { common: rules },
-);
+const block = createBlock({ header: { number: 1n, baseFeePerGas: 0n, gasLimit: 30_000_000n } }, { common: rules });
 
 /** Returns a random program in hex digits. It creates further programs, nested up to `depth` deep. */
 function programOf(random: Random, depth: number): string {
@@ -91,11 +88,7 @@ async function transactionsOf(vm: VM, random: Random): Promise<readonly TypedTra
       return createTx({ ...fields, gasLimit: 900_000, data }, options).sign(keys[0]!);
     }
     const address = CONTRACTS[random.below(CONTRACTS.length + 1)]?.bytes ?? new Uint8Array(20);
-    const unsigned = [
-      toBytes(7),
-      address,
-      delegator === 0n ? new Uint8Array() : toBytes(delegator),
-    ] as const;
+    const unsigned = [toBytes(7), address, delegator === 0n ? new Uint8Array() : toBytes(delegator)] as const;
     const authorizationList = [eoaCode7702SignAuthorization([...unsigned], keys[DELEGATOR]!)];
     return createTx({ ...fields, type: 4, to, authorizationList }, options).sign(keys[0]!);
   });

@@ -26,11 +26,7 @@ import { blobProofs } from "./blob-proofs.ts";
 import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
 
-const customCrypto: CustomCrypto = {
-  ecrecover: fastestRecovery(),
-  keccak256,
-  kzg: blobProofs,
-};
+const customCrypto: CustomCrypto = { ecrecover: fastestRecovery(), keccak256, kzg: blobProofs };
 
 export class Rules extends Common {
   /** Whether the base fee stays at 0. */
@@ -57,10 +53,7 @@ export class Rules extends Common {
     }
     if (codeSizeLimit !== undefined) {
       // The library files EIP-170's limit under the number of its hardfork, Spurious Dragon (EIP-607).
-      this.updateParams({
-        607: { maxCodeSize: codeSizeLimit },
-        3860: { maxInitCodeSize: 2 * codeSizeLimit },
-      });
+      this.updateParams({ 607: { maxCodeSize: codeSizeLimit }, 3860: { maxInitCodeSize: 2 * codeSizeLimit } });
     }
     const names = Object.keys(this._paramsCache);
     this.parameters = new Map(names.map((name) => [name, super.param(name)]));

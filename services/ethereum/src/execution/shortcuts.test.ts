@@ -21,11 +21,7 @@ const rules = new Rules({ chainId: 7, hardfork: "osaka" });
 const [from, to] = [createAddressFromBigInt(0xaan), createAddressFromBigInt(0xbbn)];
 const header = { number: 1n, baseFeePerGas: 0n, coinbase: createAddressFromBigInt(0xccn) };
 const block = createBlock({ header }, { common: rules });
-const machine = new Machine({
-  rules,
-  nodes: new TrieNodes(new MemoryStore()),
-  ancestorOf: async () => undefined,
-});
+const machine = new Machine({ rules, nodes: new TrieNodes(new MemoryStore()), ancestorOf: async () => undefined });
 const MAXIMUM = 1_000_000n;
 
 /** Runs `work` on a state in which `to` has the given code, and 1 in its slot 0. */
@@ -53,11 +49,7 @@ async function estimated(code: Hex, message: Message) {
       () => false,
     );
   };
-  return {
-    executions: needed,
-    isEnough: await succeeds(found.gas),
-    isLowest: !(await succeeds(found.gas - 1n)),
-  };
+  return { executions: needed, isEnough: await succeeds(found.gas), isLowest: !(await succeeds(found.gas - 1n)) };
 }
 
 test("one execution gives the exact gas limit of a transaction that calls no other contract", async () => {
@@ -80,10 +72,7 @@ test("the estimate suffices for code that can tell its gas limit", async () => {
   const cases: readonly (readonly [string, Hex])[] = [
     ["it demands 65,535 gas left", "0x5a61ffff10600957fe5b"],
     ["it demands that the sender has prepaid 50,000 gas", "0x3231621dc13011600b57fe5b"],
-    [
-      "it calls itself to write a slot",
-      "0x366016575f5f60015f5f3062fffffff1601c57fe00005b60016001555b",
-    ],
+    ["it calls itself to write a slot", "0x366016575f5f60015f5f3062fffffff1601c57fe00005b60016001555b"],
   ];
   for (const [name, code] of cases) {
     assert.ok((await estimated(code, { from, to, gasPrice: 1n })).isEnough, name);
@@ -102,13 +91,8 @@ test("a plain call sees the same gas, prices and accounts as a transaction", asy
     const plain = await withContract(code, (vm) => runForOutput(vm, message, run));
     const { execResult: full } = await withContract(code, (vm) => runMessage(vm, message, run));
     assert.equal(plain.returnValue.length, 64);
-    assert.deepEqual(
-      [plain.returnValue, plain.executionGasUsed],
-      [full.returnValue, full.executionGasUsed],
-    );
+    assert.deepEqual([plain.returnValue, plain.executionGasUsed], [full.returnValue, full.executionGasUsed]);
   }
-  const short = withContract("0x", (vm) =>
-    runForOutput(vm, { from, to }, { block, gas: 20_999n, rules }),
-  );
+  const short = withContract("0x", (vm) => runForOutput(vm, { from, to }, { block, gas: 20_999n, rules }));
   await assert.rejects(short, /intrinsic gas too low/);
 });

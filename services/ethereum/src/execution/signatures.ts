@@ -10,12 +10,7 @@ import { bytesToBigInt, calculateSigRecovery, ecrecover, setLengthLeft } from "@
 export type Recover = typeof ecrecover;
 
 interface Native {
-  ecdsaRecover(
-    signature: Uint8Array,
-    recovery: number,
-    hash: Uint8Array,
-    compressed: boolean,
-  ): Uint8Array;
+  ecdsaRecover(signature: Uint8Array, recovery: number, hash: Uint8Array, compressed: boolean): Uint8Array;
 }
 
 /** Returns the native implementation, or EthereumJS's own if there is no native build for this platform. */

@@ -14,13 +14,7 @@ export class StateView {
 
   constructor(nodes: TrieNodes, common: Rules, root: Uint8Array) {
     const valueEncoding = ValueEncoding.Bytes;
-    const trie = new MerklePatriciaTrie({
-      db: nodes,
-      common,
-      root,
-      useKeyHashing: true,
-      valueEncoding,
-    });
+    const trie = new MerklePatriciaTrie({ db: nodes, common, root, useKeyHashing: true, valueEncoding });
     this.state = new MerkleStateManager({ common, trie });
   }
 

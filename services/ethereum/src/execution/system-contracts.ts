@@ -10,13 +10,7 @@
 import { createHash } from "node:crypto";
 
 import { type BlockHeader, genRequestsRoot } from "@ethereumjs/block";
-import {
-  type Address,
-  bigIntToBytes,
-  CLRequest,
-  CLRequestType,
-  createAddressFromString,
-} from "@ethereumjs/util";
+import { type Address, bigIntToBytes, CLRequest, CLRequestType, createAddressFromString } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import { slashing } from "../staking/contract.ts";
@@ -31,14 +25,8 @@ const HISTORY_LENGTH = 8191n;
 const SYSTEM_CALL_GAS = 30_000_000n;
 /** The contracts that queue requests to the consensus layer, ordered by request type. */
 const REQUESTS = [
-  {
-    type: CLRequestType.Withdrawal,
-    address: createAddressFromString("0x00000961ef480eb55e80d19ad83579a64c007002"),
-  },
-  {
-    type: CLRequestType.Consolidation,
-    address: createAddressFromString("0x0000bbddc7ce488642fb579f8b00f3a590007251"),
-  },
+  { type: CLRequestType.Withdrawal, address: createAddressFromString("0x00000961ef480eb55e80d19ad83579a64c007002") },
+  { type: CLRequestType.Consolidation, address: createAddressFromString("0x0000bbddc7ce488642fb579f8b00f3a590007251") },
 ] as const;
 
 export interface StartWrite {
@@ -70,11 +58,7 @@ export function startWrites(header: BlockHeader): readonly StartWrite[] {
  * Makes the system writes that precede a block's first transaction.
  * @param offenders - The validators to slash, because the block proves that they voted twice.
  */
-export async function beginBlock(
-  vm: VM,
-  header: BlockHeader,
-  offenders: readonly string[],
-): Promise<void> {
+export async function beginBlock(vm: VM, header: BlockHeader, offenders: readonly string[]): Promise<void> {
   const { stateManager } = vm;
   for (const { address, slot, value } of startWrites(header)) {
     if ((await stateManager.getCodeSize(address)) === 0) continue;

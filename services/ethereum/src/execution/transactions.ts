@@ -1,12 +1,7 @@
 /** Decodes signed transactions, caches their derived values, and computes their fees. */
 
 import { RLP } from "@ethereumjs/rlp";
-import {
-  createTxFromBlockBodyData,
-  createTxFromRLP,
-  isBlob4844Tx,
-  type TypedTransaction,
-} from "@ethereumjs/tx";
+import { createTxFromBlockBodyData, createTxFromRLP, isBlob4844Tx, type TypedTransaction } from "@ethereumjs/tx";
 import { type Address, bytesToHex, type PrefixedHexString } from "@ethereumjs/util";
 
 import { decodable } from "./decoding.ts";

@@ -41,12 +41,7 @@ test("a trie that receives and loses entries in batches is that of the library",
       root = await withEntries(nodes, root, pairs);
       assert.deepEqual(root, expected.root());
     }
-    const stored = new MerklePatriciaTrie({
-      ...options,
-      db: nodes,
-      root,
-      valueEncoding: ValueEncoding.Bytes,
-    });
+    const stored = new MerklePatriciaTrie({ ...options, db: nodes, root, valueEncoding: ValueEncoding.Bytes });
     assert.deepEqual(await stored.get(sorted[from + 21]!), Uint8Array.of(2));
     // Deleting the keys again merges branches back into extensions and leaves. Keys 18 and 23 are not in the trie.
     for (const offsets of [[900, 18], [0, 39, 17], [25, 19], [23], [21], [20, 22]]) {

@@ -61,11 +61,7 @@ export async function withEntries(
 }
 
 /** Looks up a key in an account trie or a storage trie. The key is hashed here. */
-export async function valueAt(
-  nodes: TrieNodes,
-  root: Uint8Array,
-  key: Uint8Array,
-): Promise<Uint8Array | undefined> {
+export async function valueAt(nodes: TrieNodes, root: Uint8Array, key: Uint8Array): Promise<Uint8Array | undefined> {
   if (Buffer.compare(root, KECCAK256_RLP) === 0) return undefined;
   const halves = halvesOf(keccak256(key));
   let next: Reference = root;
@@ -188,11 +184,7 @@ function hasValue({ value }: Entry): boolean {
 }
 
 /** Returns the longest prefix of `path` that every entry's key has at position `depth`. */
-function sharedPath(
-  path: readonly number[],
-  entries: readonly Entry[],
-  depth: number,
-): readonly number[] {
+function sharedPath(path: readonly number[], entries: readonly Entry[], depth: number): readonly number[] {
   const end = path.findIndex((half, i) => entries.some(({ key }) => key[depth + i] !== half));
   return end < 0 ? path : path.slice(0, end);
 }

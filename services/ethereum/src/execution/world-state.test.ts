@@ -78,12 +78,7 @@ async function rootOf(model: Model): Promise<string> {
 }
 
 /** Makes random writes in nested checkpoints, some of which are reverted. */
-async function frame(
-  state: WorldState,
-  before: Model,
-  random: Random,
-  depth: number,
-): Promise<Model> {
+async function frame(state: WorldState, before: Model, random: Random, depth: number): Promise<Model> {
   let model = before;
   await state.checkpoint();
   for (let left = random.below(8); left > 0; left--) {
@@ -100,12 +95,9 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Random(seed);
     const nodes = new TrieNodes(new MemoryStore());
     const state = new WorldState(nodes);
-    const blocks: (readonly [Uint8Array, Model])[] = [
-      [KECCAK256_RLP, ADDRESSES.map(() => undefined)],
-    ];
+    const blocks: (readonly [Uint8Array, Model])[] = [[KECCAK256_RLP, ADDRESSES.map(() => undefined)]];
     for (let i = 0; i < 80; i++) {
-      const [parent, before] =
-        random.below(5) === 0 ? blocks[random.below(blocks.length)]! : blocks.at(-1)!;
+      const [parent, before] = random.below(5) === 0 ? blocks[random.below(blocks.length)]! : blocks.at(-1)!;
       await state.setStateRoot(parent);
       const model = await frame(state, before, random, 3);
       // Read only sometimes, because reading fills the cache, and writes must work without it too.

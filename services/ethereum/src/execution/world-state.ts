@@ -132,15 +132,8 @@ export class WorldState implements StateManagerInterface {
     const isSameCode = equalsBytes(codeHash, old.codeHash);
     // Skip a write that changes nothing. The EVM writes the sender and the recipient of every call, even if no ether
     // moves.
-    if (old === entry.current && isSameCode && nonce === old.nonce && balance === old.balance)
-      return;
-    this.write(entry, {
-      nonce,
-      balance,
-      codeHash,
-      code: isSameCode ? old.code : undefined,
-      storage: old.storage,
-    });
+    if (old === entry.current && isSameCode && nonce === old.nonce && balance === old.balance) return;
+    this.write(entry, { nonce, balance, codeHash, code: isSameCode ? old.code : undefined, storage: old.storage });
   }
 
   deleteAccount(address: Address): Promise<void> {
@@ -184,17 +177,8 @@ export class WorldState implements StateManagerInterface {
   async putStorage(address: Address, key: Uint8Array, value: Uint8Array): Promise<void> {
     const entry = this.cached(address) ?? (await this.entryOf(address));
     const slot = await this.slotOf(entry, key);
-    invariant(
-      slot !== undefined && entry.current !== undefined,
-      "only an existing account has storage",
-    );
-    this.journal.push({
-      type: "slot",
-      entry,
-      storage: entry.current.storage,
-      slot,
-      before: slot.current,
-    });
+    invariant(slot !== undefined && entry.current !== undefined, "only an existing account has storage");
+    this.journal.push({ type: "slot", entry, storage: entry.current.storage, slot, before: slot.current });
     slot.current = unpadBytes(value);
   }
 
@@ -227,17 +211,13 @@ export class WorldState implements StateManagerInterface {
       const slots = written.get(write.entry) ?? new Set();
       written.set(write.entry, slots);
       // Skip the writes to a storage that was cleared afterwards.
-      if (write.type === "slot" && write.storage === write.entry.current?.storage)
-        slots.add(write.slot);
+      if (write.type === "slot" && write.storage === write.entry.current?.storage) slots.add(write.slot);
     }
     const accounts: (readonly [Uint8Array, Uint8Array])[] = [];
     for (const [entry, slots] of written) {
       const { key, current, stored } = entry;
       if (current === undefined && stored === undefined) continue;
-      accounts.push([
-        key,
-        current === undefined ? NOTHING : await this.store(current, stored, slots),
-      ]);
+      accounts.push([key, current === undefined ? NOTHING : await this.store(current, stored, slots)]);
       entry.stored = current;
     }
     this.root = await withEntries(this.nodes, this.root, accounts);
@@ -313,11 +293,7 @@ export class WorldState implements StateManagerInterface {
   }
 
   /** Stores an account's new code and its changed slots. Returns the account as the state trie encodes it. */
-  private async store(
-    fields: Fields,
-    stored: Fields | undefined,
-    slots: ReadonlySet<Slot>,
-  ): Promise<Uint8Array> {
+  private async store(fields: Fields, stored: Fields | undefined, slots: ReadonlySet<Slot>): Promise<Uint8Array> {
     const { code, storage } = fields;
     if (code !== undefined && code !== stored?.code) await this.nodes.put(codeKeyOf(fields), code);
     const pairs: (readonly [Uint8Array, Uint8Array])[] = [];

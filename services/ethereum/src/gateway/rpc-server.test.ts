@@ -11,11 +11,7 @@ async function serve(t: TestContext) {
   const running: (() => void)[] = [];
   const answer = (text: string) => new Promise((resolve) => running.push(() => resolve(text)));
   // These stubs suffice, because calls other than subscriptions use nothing else.
-  const options = {
-    dispatcher: { answer },
-    client: {},
-    origins: [],
-  } as unknown as RpcServerOptions;
+  const options = { dispatcher: { answer }, client: {}, origins: [] } as unknown as RpcServerOptions;
   const server = new RpcServer(options);
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());

@@ -77,8 +77,7 @@ export class RpcServer {
     });
     this.port = new HttpPort({
       handler: (request, response) => this.onRequest(request, response),
-      onUpgrade: (request, ...rest) =>
-        (upgradeOf?.(request) ?? this.sockets.accept)(request, ...rest),
+      onUpgrade: (request, ...rest) => (upgradeOf?.(request) ?? this.sockets.accept)(request, ...rest),
       keepAliveMs: KEEP_ALIVE_MS,
       tls,
       warnings,
@@ -126,10 +125,7 @@ export class RpcServer {
     }
     if (method === "OPTIONS") {
       response.setHeader("Access-Control-Allow-Methods", "POST, GET");
-      response.setHeader(
-        "Access-Control-Allow-Headers",
-        headers["access-control-request-headers"] ?? "*",
-      );
+      response.setHeader("Access-Control-Allow-Headers", headers["access-control-request-headers"] ?? "*");
       response.setHeader("Access-Control-Max-Age", "600");
       return end(response, 204, "");
     }

@@ -16,11 +16,7 @@ export interface ChainConfig {
   readonly timing: BlockTiming;
 }
 
-const ENGINES = {
-  clique: "proof-of-authority",
-  qbft: "bft",
-  ibft2: "bft",
-} as const;
+const ENGINES = { clique: "proof-of-authority", qbft: "bft", ibft2: "bft" } as const;
 
 /** The keys that schedule a hardfork, oldest first. */
 const FORKS = [
@@ -54,25 +50,16 @@ const BLOB_SCHEDULE = {
 };
 
 /** Keys that are accepted only with the value that describes what this node does anyway. */
-const FIXED: readonly (readonly [key: string, value: number | boolean | string, reason: string])[] =
-  [
-    ["terminalTotalDifficulty", 0, "the chain has no mining phase before a merge"],
-    ["terminalTotalDifficultyPassed", true, "the chain has no mining phase before a merge"],
-    ["depositContractAddress", 0, "no beacon chain reads deposits"],
-    [
-      "withdrawalRequestContractAddress",
-      "0x00000961ef480eb55e80d19ad83579a64c007002",
-      "EIP-7002 says so",
-    ],
-    [
-      "consolidationRequestContractAddress",
-      "0x0000bbddc7ce488642fb579f8b00f3a590007251",
-      "EIP-7251 says so",
-    ],
-    ["fixedBaseFee", false, "the base fee either follows EIP-1559 or is 0 (zeroBaseFee)"],
-    ["evmStackSize", 1024, "the EVM has no other stack size"],
-    ["ecCurve", "secp256k1", "accounts use no other curve"],
-  ];
+const FIXED: readonly (readonly [key: string, value: number | boolean | string, reason: string])[] = [
+  ["terminalTotalDifficulty", 0, "the chain has no mining phase before a merge"],
+  ["terminalTotalDifficultyPassed", true, "the chain has no mining phase before a merge"],
+  ["depositContractAddress", 0, "no beacon chain reads deposits"],
+  ["withdrawalRequestContractAddress", "0x00000961ef480eb55e80d19ad83579a64c007002", "EIP-7002 says so"],
+  ["consolidationRequestContractAddress", "0x0000bbddc7ce488642fb579f8b00f3a590007251", "EIP-7251 says so"],
+  ["fixedBaseFee", false, "the base fee either follows EIP-1559 or is 0 (zeroBaseFee)"],
+  ["evmStackSize", 1024, "the EVM has no other stack size"],
+  ["ecCurve", "secp256k1", "accounts use no other curve"],
+];
 
 /** @param timestamp - The time of block 0. A hardfork that is scheduled no later than this applies from the start. */
 export function readConfig(config: Section, timestamp: number): ChainConfig {
@@ -136,15 +123,10 @@ function readEngine(config: Section): Pick<ChainConfig, "kind" | "timing"> {
 
 /** Reads Clique's settings, for which go-ethereum and Besu have different names. */
 function readClique(section: Section): BlockTiming {
-  section.only(
-    "createemptyblocks",
-    true,
-    "an idle chain still has blocks: see --empty-block-period",
-  );
+  section.only("createemptyblocks", true, "an idle chain still has blocks: see --empty-block-period");
   return {
     blockPeriodSeconds:
-      section.number("period", ...RANGES.seconds) ??
-      section.number("blockperiodseconds", ...RANGES.seconds),
+      section.number("period", ...RANGES.seconds) ?? section.number("blockperiodseconds", ...RANGES.seconds),
     epochBlocks: readEpoch(section),
   };
 }
@@ -152,15 +134,13 @@ function readClique(section: Section): BlockTiming {
 function readBft(section: Section): BlockTiming {
   section.only("blockreward", 0, "validators earn only tips");
   section.only("policy", 0, "validators always take turns");
-  for (const key of ["ceil2Nby3Block", "testQBFTBlock"])
-    section.only(key, 0, "the protocol never changes");
+  for (const key of ["ceil2Nby3Block", "testQBFTBlock"]) section.only(key, 0, "the protocol never changes");
   section.never("miningbeneficiary", "a block's tips go to its proposer");
   section.never("validatorcontractaddress", "validators are chosen with quorate chain vote");
   const blockPeriodSeconds = section.number("blockperiodseconds", ...RANGES.seconds);
   const [, longest] = RANGES.seconds;
   const empty =
-    section.number("emptyblockperiodseconds", 0, longest) ??
-    section.number("xemptyblockperiodseconds", 0, longest);
+    section.number("emptyblockperiodseconds", 0, longest) ?? section.number("xemptyblockperiodseconds", 0, longest);
   return {
     blockPeriodSeconds,
     // In Besu, 0 means that empty blocks come as often as other blocks.

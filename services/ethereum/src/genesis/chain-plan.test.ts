@@ -19,31 +19,15 @@ function given(file: object, flags: Partial<EthereumSettings> = {}): EthereumSet
   return { ...defaultsOf(settings), genesisFile, ...flags };
 }
 
-const planOf = (file: object, flags?: Partial<EthereumSettings>) =>
-  chainPlanOf(given(file, flags), 1);
-const VALIDATORS = [
-  pad("0x94", { size: 20 }),
-  pad("0xc0", { size: 20 }),
-  pad("0x01", { size: 20 }),
-];
+const planOf = (file: object, flags?: Partial<EthereumSettings>) => chainPlanOf(given(file, flags), 1);
+const VALIDATORS = [pad("0x94", { size: 20 }), pad("0xc0", { size: 20 }), pad("0x01", { size: 20 })];
 const [ACCOUNT = "0x"] = VALIDATORS;
 
 test("a QBFT file of Besu sets the chain's rules, timing, validators and accounts", () => {
-  const qbft = {
-    blockperiodseconds: 2,
-    emptyBlockPeriodSeconds: 60,
-    requesttimeoutseconds: 4,
-    epochlength: 30_000,
-  };
+  const qbft = { blockperiodseconds: 2, emptyBlockPeriodSeconds: 60, requesttimeoutseconds: 4, epochlength: 30_000 };
   const forks = { constantinoplefixblock: 0, londonBlock: 0, pragueTime: 0 };
   const extraData = toRlp([pad("0x"), VALIDATORS, [], "0x", []]);
-  const account = {
-    balance: "1000",
-    nonce: "0x1",
-    code: "0x00",
-    storage: { "0x01": "0x02" },
-    comment: "ours",
-  };
+  const account = { balance: "1000", nonce: "0x1", code: "0x00", storage: { "0x01": "0x02" }, comment: "ours" };
   const plan = planOf({
     config: { chainId: 1337, zeroBaseFee: true, contractSizeLimit: 2_147_483_647, qbft, ...forks },
     nonce: "0x0",
@@ -67,12 +51,7 @@ test("a QBFT file of Besu sets the chain's rules, timing, validators and account
       codeSizeLimit: 2_147_483_647,
       transactionGasLimit: undefined,
     },
-    timing: {
-      blockPeriodSeconds: 2,
-      emptyBlockPeriodSeconds: 60,
-      requestTimeoutSeconds: 4,
-      epochBlocks: 30_000,
-    },
+    timing: { blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 60, requestTimeoutSeconds: 4, epochBlocks: 30_000 },
     genesis: {
       accounts: new Map([[ACCOUNT, { balance: 1000n, nonce: 1n, code: "0x00", storage }]]),
       timestamp: 16,
@@ -109,10 +88,7 @@ test("a key that cannot be honoured is refused by its name", () => {
     [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*--hardfork prague/],
     [{ config: { londonBlock: 5, osakaTime: 0 } }, /config\.londonBlock must be 0/],
     [{ config: { osakaTime: 9 }, timestamp: 8 }, /config\.osakaTime must be 0/],
-    [
-      { config: { bpo1Time: 0, isQuorum: true } },
-      /config\.bpo1Time is not .*config\.isQuorum is not/,
-    ],
+    [{ config: { bpo1Time: 0, isQuorum: true } }, /config\.bpo1Time is not .*config\.isQuorum is not/],
     [{ config: { ethash: {} } }, /config\.ethash .*proof-of-work/],
     [{ config: { clique: {}, qbft: {} } }, /config\.qbft is a second/],
     [{ config: { clique: { period: 0 } } }, /config\.clique\.period is 0/],
@@ -135,12 +111,7 @@ test("a key that cannot be honoured is refused by its name", () => {
 
 test("a flag may repeat the genesis file, but not contradict it", () => {
   const extraData = toRlp([pad("0x"), VALIDATORS, [], "0x", []]);
-  const config = {
-    chainId: 1337,
-    osakaTime: 0,
-    zeroBaseFee: false,
-    qbft: { blockperiodseconds: 2 },
-  };
+  const config = { chainId: 1337, osakaTime: 0, zeroBaseFee: false, qbft: { blockperiodseconds: 2 } };
   const file = { config, extraData };
   planOf(file, { chainId: 1337, blockPeriod: 2, validators: VALIDATORS.toReversed() });
   const cases: readonly (readonly [Partial<EthereumSettings>, RegExp])[] = [
@@ -156,10 +127,7 @@ test("a flag may repeat the genesis file, but not contradict it", () => {
 
 test("flags that would have no effect are refused", () => {
   assert.throws(() => planOf({}, { chain: "proof-of-work", emptyBlockPeriod: 2 }), /never stop/);
-  assert.throws(
-    () => planOf({}, { hardfork: "prague", transactionGasLimit: 50_000 }),
-    /needs the hardfork osaka/,
-  );
+  assert.throws(() => planOf({}, { hardfork: "prague", transactionGasLimit: 50_000 }), /needs the hardfork osaka/);
 });
 
 test("only a development chain allows a transaction any amount of gas", () => {

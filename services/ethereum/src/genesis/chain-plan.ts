@@ -41,10 +41,7 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
     validators,
     rules: rulesOf(given, file),
     timing: timingOf(given, file, isDevelopment),
-    genesis: {
-      ...file.genesis,
-      gasLimit: agreed("--block-gas-limit", gasLimit, "gasLimit", file.genesis.gasLimit),
-    },
+    genesis: { ...file.genesis, gasLimit: agreed("--block-gas-limit", gasLimit, "gasLimit", file.genesis.gasLimit) },
   };
   checkBaseFee(plan);
   checkTiming(plan);
@@ -70,10 +67,7 @@ export function genesisOf(
  * Returns the settings that define the chain, by their flags. Members compare them when they connect, and the data
  * directory keeps them, because they cannot change once the chain exists.
  */
-export function fixedSettings(
-  given: EthereumSettings,
-  founderCount: number,
-): Readonly<Record<string, string>> {
+export function fixedSettings(given: EthereumSettings, founderCount: number): Readonly<Record<string, string>> {
   try {
     const { kind, validators, rules, timing, genesis } = chainPlanOf(given, founderCount);
     const text = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
@@ -120,37 +114,25 @@ function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameter
     );
   }
   if (hardfork === "prague" && given.transactionGasLimit !== "") {
-    refuse(
-      "--transaction-gas-limit needs the hardfork osaka: under prague, only --block-gas-limit applies",
-    );
+    refuse("--transaction-gas-limit needs the hardfork osaka: under prague, only --block-gas-limit applies");
   }
   const { chainId, codeSizeLimit, transactionGasLimit } = given;
   return {
     chainId: agreed("--chain-id", chainId, "config.chainId", file.chainId) ?? DEFAULT_CHAIN_ID,
     hardfork: hardfork ?? "osaka",
     freeGas: agreed("--free-gas", given.freeGas || "", "config.zeroBaseFee", file.freeGas) ?? false,
-    codeSizeLimit: agreed(
-      "--code-size-limit",
-      codeSizeLimit,
-      "config.contractSizeLimit",
-      file.codeSizeLimit,
-    ),
+    codeSizeLimit: agreed("--code-size-limit", codeSizeLimit, "config.contractSizeLimit", file.codeSizeLimit),
     transactionGasLimit: transactionGasLimit === "" ? undefined : transactionGasLimit,
   };
 }
 
-function timingOf(
-  given: EthereumSettings,
-  { timing }: GenesisFile,
-  isDevelopment: boolean,
-): BlockTiming {
+function timingOf(given: EthereumSettings, { timing }: GenesisFile, isDevelopment: boolean): BlockTiming {
   const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
   // In Besu and go-ethereum, a file's block period also applies to empty blocks, unless they have a period of their own.
   const usualEmpty = isDevelopment ? undefined : period;
   return {
     blockPeriodSeconds: agreed("--block-period", given.blockPeriod, "config", period),
-    emptyBlockPeriodSeconds:
-      agreed("--empty-block-period", given.emptyBlockPeriod, "config", empty) ?? usualEmpty,
+    emptyBlockPeriodSeconds: agreed("--empty-block-period", given.emptyBlockPeriod, "config", empty) ?? usualEmpty,
     requestTimeoutSeconds: timing.requestTimeoutSeconds,
     epochBlocks: timing.epochBlocks,
   };
@@ -177,14 +159,10 @@ function checkGas({ kind, rules: { transactionGasLimit: gas = 0 } }: ChainPlan):
 function checkTiming({ kind, timing }: ChainPlan): void {
   const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
   if (kind === "proof-of-work" && empty !== undefined) {
-    refuse(
-      "miners never stop, so proof of work has no longer period for empty blocks: remove --empty-block-period",
-    );
+    refuse("miners never stop, so proof of work has no longer period for empty blocks: remove --empty-block-period");
   }
   if (period !== undefined && empty !== undefined && empty < period) {
-    refuse(
-      `the empty block period (${empty} s) must not be shorter than the block period (${period} s)`,
-    );
+    refuse(`the empty block period (${empty} s) must not be shorter than the block period (${period} s)`);
   }
 }
 

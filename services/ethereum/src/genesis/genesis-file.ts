@@ -25,8 +25,7 @@ const LATEST_TIME = 253_402_300_799;
 /** Clique's `extraData` has 32 free bytes, the signers' addresses, and 65 bytes for a signature (EIP-225). */
 const CLIQUE_SIGNERS = /^0x.{64}((?:.{40})*).{130}$/;
 /** The `extraData` of QBFT and IBFT 2.0 is an RLP list that begins with 32 free bytes and the list of addresses. */
-const BFT_VALIDATORS =
-  /^0x(?:f8..|f9....|[ef].)a0.{64}(?:f8..|f9....|[c-f].)((?:94.{40})*)(?:c0|80)/;
+const BFT_VALIDATORS = /^0x(?:f8..|f9....|[ef].)a0.{64}(?:f8..|f9....|[c-f].)((?:94.{40})*)(?:c0|80)/;
 
 /** @throws Error, whose message names every key that is invalid or cannot be honoured. */
 export function readGenesisFile(text: string): GenesisFile {
@@ -68,11 +67,7 @@ function readHeader(file: Section): NonNullable<Genesis["header"]> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
-function validatorsOf(
-  file: Section,
-  { kind }: ChainConfig,
-  extraData: Hex,
-): readonly string[] | undefined {
+function validatorsOf(file: Section, { kind }: ChainConfig, extraData: Hex): readonly string[] | undefined {
   // Up to 32 bytes are free text in every format, so they list nobody.
   if (kind === undefined || extraData.length <= "0x".length + 64) return undefined;
   const isClique = kind === "proof-of-authority";

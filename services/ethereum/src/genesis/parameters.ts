@@ -41,9 +41,7 @@ export interface ExecutionParameters {
 export const NETWORK_GAS = 300_000_000n;
 
 /** The lowest and the highest value of each numeric parameter, for flags and genesis files alike. */
-export const RANGES: Readonly<
-  Record<"chainId" | "seconds" | "codeSize" | "gas", readonly [number, number]>
-> = {
+export const RANGES: Readonly<Record<"chainId" | "seconds" | "codeSize" | "gas", readonly [number, number]>> = {
   chainId: [1, Number.MAX_SAFE_INTEGER],
   seconds: [1, 86_400],
   codeSize: [1, 2 ** 31 - 1],

@@ -48,8 +48,7 @@ export class Section {
   bigint(key: string, least: bigint = 0n, most: bigint = 2n ** 256n - 1n): bigint | undefined {
     const value = this.take(key);
     if (value === undefined) return undefined;
-    const isNumber =
-      typeof value === "string" ? /^(\d+|0x[\da-f]+)$/i.test(value) : Number.isSafeInteger(value);
+    const isNumber = typeof value === "string" ? /^(\d+|0x[\da-f]+)$/i.test(value) : Number.isSafeInteger(value);
     if (!isNumber) return this.refuse(key, "must be a whole number, in quotes if it is above 2^53");
     // The cast is safe because of the check above.
     const number = BigInt(value as string | number);
@@ -80,10 +79,8 @@ export class Section {
   only(key: string, allowed: number | boolean | string, reason: string): void {
     const value = typeof allowed === "number" ? this.bigint(key) : this.take(key);
     if (value === undefined) return;
-    const text =
-      typeof value === "bigint" || typeof value === "string" ? `${value}` : JSON.stringify(value);
-    if (text.toLowerCase() !== String(allowed))
-      this.refuse(key, `must be ${allowed}, because ${reason}`);
+    const text = typeof value === "bigint" || typeof value === "string" ? `${value}` : JSON.stringify(value);
+    if (text.toLowerCase() !== String(allowed)) this.refuse(key, `must be ${allowed}, because ${reason}`);
   }
 
   /** Refuses a key, whatever its value. */
@@ -98,8 +95,7 @@ export class Section {
 
   /** Refuses every key that has not been read. */
   end(): void {
-    for (const key of this.keys)
-      this.refuse(key, "is not supported: remove it, or check its spelling");
+    for (const key of this.keys) this.refuse(key, "is not supported: remove it, or check its spelling");
   }
 }
 

@@ -10,14 +10,8 @@ export interface Drop {
   readonly replacedBy?: Hex;
 }
 
-export const UNPAYABLE: Drop = {
-  reason: "unpayable",
-  message: "insufficient funds for gas * price + value",
-};
-export const EVICTED: Drop = {
-  reason: "evicted",
-  message: "txpool is full, and other transactions offer higher tips",
-};
+export const UNPAYABLE: Drop = { reason: "unpayable", message: "insufficient funds for gas * price + value" };
+export const EVICTED: Drop = { reason: "evicted", message: "txpool is full, and other transactions offer higher tips" };
 export const REMOVED: Drop = { reason: "removed", message: "a test method has removed it" };
 
 export function replaced(replacedBy: Hex): Drop {

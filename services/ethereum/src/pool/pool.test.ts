@@ -108,11 +108,7 @@ test("an authorization raises the nonce of its account, unless its block is repl
   const { chain, pool } = client;
   const later = transfer(1, 1, addresses[2]!);
   await pool.add(later);
-  const authorization = {
-    chainId: "0x07",
-    address: addresses[9]!.toString(),
-    nonce: "0x",
-  } as const;
+  const authorization = { chainId: "0x07", address: addresses[9]!.toString(), nonce: "0x" } as const;
   const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };
   const authorizationList = [eoaCode7702SignAuthorization(authorization, keys[1]!)];
   const fields = { type: 4, to: addresses[2]!, gasLimit: 100_000n, authorizationList };

@@ -15,15 +15,7 @@ import { BoundedMap } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import type { HeadChange } from "../chain/chain.ts";
-import {
-  blobFeeCapOf,
-  feeCapOf,
-  hashOf,
-  type Hex,
-  maximumCost,
-  tipCapOf,
-  tipOf,
-} from "../execution/transactions.ts";
+import { blobFeeCapOf, feeCapOf, hashOf, type Hex, maximumCost, tipCapOf, tipOf } from "../execution/transactions.ts";
 import { checkAccount, checkTransaction } from "./admission.ts";
 import { type Authorization, authorizationsOf } from "./authorizations.ts";
 import { type Drop, EVICTED, REMOVED, replaced, UNPAYABLE } from "./drop.ts";
@@ -237,9 +229,7 @@ export class TransactionPool {
    * others in rotation, because a contract can change any account's balance.
    */
   private async dropUnpayable(added: readonly ExecutedBlock[]): Promise<void> {
-    const senders = new Set(
-      added.flatMap(({ receipts }) => receipts.map(({ sender }) => sender.toString() as string)),
-    );
+    const senders = new Set(added.flatMap(({ receipts }) => receipts.map(({ sender }) => sender.toString() as string)));
     for (let i = 0; i < CHECKED_AT_ONCE; i++) {
       const next = this.unchecked.next();
       if (next.done === true) {
@@ -252,8 +242,7 @@ export class TransactionPool {
       const queue = this.queues.get(sender);
       if (queue === undefined) continue;
       const { balance } = await this.options.accountOf(createAddressFromString(sender));
-      for (const tx of queue.byNonce.values())
-        if (maximumCost(tx) > balance) this.remove(tx, UNPAYABLE);
+      for (const tx of queue.byNonce.values()) if (maximumCost(tx) > balance) this.remove(tx, UNPAYABLE);
     }
   }
 
@@ -307,12 +296,7 @@ export class TransactionPool {
    * transactions with lower nonces.
    * @param from - If given, nothing happens unless the account's nonce was this value.
    */
-  private advance(
-    by: TypedTransaction,
-    sender: Address,
-    from: bigint | undefined,
-    next: bigint,
-  ): void {
+  private advance(by: TypedTransaction, sender: Address, from: bigint | undefined, next: bigint): void {
     const queue = this.queues.get(sender.toString());
     if (queue === undefined || (from !== undefined && queue.next !== from)) return;
     queue.next = next;
@@ -387,10 +371,7 @@ export class TransactionPool {
     if (isFull()) throw new Rejection("txpool is full");
   }
 
-  private ranked(
-    baseFee: bigint,
-    transactionsOf: (queue: Queue) => Iterable<TypedTransaction>,
-  ): readonly Ranked[] {
+  private ranked(baseFee: bigint, transactionsOf: (queue: Queue) => Iterable<TypedTransaction>): readonly Ranked[] {
     const all: Ranked[] = [];
     for (const queue of this.queues.values()) {
       // Rank each transaction by the lowest tip among itself and its sender's earlier transactions, because it cannot

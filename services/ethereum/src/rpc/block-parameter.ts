@@ -9,10 +9,7 @@ import { fields, hash, quantity } from "./parameters.ts";
 const HASH_LENGTH = 66;
 
 /** Returns the block that a parameter names, or undefined if there is no such block. */
-export async function findBlock(
-  client: ExecutionClient,
-  value: unknown,
-): Promise<ExecutedBlock | undefined> {
+export async function findBlock(client: ExecutionClient, value: unknown): Promise<ExecutedBlock | undefined> {
   const { chain } = client;
   switch (value) {
     case "latest":
@@ -73,7 +70,6 @@ export function checkState({ chain }: ExecutionClient, height: number): void {
 
 function heightOf(value: unknown): number {
   const number = quantity(value, "block");
-  if (number > Number.MAX_SAFE_INTEGER)
-    throw invalidParams("invalid block: the number is too large");
+  if (number > Number.MAX_SAFE_INTEGER) throw invalidParams("invalid block: the number is too large");
   return Number(number);
 }

@@ -29,9 +29,7 @@ export function callMethods({ client }: RpcNode): Methods {
     },
     eth_createAccessList: async ([message, ...context]) => {
       const given = readMessage(message);
-      const { accessList = [], execResult } = await runCall(client, given, context, {
-        reportAccessList: true,
-      });
+      const { accessList = [], execResult } = await runCall(client, given, context, { reportAccessList: true });
       // Leave out the sender and the recipient unless they have storage keys, because every transaction can access
       // these two addresses cheaply anyway.
       const free = new Set([given.from.toString(), given.to?.toString()]);

@@ -78,9 +78,7 @@ function count(executed: ExecutedBlock | undefined): unknown {
 
 function at(executed: ExecutedBlock | undefined, index: number): unknown {
   const tx = executed?.block.transactions[index];
-  return executed === undefined || tx === undefined
-    ? null
-    : formatTransaction(tx, { executed, index });
+  return executed === undefined || tx === undefined ? null : formatTransaction(tx, { executed, index });
 }
 
 /**

@@ -50,10 +50,7 @@ export function configMethod({ client }: RpcNode): Methods {
         precompiles: Object.fromEntries(
           numbered.map(([name, number]) => [name, `0x${number.toString(16).padStart(40, "0")}`]),
         ),
-        systemContracts: {
-          BEACON_ROOTS_ADDRESS: BEACON_ROOTS_CONTRACT,
-          HISTORY_STORAGE_ADDRESS: HISTORY_CONTRACT,
-        },
+        systemContracts: { BEACON_ROOTS_ADDRESS: BEACON_ROOTS_CONTRACT, HISTORY_STORAGE_ADDRESS: HISTORY_CONTRACT },
       };
       return { current, next: null, last: null };
     },

@@ -67,16 +67,11 @@ export class Dispatcher {
     // Before acknowledging a transaction, wait until this event-loop iteration has sent it to the other nodes.
     // Otherwise a crash could lose a transaction whose hash the client already has.
     const calls: readonly unknown[] = Array.isArray(request) ? request : [request];
-    if (calls.some((call) => readCall(call)?.method === "eth_sendRawTransaction"))
-      await otherEvents();
+    if (calls.some((call) => readCall(call)?.method === "eth_sendRawTransaction")) await otherEvents();
     return response;
   }
 
-  private async answerAll(
-    request: unknown,
-    client: string,
-    own: Methods,
-  ): Promise<string | undefined> {
+  private async answerAll(request: unknown, client: string, own: Methods): Promise<string | undefined> {
     if (!Array.isArray(request)) return this.answerOne(request, client, own);
     if (request.length === 0) return failure(null, new RpcError(CODES.request, "empty batch"));
     if (request.length > BATCH) {
@@ -104,11 +99,7 @@ export class Dispatcher {
     return responses.length === 0 ? undefined : `[${responses.join(",")}]`;
   }
 
-  private async answerOne(
-    request: unknown,
-    client: string,
-    own: Methods,
-  ): Promise<string | undefined> {
+  private async answerOne(request: unknown, client: string, own: Methods): Promise<string | undefined> {
     const call = readCall(request);
     if (call === undefined) return failure(null, new RpcError(CODES.request, "invalid request"));
     const { id, method } = call;
@@ -128,8 +119,7 @@ export class Dispatcher {
 
   private known(method: string, error: unknown): RpcError {
     if (error instanceof RpcError) return error;
-    if (error instanceof Rejection || error instanceof SkippedBlock)
-      return new RpcError(CODES.server, error.message);
+    if (error instanceof Rejection || error instanceof SkippedBlock) return new RpcError(CODES.server, error.message);
     this.options.onBug(method, error);
     return new RpcError(CODES.internal, "internal error");
   }

@@ -60,8 +60,7 @@ test("an estimate follows the sender's waiting transactions, which are executed 
   await ask("evm_setAutomine", false);
   const executed = t.mock.method(BlockExecution.prototype, "include");
   const hashes = [];
-  for (let count = 1; count <= 10; count++)
-    hashes.push(await ask("eth_sendTransaction", step(count)));
+  for (let count = 1; count <= 10; count++) hashes.push(await ask("eth_sendTransaction", step(count)));
   assert.equal(executed.mock.callCount(), 9);
   await ask("eth_estimateGas", { ...step(3), nonce: "0x2" });
   const { error } = await call(url, "eth_estimateGas", { ...step(11), from: bob.address });

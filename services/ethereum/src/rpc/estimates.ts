@@ -10,13 +10,7 @@ import type { VM } from "@ethereumjs/vm";
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { startOf } from "../chain/executor.ts";
 import { type Attempt, type Estimate, estimateGas } from "../execution/estimate.ts";
-import {
-  emptyBlock,
-  type Message,
-  MessageRefused,
-  runMessage,
-  transactionOf,
-} from "../execution/message.ts";
+import { emptyBlock, type Message, MessageRefused, runMessage, transactionOf } from "../execution/message.ts";
 import { beginBlock } from "../execution/system-contracts.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
@@ -27,11 +21,7 @@ import { refused } from "./errors.ts";
  * Returns the gas limit that a transaction needs.
  * @throws RpcError if it fails with any gas limit.
  */
-export async function estimate(
-  client: ExecutionClient,
-  message: Message,
-  context: Context,
-): Promise<bigint> {
+export async function estimate(client: ExecutionClient, message: Message, context: Context): Promise<bigint> {
   const searchAt = (place: CallContext) => {
     return inContext(client, message, place, context, async (vm, block) => {
       if (place.block !== undefined) await beginBlock(vm, block.header, []);

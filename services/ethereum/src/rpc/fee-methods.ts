@@ -42,15 +42,9 @@ export function feeMethods({ client }: RpcNode): Methods {
       const { maxBlobGasPerBlock } = rules.getBlobGasSchedule();
       return {
         oldestBlock: hex(first),
-        baseFeePerGas: [
-          ...headers.map((each) => each.baseFeePerGas!),
-          nextBaseFee(newest, rules),
-        ].map(hex),
+        baseFeePerGas: [...headers.map((each) => each.baseFeePerGas!), nextBaseFee(newest, rules)].map(hex),
         gasUsedRatio: headers.map(({ gasUsed, gasLimit }) => Number(gasUsed) / Number(gasLimit)),
-        baseFeePerBlobGas: [
-          ...headers.map((each) => each.getBlobGasPrice()),
-          nextBlobFee(newest),
-        ].map(hex),
+        baseFeePerBlobGas: [...headers.map((each) => each.getBlobGasPrice()), nextBlobFee(newest)].map(hex),
         blobGasUsedRatio: headers.map((each) => {
           return Number(each.blobGasUsed) / Number(maxBlobGasPerBlock);
         }),

@@ -12,13 +12,9 @@ import { suggestedTip } from "./suggested-tip.ts";
 /**
  * Turns a message into a complete, unsigned transaction. The fee has no safety margin, because clients add their own.
  */
-export async function complete(
-  client: ExecutionClient,
-  message: Message,
-): Promise<TypedTransaction> {
+export async function complete(client: ExecutionClient, message: Message): Promise<TypedTransaction> {
   const { from, type, hasBlobs } = message;
-  if (hasBlobs === true)
-    throw refused("the node cannot complete a transaction with blobs: sign it in the client");
+  if (hasBlobs === true) throw refused("the node cannot complete a transaction with blobs: sign it in the client");
   const state = client.stateAfter(client.chain.head);
   const next = client.pool.nextNonce(from, (await state.account(from)).nonce);
   const gas = message.gas ?? (await estimate(client, message, []));

@@ -46,9 +46,7 @@ export class Filters {
         const hashes = [hashOf(tx)];
         let full: readonly unknown[] | undefined;
         this.push("transactions", (kind) => {
-          return kind.type === "transactions" && kind.isFull
-            ? (full ??= [formatTransaction(tx)])
-            : hashes;
+          return kind.type === "transactions" && kind.isFull ? (full ??= [formatTransaction(tx)]) : hashes;
         });
       }),
     ];
@@ -107,10 +105,7 @@ export class Filters {
     this.push("logs", (kind) => (kind.type === "logs" ? changedLogs(change, kind) : []));
   }
 
-  private push(
-    type: FilterKind["type"],
-    changesFor: (kind: FilterKind) => readonly unknown[],
-  ): void {
+  private push(type: FilterKind["type"], changesFor: (kind: FilterKind) => readonly unknown[]): void {
     let total = 0;
     // Start with the most recently polled filters, so that they are the ones kept if the total limit is reached.
     for (const [id, filter] of [...this.open].toReversed()) {
@@ -135,13 +130,9 @@ export class Filters {
  * first, and then those of the added blocks. The filter's `from` and `to` apply only if they are block numbers. A tag
  * such as `latest` moves with the chain, and so excludes nothing.
  */
-export function changedLogs(
-  change: HeadChange,
-  { filter, from, to }: LogRange,
-): readonly unknown[] {
+export function changedLogs(change: HeadChange, { filter, from, to }: LogRange): readonly unknown[] {
   const isWithin = (block: ExecutedBlock): boolean =>
-    (typeof from !== "number" || numberOf(block) >= from) &&
-    (typeof to !== "number" || numberOf(block) <= to);
+    (typeof from !== "number" || numberOf(block) >= from) && (typeof to !== "number" || numberOf(block) <= to);
   return [
     ...change.removed.filter(isWithin).flatMap((block) => logsOf(block, filter, true).toReversed()),
     ...change.added.filter(isWithin).flatMap((block) => logsOf(block, filter)),

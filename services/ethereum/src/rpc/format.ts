@@ -7,14 +7,7 @@ import { bytesToHex } from "@ethereumjs/util";
 import { Bloom } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import {
-  blobGasOf,
-  feeCapOf,
-  hashOf,
-  type Hex,
-  tipCapOf,
-  tipOf,
-} from "../execution/transactions.ts";
+import { blobGasOf, feeCapOf, hashOf, type Hex, tipCapOf, tipOf } from "../execution/transactions.ts";
 
 const PRE_EIP_155_V = 37n;
 
@@ -135,10 +128,7 @@ function typedFields(tx: TypedTransaction): Readonly<Record<string, unknown>> {
   return {
     chainId: hex(tx.common.chainId()),
     accessList: tx.toJSON().accessList ?? [],
-    ...("maxFeePerGas" in tx && {
-      maxFeePerGas: hex(feeCapOf(tx)),
-      maxPriorityFeePerGas: hex(tipCapOf(tx)),
-    }),
+    ...("maxFeePerGas" in tx && { maxFeePerGas: hex(feeCapOf(tx)), maxPriorityFeePerGas: hex(tipCapOf(tx)) }),
     ...(isBlob4844Tx(tx) && {
       maxFeePerBlobGas: hex(tx.maxFeePerBlobGas),
       blobVersionedHashes: tx.blobVersionedHashes,
@@ -161,10 +151,7 @@ function trimmed(bytes: Uint8Array): Hex {
   return hex(bytes.length === 0 ? 0 : BigInt(bytesToHex(bytes)));
 }
 
-export function formatReceipt(
-  executed: ExecutedBlock,
-  index: number,
-): Readonly<Record<string, unknown>> {
+export function formatReceipt(executed: ExecutedBlock, index: number): Readonly<Record<string, unknown>> {
   const { block, receipts, hash } = executed;
   const tx = block.transactions[index]!;
   const receipt = receipts[index]!;
@@ -186,10 +173,7 @@ export function formatReceipt(
     transactionHash: hashOf(tx),
     transactionIndex: hex(index),
     type: hex(tx.type),
-    ...(isBlob4844Tx(tx) && {
-      blobGasUsed: hex(blobGasOf(tx)),
-      blobGasPrice: hex(block.header.getBlobGasPrice()),
-    }),
+    ...(isBlob4844Tx(tx) && { blobGasUsed: hex(blobGasOf(tx)), blobGasPrice: hex(block.header.getBlobGasPrice()) }),
   };
 }
 

@@ -98,18 +98,13 @@ function alternatives(value: unknown, name: string, length: number): ReadonlySet
  * Returns the block's logs that match a filter.
  * @param removed - Marks the logs as removed, for a block that is no longer canonical.
  */
-export function logsOf(
-  executed: ExecutedBlock,
-  filter: LogFilter,
-  removed: boolean = false,
-): readonly RpcLog[] {
+export function logsOf(executed: ExecutedBlock, filter: LogFilter, removed: boolean = false): readonly RpcLog[] {
   const keys = keysOf(executed);
   const found: RpcLog[] = [];
   let logIndex = 0;
   for (const [index, { logs }] of executed.receipts.entries()) {
     for (const log of logs) {
-      if (matches(keys[logIndex]!, filter))
-        found.push(formatLog(log, executed, index, logIndex, removed));
+      if (matches(keys[logIndex]!, filter)) found.push(formatLog(log, executed, index, logIndex, removed));
       logIndex++;
     }
   }

@@ -18,10 +18,7 @@ test("a search for logs reads only the blocks that have some", async (t) => {
   // This contract emits one empty log (LOG0).
   const emitter = { balance: 0n, code: "0x5f5fa000" } as const;
   const accounts = new Map([...genesis.accounts, [EMITTER, emitter]]);
-  const client = await ExecutionClient.open(store, {
-    ...settings,
-    genesis: { ...genesis, accounts },
-  });
+  const client = await ExecutionClient.open(store, { ...settings, genesis: { ...genesis, accounts } });
   const { chain } = client;
   const call = (nonce: number) => {
     const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };

@@ -25,9 +25,7 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
       const range = readLogRange(given);
       if (given["blockHash"] === undefined) return search(client, range);
       if (given["fromBlock"] !== undefined || given["toBlock"] !== undefined) {
-        throw invalidParams(
-          "cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other",
-        );
+        throw invalidParams("cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other");
       }
       const block = await findBlock(client, { blockHash: given["blockHash"] });
       if (block === undefined) throw refused("unknown block");
@@ -51,10 +49,7 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
   };
 }
 
-async function search(
-  { chain }: ExecutionClient,
-  { filter, from, to }: LogRange,
-): Promise<readonly RpcLog[]> {
+async function search({ chain }: ExecutionClient, { filter, from, to }: LogRange): Promise<readonly RpcLog[]> {
   const first = heightOf(chain, from);
   const last = heightOf(chain, to);
   if (first > last) throw invalidParams("invalid block range params");

@@ -1,12 +1,7 @@
 /** Reads the transaction object of eth_call, eth_estimateGas and others. */
 
 import type { AccessList } from "@ethereumjs/tx";
-import {
-  Address,
-  bytesToHex,
-  createZeroAddress,
-  type EOACode7702AuthorizationListItem,
-} from "@ethereumjs/util";
+import { Address, bytesToHex, createZeroAddress, type EOACode7702AuthorizationListItem } from "@ethereumjs/util";
 
 import type { Message } from "../execution/message.ts";
 import type { Hex } from "../execution/transactions.ts";
@@ -27,11 +22,7 @@ export function readMessage(value: unknown): Message {
   }
   const gasPrice = optional(quantity, given["gasPrice"], "gasPrice");
   const maxFeePerGas = optional(quantity, given["maxFeePerGas"], "maxFeePerGas");
-  const maxPriorityFeePerGas = optional(
-    quantity,
-    given["maxPriorityFeePerGas"],
-    "maxPriorityFeePerGas",
-  );
+  const maxPriorityFeePerGas = optional(quantity, given["maxPriorityFeePerGas"], "maxPriorityFeePerGas");
   if (gasPrice !== undefined && (maxFeePerGas ?? maxPriorityFeePerGas) !== undefined) {
     throw invalidParams("both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified");
   }
@@ -74,9 +65,7 @@ function authorizations(value: unknown, name: string): EOACode7702AuthorizationL
     // EthereumJS requires numbers without leading zero bytes, so 0 is written as "0x".
     const number = (field: string) => {
       const text = quantity(item[field] ?? "0x0", `${name}.${field}`).toString(16);
-      return text === "0"
-        ? "0x"
-        : bytesToHex(Buffer.from(text.padStart(text.length + (text.length % 2), "0"), "hex"));
+      return text === "0" ? "0x" : bytesToHex(Buffer.from(text.padStart(text.length + (text.length % 2), "0"), "hex"));
     };
     return {
       chainId: number("chainId"),

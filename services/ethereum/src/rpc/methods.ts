@@ -15,13 +15,7 @@ import { traceMethods } from "./trace-methods.ts";
 import { inTurns } from "./turns.ts";
 
 export function rpcMethods(node: RpcNode, filters: Filters): Methods {
-  const modules = {
-    web3: "1.0",
-    net: "1.0",
-    eth: "1.0",
-    txpool: "1.0",
-    debug: "1.0",
-  };
+  const modules = { web3: "1.0", net: "1.0", eth: "1.0", txpool: "1.0", debug: "1.0" };
   return {
     rpc_modules: () => modules,
     // An ordinary node holds no client keys. A development node overrides this method.

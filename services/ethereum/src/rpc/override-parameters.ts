@@ -7,14 +7,7 @@ import { invalidParams } from "./errors.ts";
 import { address, bytes, fields, optional, options, quantity } from "./parameters.ts";
 
 const ENTRIES = 10_000;
-const ACCOUNT_FIELDS = [
-  "balance",
-  "nonce",
-  "code",
-  "state",
-  "stateDiff",
-  "movePrecompileToAddress",
-];
+const ACCOUNT_FIELDS = ["balance", "nonce", "code", "state", "stateDiff", "movePrecompileToAddress"];
 
 export function readOverrides(value: unknown): readonly AccountOverride[] {
   return entries(value, "state overrides").map(([key, given]) => {
@@ -57,13 +50,7 @@ const HEADER_FIELDS = {
   baseFeePerGas: "baseFeePerGas",
   baseFee: "baseFeePerGas",
 } as const;
-const BLOCK_FIELDS = [
-  ...Object.keys(HEADER_FIELDS),
-  "feeRecipient",
-  "coinbase",
-  "prevRandao",
-  "random",
-];
+const BLOCK_FIELDS = [...Object.keys(HEADER_FIELDS), "feeRecipient", "coinbase", "prevRandao", "random"];
 
 export interface BlockOverrides {
   number?: bigint;

@@ -79,11 +79,7 @@ export function list(value: unknown, name: string, limit: number): readonly unkn
 }
 
 /** Applies `read` to a value that may be missing. */
-export function optional<T>(
-  read: (value: unknown, name: string) => T,
-  value: unknown,
-  name: string,
-): T | undefined {
+export function optional<T>(read: (value: unknown, name: string) => T, value: unknown, name: string): T | undefined {
   return value === undefined || value === null ? undefined : read(value, name);
 }
 
@@ -103,7 +99,6 @@ export function required(params: readonly unknown[], index: number): unknown {
 export function wholeNumber(value: unknown, name: string): number {
   const isDecimal = typeof value === "string" && /^\d+$/.test(value);
   const number = isDecimal ? Number(value) : Number(quantity(value, name));
-  if (!Number.isSafeInteger(number))
-    throw invalidParams(`invalid ${name}: the number is too large`);
+  if (!Number.isSafeInteger(number)) throw invalidParams(`invalid ${name}: the number is too large`);
   return number;
 }

@@ -24,10 +24,7 @@ test("malformed requests get the standard codes", async (t) => {
   assert.equal(await codeOf('{"id":1,"method":"eth_chainId","params":{}}'), -32_602);
   for (const method of ["eth_nothing", "constructor", "__proto__", "toString"]) {
     const { error } = await call(url, method);
-    assert.deepEqual(error, {
-      code: -32_601,
-      message: `the method ${method} does not exist/is not available`,
-    });
+    assert.deepEqual(error, { code: -32_601, message: `the method ${method} does not exist/is not available` });
   }
 });
 
@@ -78,8 +75,7 @@ test("parameters are checked before they are used", async (t) => {
 test("transactions that cannot be valid are refused with a reason", async (t) => {
   const { url } = await startNode(t);
   const request = { to: bob.address, gas: 21_000n, gasPrice: 2_000_000_000n, nonce: 0 } as const;
-  const sign = (changes: object) =>
-    alice.signTransaction({ ...request, chainId: 31_337, ...changes });
+  const sign = (changes: object) => alice.signTransaction({ ...request, chainId: 31_337, ...changes });
   const reasonOf = async (raw: string): Promise<string> => {
     const { error } = await call(url, "eth_sendRawTransaction", raw);
     assert.equal(error?.code, -32_000);
@@ -126,10 +122,7 @@ test("gas limits of calls above the cap are lowered, and estimates are exact for
 
 test("a call with fields that no transaction can have is refused", async (t) => {
   const { url } = await startNode(t);
-  for (const fields of [
-    { nonce: `0x${"f".repeat(16)}` },
-    { maxPriorityFeePerGas: "0x2", maxFeePerGas: "0x1" },
-  ]) {
+  for (const fields of [{ nonce: `0x${"f".repeat(16)}` }, { maxPriorityFeePerGas: "0x2", maxFeePerGas: "0x1" }]) {
     const { error } = await call(url, "eth_call", { to: bob.address, ...fields });
     assert.equal(error?.code, -32_000);
   }
@@ -166,9 +159,7 @@ test("traces show the steps and the calls of a transaction", async (t) => {
     ["PUSH1", "PUSH1", "RETURN"],
   );
   const tracer = { tracer: "callTracer" };
-  const calls = (await call(url, "debug_traceTransaction", sent.result, tracer)).result as {
-    type: string;
-  };
+  const calls = (await call(url, "debug_traceTransaction", sent.result, tracer)).result as { type: string };
   assert.equal(calls.type, "CREATE");
 });
 
@@ -235,10 +226,8 @@ test("the limit for storage keys holds for all accounts of a call together", asy
 
 test("a transaction is found by its sender and nonce, in a block or in the pool", async (t) => {
   const { node, url } = await startNode(t);
-  const find = (nonce: number) =>
-    call(url, "eth_getTransactionBySenderAndNonce", alice.address, nonce);
-  const send = async (from: string) =>
-    (await call(url, "eth_sendTransaction", { from, to: from })).result;
+  const find = (nonce: number) => call(url, "eth_getTransactionBySenderAndNonce", alice.address, nonce);
+  const send = async (from: string) => (await call(url, "eth_sendTransaction", { from, to: from })).result;
   await call(url, "evm_setAutomine", false);
   const hashes: unknown[] = [];
   for (const blocks of [1, 0, 4, 1, 0]) {

@@ -19,10 +19,7 @@ test("a client learns why its transaction was dropped", async (t) => {
   await call(url, "evm_mine");
   const replacedBy = keccak256(better);
   const message = `transaction ${replacedBy} uses its nonce`;
-  assert.equal(
-    (await waiting).error?.message,
-    `transaction ${keccak256(cheap)} was dropped: ${message}`,
-  );
+  assert.equal((await waiting).error?.message, `transaction ${keccak256(cheap)} was dropped: ${message}`);
   const { result } = await call(url, "txpool_dropReason", keccak256(cheap));
   assert.deepEqual(result, { reason: "replaced", message, replacedBy });
   assert.equal((await call(url, "txpool_dropReason", replacedBy)).result, null);

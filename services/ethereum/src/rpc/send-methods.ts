@@ -57,10 +57,7 @@ export function sendMethods({ client, send }: RpcNode): Methods {
     txpool_contentFrom: (params) => {
       const own = pool.content().get(address(required(params, 0), "address").toString());
       const show = (tx: TypedTransaction) => formatTransaction(tx);
-      return {
-        pending: byNonce(own?.pending ?? [], show),
-        queued: byNonce(own?.queued ?? [], show),
-      };
+      return { pending: byNonce(own?.pending ?? [], show), queued: byNonce(own?.queued ?? [], show) };
     },
     txpool_dropReason: (params) => {
       return pool.dropped(readHash(required(params, 0), "transaction hash")) ?? null;

@@ -14,11 +14,7 @@ import { formatTransaction } from "./format.ts";
  * Returns the formatted transaction, or null if neither a block nor the pool has it.
  * @throws RpcError if the states needed to find its block have been pruned.
  */
-export async function sentTransaction(
-  client: ExecutionClient,
-  sender: Address,
-  nonce: bigint,
-): Promise<unknown> {
+export async function sentTransaction(client: ExecutionClient, sender: Address, nonce: bigint): Promise<unknown> {
   const { chain, pool } = client;
   const { pending = [], queued = [] } = pool.content().get(sender.toString()) ?? {};
   const waiting = [...pending, ...queued].find((tx) => tx.nonce === nonce);

@@ -41,10 +41,7 @@ test("a client has the id of a subscription before its first notification, also 
 test("the subscriptions of a client are limited across its connections", async (t) => {
   const { node } = await startNode(t);
   const budget = new FilterBudget();
-  const connections = Array.from(
-    { length: 11 },
-    () => new Subscriptions(node.client, () => {}, budget),
-  );
+  const connections = Array.from({ length: 11 }, () => new Subscriptions(node.client, () => {}, budget));
   const subscribe = (connection: Subscriptions): unknown => {
     return connection.methods(Promise.resolve())["eth_subscribe"]!(["newHeads"], "10.0.0.1");
   };

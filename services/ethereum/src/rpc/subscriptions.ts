@@ -28,11 +28,7 @@ export class Subscriptions {
   private isClosed = false;
 
   /** @param budget - The budget for subscriptions, which all connections share. */
-  constructor(
-    client: ExecutionClient,
-    send: (text: string) => void,
-    budget: FilterBudget = new FilterBudget(),
-  ) {
+  constructor(client: ExecutionClient, send: (text: string) => void, budget: FilterBudget = new FilterBudget()) {
     this.budget = budget;
     this.client = client;
     this.send = send;
@@ -44,8 +40,7 @@ export class Subscriptions {
    */
   methods(answered: Promise<void>): Methods {
     return {
-      eth_subscribe: ([type, options], address = "") =>
-        this.subscribe(readKind(type, options), address, answered),
+      eth_subscribe: ([type, options], address = "") => this.subscribe(readKind(type, options), address, answered),
       eth_unsubscribe: ([id]) => this.unsubscribe(id),
     };
   }

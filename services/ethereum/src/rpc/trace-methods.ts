@@ -30,12 +30,7 @@ export function traceMethods({ client }: RpcNode): Methods {
     debug_traceTransaction: async (params) => {
       const found = await client.chain.find(hash(required(params, 0), "transaction hash"));
       if (found === undefined) throw refused("transaction not found");
-      const traces = await traceBlock(
-        client,
-        found.block,
-        readTraceOptions(params[1]),
-        found.index,
-      );
+      const traces = await traceBlock(client, found.block, readTraceOptions(params[1]), found.index);
       return traces[found.index];
     },
     debug_traceBlockByNumber: blockTraces,

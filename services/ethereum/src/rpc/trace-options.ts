@@ -58,14 +58,8 @@ function readTracer(given: Fields): TraceOptions["start"] {
     case "prestateTracer": {
       // Accept `onlyTopCall: false`, which the Subsquid indexer also sends to this tracer. It changes nothing, because
       // this tracer always covers the whole transaction.
-      const { onlyTopCall, ...chosen } = config([
-        "diffMode",
-        "disableCode",
-        "disableStorage",
-        "onlyTopCall",
-      ]);
-      if (onlyTopCall === true)
-        throw invalidParams("onlyTopCall is only supported by the callTracer");
+      const { onlyTopCall, ...chosen } = config(["diffMode", "disableCode", "disableStorage", "onlyTopCall"]);
+      if (onlyTopCall === true) throw invalidParams("onlyTopCall is only supported by the callTracer");
       return (vm) => tracePrestate(vm, chosen);
     }
     case "": {
@@ -77,9 +71,7 @@ function readTracer(given: Fields): TraceOptions["start"] {
       return (vm) => traceSteps(vm, { ...chosen, limit });
     }
     default:
-      throw invalidParams(
-        'the tracers are "callTracer", "prestateTracer" and, without a name, the opcode tracer',
-      );
+      throw invalidParams('the tracers are "callTracer", "prestateTracer" and, without a name, the opcode tracer');
   }
 }
 
@@ -95,9 +87,6 @@ function duration(value: unknown, name: string): number {
   if (typeof value !== "string" || value === "" || value.replaceAll(part, "") !== "") {
     throw invalidParams(`invalid ${name}: it must be a duration such as "10s" or "300ms"`);
   }
-  const parts = Array.from(
-    value.matchAll(part),
-    ([, count, unit]) => Number(count) * UNITS_MS[unit!]!,
-  );
+  const parts = Array.from(value.matchAll(part), ([, count, unit]) => Number(count) * UNITS_MS[unit!]!);
   return parts.reduce((sum, each) => sum + each);
 }

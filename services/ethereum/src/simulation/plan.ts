@@ -9,11 +9,7 @@ import type { Message } from "../execution/message.ts";
 import type { AccountOverride } from "../execution/overrides.ts";
 import { invalidParams, RpcError } from "../rpc/errors.ts";
 import { readMessage } from "../rpc/message-parameter.ts";
-import {
-  type BlockOverrides,
-  readBlockOverrides,
-  readOverrides,
-} from "../rpc/override-parameters.ts";
+import { type BlockOverrides, readBlockOverrides, readOverrides } from "../rpc/override-parameters.ts";
 import { list, optional, options } from "../rpc/parameters.ts";
 import { FAULTS } from "./faults.ts";
 
@@ -64,8 +60,7 @@ export function planBlocks(value: unknown, base: BlockHeader): readonly PlannedB
 
 function messageList(value: unknown, name: string): readonly Message[] {
   const messages = list(value, name, CALLS).map(readMessage);
-  if (messages.some(({ hasBlobs }) => hasBlobs))
-    throw invalidParams(`invalid ${name}: blobs are not simulated`);
+  if (messages.some(({ hasBlobs }) => hasBlobs)) throw invalidParams(`invalid ${name}: blobs are not simulated`);
   return messages;
 }
 

@@ -25,10 +25,7 @@ test("simulated blocks follow each other, and leave nothing behind", async (t) =
   const blockStateCalls = [
     {
       // The contract's code returns the previous block's hash.
-      stateOverrides: {
-        [POOR]: { balance: "0x5" },
-        [CONTRACT]: { code: "0x60014303405f5260205ff3" },
-      },
+      stateOverrides: { [POOR]: { balance: "0x5" }, [CONTRACT]: { code: "0x60014303405f5260205ff3" } },
       calls: [{ from: POOR, to: bob.address, value: "0x3" }],
     },
     {

@@ -24,9 +24,7 @@ export function simulateMethod({ client }: RpcNode): Methods {
       const full = payload["returnFullTransactions"] === true;
       const blocks = await simulate(client, payload, reference);
       return blocks.map((block) => {
-        return Object.assign({}, formatBlock(block.executed, { full }), {
-          calls: formatCalls(block),
-        });
+        return Object.assign({}, formatBlock(block.executed, { full }), { calls: formatCalls(block) });
       });
     },
   };

@@ -29,10 +29,7 @@ export class TransferLogs {
   private readonly transfers = new Set<Log>();
 
   constructor({ evm }: VM) {
-    evm.events?.on(
-      "beforeMessage",
-      (message) => void this.frames.push({ message, end: undefined }),
-    );
+    evm.events?.on("beforeMessage", (message) => void this.frames.push({ message, end: undefined }));
     evm.events?.on("step", (step, resolve) => void this.onStep(step).finally(resolve));
     evm.events?.on("afterMessage", (result) => this.onEnd(result));
   }

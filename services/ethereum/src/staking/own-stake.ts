@@ -32,10 +32,7 @@ export class OwnStake {
     const { client, send } = this.node;
     const tip = suggestedTip(client);
     // Allow for the base fee to double before a block includes the transaction.
-    const fees = {
-      maxFeePerGas: 2n * client.baseFee + tip,
-      maxPriorityFeePerGas: tip,
-    };
+    const fees = { maxFeePerGas: 2n * client.baseFee + tip, maxPriorityFeePerGas: tip };
     const message = { ...changing(change), from: this.address, value, ...fees };
     const tx = await complete(client, message);
     return send(withSender(tx.sign(this.key), this.address));
@@ -45,10 +42,7 @@ export class OwnStake {
    * If this account is admitted and has a stake but no power, sends the empty deposit that activates it. That happens
    * if it was jailed for missing votes, or if it had deposited before the validators admitted it.
    */
-  async rejoin({
-    validators,
-    admitted,
-  }: Pick<StakeState, "validators" | "admitted">): Promise<void> {
+  async rejoin({ validators, admitted }: Pick<StakeState, "validators" | "admitted">): Promise<void> {
     const { client } = this.node;
     const address = this.address.toString();
     if (!admitted.includes(address) || validators.some((each) => each.address === address)) return;

@@ -4,14 +4,7 @@ import { test } from "node:test";
 import type { Address } from "@ethereumjs/util";
 
 import { encodePayload } from "../chain/executor.ts";
-import {
-  addresses,
-  extend,
-  genesis,
-  keys,
-  proposal,
-  settings,
-} from "../execution-client.fixture.ts";
+import { addresses, extend, genesis, keys, proposal, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { Filters } from "../rpc/filters.ts";
 import { rpcMethods } from "../rpc/methods.ts";
@@ -67,9 +60,7 @@ test("deposits add up, and a stake stays locked after the exit", async () => {
 test("a stake is released by time, even if the chain has made few blocks meanwhile", async () => {
   const { client, mine } = await start();
   const { chain, executor, pool } = client;
-  const [founder, newcomer] = keys.map(
-    (key) => new OwnStake({ client, send: (tx) => pool.add(tx) }, key),
-  );
+  const [founder, newcomer] = keys.map((key) => new OwnStake({ client, send: (tx) => pool.add(tx) }, key));
   await newcomer!.change("deposit", 1000n * ETHER);
   await founder!.change("exit");
   const exited = await mine();

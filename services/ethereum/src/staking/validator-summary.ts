@@ -35,8 +35,7 @@ export async function summariesOf(
   const stakes = new Map((await stakesIn(state)).map((stake) => [stake.address as string, stake]));
   for (const address of admitted) {
     // A faulty majority could admit any text, but only an address can have a stake.
-    if (isAddress(address) && !stakes.has(address))
-      stakes.set(address, await stakeIn(state, address));
+    if (isAddress(address) && !stakes.has(address)) stakes.set(address, await stakeIn(state, address));
   }
   const holders = Array.from(stakes.values(), (stake): ValidatorSummary => {
     const { address, amount, releasedAt } = stake;

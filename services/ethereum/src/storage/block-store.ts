@@ -3,12 +3,7 @@
 import { budgetBytes } from "@quorate/net";
 import { LRUCache } from "lru-cache";
 
-import {
-  decodeExecuted,
-  encodeExecuted,
-  type ExecutedBlock,
-  numberOf,
-} from "../chain/executed-block.ts";
+import { decodeExecuted, encodeExecuted, type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import type { Rules } from "../execution/rules.ts";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import { type Change, readFrom, type Store } from "./store.ts";
@@ -99,11 +94,7 @@ export class BlockStore {
    * Returns the store changes that update the indexes when `added` replaces `removed` in the canonical chain.
    * @param withLogs - The height of the last block with logs before `added`, or -1.
    */
-  replacing(
-    removed: readonly ExecutedBlock[],
-    added: readonly ExecutedBlock[],
-    withLogs: number,
-  ): readonly Change[] {
+  replacing(removed: readonly ExecutedBlock[], added: readonly ExecutedBlock[], withLogs: number): readonly Change[] {
     const changes = new Map<string, Uint8Array | undefined>();
     let last = withLogs;
     for (const each of removed) {

@@ -57,9 +57,7 @@ export class LevelStore implements Store {
   /** Writes the changes atomically. They are synced to disk when the promise resolves. */
   write(changes: readonly Change[]): Promise<void> {
     const operations = changes.map(([key, value]) => {
-      return value === undefined
-        ? ({ type: "del", key } as const)
-        : ({ type: "put", key, value } as const);
+      return value === undefined ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const);
     });
     return this.database.batch(operations, { sync: true });
   }
@@ -68,8 +66,7 @@ export class LevelStore implements Store {
   entries(): Entries {
     const iterator = this.database.iterator({ highWaterMarkBytes: BATCH_BYTES, fillCache: false });
     return {
-      next: async () =>
-        (await iterator.nextv(BATCH_ENTRIES)).map(([key, value]) => ({ key, value })),
+      next: async () => (await iterator.nextv(BATCH_ENTRIES)).map(([key, value]) => ({ key, value })),
       close: () => iterator.close(),
     };
   }

@@ -52,10 +52,9 @@ test("old states are deleted while blocks are executed, and all others stay comp
   const history = { blocks: KEPT, onError: (error: unknown) => assert.fail(String(error)) };
   const client = await ExecutionClient.open(store, { ...settings, history });
   const complete = await ExecutionClient.open(new MemoryStore(), settings);
-  const deployment = createTx(
-    { type: 2, data: DEPLOY, gasLimit: 1_000_000n, ...fees },
-    { common: rules },
-  ).sign(keys[0]!);
+  const deployment = createTx({ type: 2, data: DEPLOY, gasLimit: 1_000_000n, ...fees }, { common: rules }).sign(
+    keys[0]!,
+  );
   const { chain } = client;
   let head = await extend(client, chain.genesis, deployment);
   await extend(complete, complete.chain.genesis, deployment);
@@ -88,8 +87,7 @@ test("pruning returns the space of the deleted states to the file system", async
   const store = await LevelStore.open(directory);
   const client = await ExecutionClient.open(store, settings);
   // Nothing refers to these 2 MB of nodes, just as nothing refers to those of an old state.
-  for (let i = 0; i < 4000; i++)
-    await client.nodes.put(randomBytes(32).toString("hex"), randomBytes(500));
+  for (let i = 0; i < 4000; i++) await client.nodes.put(randomBytes(32).toString("hex"), randomBytes(500));
   await client.nodes.write([]);
   await client.close();
   const reopened = await LevelStore.open(directory);

@@ -154,10 +154,7 @@ export class TrieNodes implements DB<string> {
 const PREFIX = "s";
 
 /** Yields the keys of all stored nodes, in batches of up to `count`. */
-export async function* nodeKeys(
-  store: Store,
-  count: number,
-): AsyncGenerator<readonly string[], void> {
+export async function* nodeKeys(store: Store, count: number): AsyncGenerator<readonly string[], void> {
   let keys = await store.keysAfter(PREFIX, count);
   while (keys.length > 0) {
     const own = keys.filter((key) => key.startsWith(PREFIX));

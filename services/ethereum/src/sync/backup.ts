@@ -104,9 +104,7 @@ function* piecesOf(section: Uint8Array): Generator<Uint8Array, void> {
   }
 }
 
-async function* sectionsOf(
-  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array, void> {
+async function* sectionsOf(pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const parts: Uint8Array[] = [];
   for await (const piece of pieces) {
     parts.push(piece.subarray(1));

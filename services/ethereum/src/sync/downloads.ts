@@ -56,9 +56,7 @@ export class SourceFailure extends Error {}
 
 /** Whether an answer is as long as an answer can be. A shorter one shows that its sender has nothing more. */
 export function isFull(items: readonly Uint8Array[]): boolean {
-  return (
-    items.length >= ANSWER_ITEMS || items.reduce((sum, each) => sum + each.length, 0) > ANSWER_BYTES
-  );
+  return items.length >= ANSWER_ITEMS || items.reduce((sum, each) => sum + each.length, 0) > ANSWER_BYTES;
 }
 
 export interface DownloadOptions {
@@ -128,10 +126,7 @@ export class Downloads {
   }
 }
 
-async function read(
-  { client, store }: OpenExecution,
-  wanted: Wanted,
-): Promise<readonly Uint8Array[]> {
+async function read({ client, store }: OpenExecution, wanted: Wanted): Promise<readonly Uint8Array[]> {
   if (wanted.type === "blocks") {
     const limits = { from: wanted.from, count: ANSWER_ITEMS, bytes: ANSWER_BYTES };
     return (await storedBlocks(store, limits)).map((block) => encode(blockCodec, block));

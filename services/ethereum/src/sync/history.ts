@@ -30,11 +30,7 @@ export async function executeHistory(
   let parent = (await chain.at(first - 1))!;
   for (let height = first; height <= last && !signal.aborted; height++) {
     const block = (await storedBlock(store, height))!;
-    const chosen = proposalOf(
-      block.parent,
-      block.timestamp,
-      createAddressFromString(block.proposer),
-    );
+    const chosen = proposalOf(block.parent, block.timestamp, createAddressFromString(block.proposer));
     const proposal = { ...chosen, offenders: offendersOf(block) };
     const verdict = await executor.execute(block.payload, parent, proposal);
     invariant(verdict.type === "valid", `the final block ${height} is valid`);

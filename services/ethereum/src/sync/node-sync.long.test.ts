@@ -37,12 +37,7 @@ async function start(t: TestContext, options: SteppedOptions): Promise<SteppedNo
 /** Makes a chain in which the first block deploys the contract, and every later one calls it and pays somebody. */
 async function found(t: TestContext, options: SteppedOptions, blocks: number = BLOCKS) {
   const node = await start(t, options);
-  const fees = {
-    type: 2,
-    gasLimit: 200_000n,
-    maxFeePerGas: 3_000_000_000n,
-    maxPriorityFeePerGas: 1n,
-  };
+  const fees = { type: 2, gasLimit: 200_000n, maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };
   const signed = (data: object) => createTx({ ...fees, ...data }, { common: rules }).sign(keys[0]!);
   await node.mine(signed({ data: DEPLOY }));
   const contract = node.client.chain.head.receipts[0]!.contract!;
@@ -59,11 +54,7 @@ async function factsAt({ client }: SteppedNode, height: number, contract: Addres
   const slot = await state.storage(contract, setLengthLeft(Uint8Array.of(height), 32));
   const { balance } = await state.account(addresses[2]!);
   const withLogs = (await client.chain.lastWithLogs(height, height))?.hash;
-  return [
-    [encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)),
-    balance,
-    withLogs,
-  ];
+  return [[encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)), balance, withLogs];
 }
 
 async function assertSame(a: SteppedNode, b: SteppedNode, from: number, contract: Address) {
@@ -122,9 +113,7 @@ function withBlock(change: (block: Block) => Block): Lie {
 /** Replaces a block's signature with a correct one by a key that was never a validator. */
 function signedByOutsider(block: Block): Block {
   const outsider = signerOf(keyOf("outsider"));
-  const signatures = [
-    { signer: outsider.address, signature: outsider.sign(hashOf(crypto, block)) },
-  ];
+  const signatures = [{ signer: outsider.address, signature: outsider.sign(hashOf(crypto, block)) }];
   return { ...block, proof: { ...block.proof, signatures } };
 }
 
@@ -170,9 +159,7 @@ for (const [what, lie, complaint] of LIES) {
     const { node: source, contract } = await found(t, { kind });
     let answers = 0;
     source.falsify = (message): DownloadMessage => {
-      return message.type === "items"
-        ? { ...message, items: lie(message.items, answers++ === 0) }
-        : message;
+      return message.type === "items" ? { ...message, items: lie(message.items, answers++ === 0) } : message;
     };
     const honest = await start(t, { kind, signer: "honest" });
     await honest.follow(source);

@@ -144,9 +144,7 @@ export class NodeSync {
     if (isNewcomer() === true && isEmpty) await this.download(execution);
     if (signal.aborted) return;
     if (this.isAbstaining) {
-      node.logger.info(
-        "this validator's disk is new, so it signs only after a new block has shown that this is safe",
-      );
+      node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
     this.isReady = true;

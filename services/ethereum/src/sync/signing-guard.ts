@@ -48,10 +48,7 @@ export class SigningGuard {
    * Takes note of a new head, and returns whether the key can safely sign from now on.
    * @param isValidator - Whether the key is among the validators of the block after the head.
    */
-  isSafeAfter(
-    { height, timestamp }: Pick<Header, "height" | "timestamp">,
-    isValidator: boolean,
-  ): boolean {
+  isSafeAfter({ height, timestamp }: Pick<Header, "height" | "timestamp">, isValidator: boolean): boolean {
     const { sinceMs } = this;
     const wasOutsider = this.outsiderAfter === height - 1;
     if (!isValidator) this.outsiderAfter = height;

@@ -27,13 +27,7 @@ import { decode, MalformedInput } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import type { OpenExecution } from "../consensus/consensus-link.ts";
-import {
-  checkpointing,
-  placing,
-  storedBlock,
-  storedCheckpoint,
-  storing,
-} from "../consensus/engine-blocks.ts";
+import { checkpointing, placing, storedBlock, storedCheckpoint, storing } from "../consensus/engine-blocks.ts";
 import { crypto } from "../consensus/identity.ts";
 import { keccak256 } from "../execution/hashing.ts";
 import { type Reference, referencesIn } from "../storage/state-pruning.ts";

@@ -156,15 +156,7 @@ export class SteppedNode {
     const answers = { reply, replyEagerly: reply, output, outputEagerly: output };
     const timers = { setTimer: ignore, cancelTimer: ignore };
     const others = { send: ignore, sendEagerly: ignore, checkpoint: ignore, note: ignore };
-    return {
-      self: "n",
-      now: 0,
-      persist: () => 0,
-      choose: () => 0,
-      ...answers,
-      ...timers,
-      ...others,
-    };
+    return { self: "n", now: 0, persist: () => 0, choose: () => 0, ...answers, ...timers, ...others };
   }
 }
 

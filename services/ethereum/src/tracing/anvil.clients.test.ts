@@ -19,10 +19,7 @@ function comparable(trace: unknown): unknown {
 test("the callTracer and the prestateTracer give the traces of anvil", async (t) => {
   const anvil = await EthereumPeer.anvil(["--silent"]);
   atEnd(t, () => anvil.stop());
-  const [ours, theirs] = [
-    await runScenario((await startNode(t)).url),
-    await runScenario(anvil.url),
-  ];
+  const [ours, theirs] = [await runScenario((await startNode(t)).url), await runScenario(anvil.url)];
   for (const options of [
     { tracer: "callTracer", tracerConfig: { withLog: true } },
     { tracer: "prestateTracer" },

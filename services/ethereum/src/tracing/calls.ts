@@ -130,14 +130,7 @@ function withoutMessage(step: InterpreterStep): Call | undefined {
   const type = opcode.name;
   if (type !== "SELFDESTRUCT") return SENDING.test(type) ? unsent(step) : undefined;
   const transfer = { from: address.toString(), to: addressOf(stack.at(-1)!) };
-  return {
-    type,
-    ...transfer,
-    value: hex(account.balance),
-    gas: "0x0",
-    gasUsed: "0x0",
-    input: "0x",
-  };
+  return { type, ...transfer, value: hex(account.balance), gas: "0x0", gasUsed: "0x0", input: "0x" };
 }
 
 /**
@@ -182,9 +175,7 @@ function finish(call: Call, { execResult, createdAddress }: EVMResult): void {
     return;
   }
   const { error } = exceptionError;
-  call.error = error.startsWith("invalid JUMP")
-    ? "invalid jump destination"
-    : (ERRORS[error] ?? error);
+  call.error = error.startsWith("invalid JUMP") ? "invalid jump destination" : (ERRORS[error] ?? error);
   const reason = error === "revert" ? revertReason(returnValue) : undefined;
   if (reason !== undefined) call.revertReason = reason;
   dropLogs(call);

@@ -66,10 +66,7 @@ export function tracePrestate({ stateManager: state }: VM, options: PrestateOpti
     result: () => {
       if (options.diffMode === true) return difference(reader, used, options);
       return Object.fromEntries(
-        Array.from(used, ([key, { values, slots }]) => [
-          key,
-          show(present(values), slots, options),
-        ]),
+        Array.from(used, ([key, { values, slots }]) => [key, show(present(values), slots, options)]),
       );
     },
   };

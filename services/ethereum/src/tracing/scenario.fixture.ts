@@ -68,13 +68,7 @@ export async function runScenario(url: string): Promise<(options: object) => Pro
   await ask("evm_setAutomine", false);
   await ask("evm_mine");
   await ask("hardhat_setNextBlockBaseFeePerGas", "0x10");
-  const transaction = {
-    from: alice.address,
-    to: main,
-    value: "0xa",
-    gas: "0xf4240",
-    gasPrice: "0x77359400",
-  };
+  const transaction = { from: alice.address, to: main, value: "0xa", gas: "0xf4240", gasPrice: "0x77359400" };
   const hash = await ask("eth_sendTransaction", transaction);
   await ask("evm_mine");
   return (options) => ask("debug_traceTransaction", hash, options);

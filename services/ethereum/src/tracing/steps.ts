@@ -66,9 +66,7 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
       gas: Number(gasLeft),
       gasCost: costOf(event),
       depth: depth + 1,
-      ...(options.disableStack !== true && {
-        stack: stack.map((item) => `0x${item.toString(16)}`),
-      }),
+      ...(options.disableStack !== true && { stack: stack.map((item) => `0x${item.toString(16)}`) }),
       ...(options.enableMemory === true && { memory: wordsOf(memory) }),
       ...(returnData !== undefined && { returnData }),
       ...(storage && { storage }),
@@ -78,14 +76,10 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
     void record(event).finally(resolve);
   };
   const onCall = (): void => void (returned[calls++] = undefined);
-  const onEnd = ({
-    execResult: { returnValue, exceptionError },
-    createdAddress,
-  }: EVMResult): void => {
+  const onEnd = ({ execResult: { returnValue, exceptionError }, createdAddress }: EVMResult): void => {
     // A successful creation's output is the contract's code, which its caller does not receive as return data.
     const isCode = createdAddress !== undefined && exceptionError === undefined;
-    if (--calls > 0 && !isCode && returnValue.length > 0)
-      returned[calls - 1] = bytesToHex(returnValue);
+    if (--calls > 0 && !isCode && returnValue.length > 0) returned[calls - 1] = bytesToHex(returnValue);
   };
   evm.events?.on("step", onStep);
   if (options.enableReturnData === true) {

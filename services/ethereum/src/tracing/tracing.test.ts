@@ -10,19 +10,15 @@ const { main, library, mortal, heir } = ACCOUNTS;
 
 /** Summarizes a call trace with one line for each frame, showing account names and log topics. */
 function outline({ type, from, to, value, error, logs = [], calls = [] }: Call): readonly string[] {
-  const name = (address?: string) =>
-    Object.entries(ACCOUNTS).find(([, each]) => each === address)?.[0] ?? "other";
-  const topics = logs.map(
-    ({ topics: [topic], position }) => `log ${Number(topic)} at ${Number(position)}`,
-  );
+  const name = (address?: string) => Object.entries(ACCOUNTS).find(([, each]) => each === address)?.[0] ?? "other";
+  const topics = logs.map(({ topics: [topic], position }) => `log ${Number(topic)} at ${Number(position)}`);
   const line = [type, name(from), name(to), value, error, ...topics].filter(Boolean).join(" ");
   return [line, ...calls.flatMap(outline).map((each) => `  ${each}`)];
 }
 
 test("the callTracer has a frame for each call, creation and SELFDESTRUCT, with the logs of the receipt", async (t) => {
   const trace = await runScenario((await startNode(t)).url);
-  const calls = async (tracerConfig: object) =>
-    outline((await trace({ tracer: "callTracer", tracerConfig })) as Call);
+  const calls = async (tracerConfig: object) => outline((await trace({ tracer: "callTracer", tracerConfig })) as Call);
   assert.deepEqual(await calls({ withLog: true }), [
     "CALL other main 0xa log 1 at 0 log 4 at 7",
     "  DELEGATECALL main library 0xa log 2 at 0",
@@ -49,10 +45,7 @@ test("the prestateTracer has the accounts before a transaction, or its changes",
   const withCode = (await state({ disableStorage: true })) as Accounts;
   assert.deepEqual(withCode[library], { balance: "0x0", code: "0x600260025fa1" });
   assert.deepEqual(Object.keys(withCode[main]!), ["balance", "code"]);
-  const { pre, post } = (await state({ diffMode: true, disableCode: true })) as {
-    pre: Accounts;
-    post: Accounts;
-  };
+  const { pre, post } = (await state({ diffMode: true, disableCode: true })) as { pre: Accounts; post: Accounts };
   assert.deepEqual(
     [main, mortal, library].map((account) => [pre[account], post[account]]),
     [
@@ -89,17 +82,8 @@ test("each option of a trace has its effect or is refused", async (t) => {
     [{ tracer: "flatCallTracer" }, /the tracers are/],
   ] as const;
   for (const [options, reason] of refusals) {
-    const { error } = await call(
-      url,
-      "debug_traceCall",
-      { from: alice.address, to: main },
-      "latest",
-      options,
-    );
+    const { error } = await call(url, "debug_traceCall", { from: alice.address, to: main }, "latest", options);
     assert.match(error?.message ?? "", reason);
   }
-  assert.match(
-    (await call(url, "trace_block", "latest")).error!.message,
-    /trace_block does not exist.*callTracer/,
-  );
+  assert.match((await call(url, "trace_block", "latest")).error!.message, /trace_block does not exist.*callTracer/);
 });

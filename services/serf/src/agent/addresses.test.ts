@@ -14,8 +14,7 @@ test("addresses may omit the port or the host", () => {
     ["[::1]:99", "::1", 99],
     [":99", "", 99],
   ];
-  for (const [text, host, port] of forms)
-    assert.deepEqual(parseAddress(text, 7946), { host, port });
+  for (const [text, host, port] of forms) assert.deepEqual(parseAddress(text, 7946), { host, port });
   for (const wrong of ["10.0.0.1:", "10.0.0.1:x", "[::1", "[10.0.0.1]:1", "a:70000", "a:b:c"]) {
     assert.throws(() => parseAddress(wrong, 7946), AgentError, wrong);
   }
@@ -38,16 +37,7 @@ test("places to join are resolved to addresses; failures are reported", async ()
 test("the advertised address is one of this machine or the configured one", () => {
   const bind = { host: "10.0.0.1", port: 0 };
   assert.equal(advertised({ bind, advertise: undefined }, 99).text, "10.0.0.1:99");
-  assert.equal(
-    advertised({ bind, advertise: { host: "192.0.2.1", port: 0 } }, 99).text,
-    "192.0.2.1:99",
-  );
-  assert.equal(
-    advertised({ bind, advertise: { host: "192.0.2.1", port: 5 } }, 99).text,
-    "192.0.2.1:5",
-  );
-  assert.throws(
-    () => advertised({ bind, advertise: { host: "node.example", port: 5 } }, 99),
-    AgentError,
-  );
+  assert.equal(advertised({ bind, advertise: { host: "192.0.2.1", port: 0 } }, 99).text, "192.0.2.1:99");
+  assert.equal(advertised({ bind, advertise: { host: "192.0.2.1", port: 5 } }, 99).text, "192.0.2.1:5");
+  assert.throws(() => advertised({ bind, advertise: { host: "node.example", port: 5 } }, 99), AgentError);
 });

@@ -37,10 +37,7 @@ export interface Resolved {
  * Resolves the targets of a join to all their IP addresses. As in memberlist, a target may also be written
  * `name/host:port`.
  */
-export async function resolveJoin(
-  places: readonly string[],
-  defaultPort: number,
-): Promise<Resolved> {
+export async function resolveJoin(places: readonly string[], defaultPort: number): Promise<Resolved> {
   const addresses: GossipAddress[] = [];
   const failures: JoinFailure[] = [];
   for (const place of places) {
@@ -66,12 +63,8 @@ export function advertised(
 ): { readonly text: GossipAddress; readonly address: Address } {
   const host = advertise?.host ?? (isWildcard(bind.host) ? outsideAddress(bind.host) : bind.host);
   const ownPort = advertise === undefined || advertise.port === 0 ? port : advertise.port;
-  if (net.isIP(host) === 0)
-    throw new AgentError(`cannot advertise ${host}: it is not an IP address`);
-  return {
-    text: addressOf({ ip: ipBytes(host), port: ownPort }),
-    address: { host, port: ownPort },
-  };
+  if (net.isIP(host) === 0) throw new AgentError(`cannot advertise ${host}: it is not an IP address`);
+  return { text: addressOf({ ip: ipBytes(host), port: ownPort }), address: { host, port: ownPort } };
 }
 
 function isWildcard(host: string): boolean {
@@ -89,9 +82,7 @@ function outsideAddress(wildcard: string): string {
     .map(({ address }) => address);
   const found = all.find(isPrivate) ?? all[0];
   if (found === undefined) {
-    throw new AgentError(
-      `this machine has only loopback ${family} addresses: set one with -advertise`,
-    );
+    throw new AgentError(`this machine has only loopback ${family} addresses: set one with -advertise`);
   }
   return found;
 }

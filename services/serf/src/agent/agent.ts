@@ -104,8 +104,7 @@ export class Agent {
       onFatal: (error) => this.fail(error instanceof Error ? error : new Error(String(error))),
       stopped: { type: "refused", reason: "the agent is stopped" },
     });
-    if (snapshot instanceof SnapshotFile)
-      for (const line of snapshot.recovered) driver.recover(line);
+    if (snapshot instanceof SnapshotFile) for (const line of snapshot.recovered) driver.recover(line);
     const lag = new LagWatch((lateMs) => {
       logger.warn({ lateMs }, "the event loop was blocked");
       driver.request({ type: "lagged" }, () => {});
@@ -124,9 +123,7 @@ export class Agent {
     try {
       const at = advertised(config, port);
       const snapshot =
-        snapshotPath === undefined
-          ? new NoSnapshot(onDurable)
-          : new SnapshotFile(snapshotPath, logger, onDurable);
+        snapshotPath === undefined ? new NoSnapshot(onDurable) : new SnapshotFile(snapshotPath, logger, onDurable);
       return { at, snapshot };
     } catch (error) {
       this.transport.close();
@@ -188,8 +185,7 @@ export class Agent {
     const members = process.memberList();
     const { intents, events, queries } = process.swim.states.broadcasts;
     const [memberTime, eventTime, queryTime] = process.clockTimes;
-    const count = (status: MemberStatus): number =>
-      members.filter((member) => member.status === status).length;
+    const count = (status: MemberStatus): number => members.filter((member) => member.status === status).length;
     return {
       members: members.length,
       failed: count("failed"),
@@ -295,8 +291,7 @@ export class Agent {
   }
 
   private mustStay(): void {
-    if (this.leaving)
-      throw new AgentError("the agent is leaving the cluster: restart it to join again");
+    if (this.leaving) throw new AgentError("the agent is leaving the cluster: restart it to join again");
   }
 
   private mustRun(): Running {
@@ -338,20 +333,13 @@ export class Agent {
         return sink?.onDone();
       }
       case "nameTaken":
-        return this.fail(
-          new AgentError(`the cluster already has a member ${this.config.name} at ${output.by}`),
-        );
+        return this.fail(new AgentError(`the cluster already has a member ${this.config.name} at ${output.by}`));
       default:
         return unreachable(output);
     }
   }
 
-  private onKeyRequest({
-    ltime,
-    id,
-    operation,
-    key,
-  }: Extract<SerfOutput, { type: "keyRequest" }>): void {
+  private onKeyRequest({ ltime, id, operation, key }: Extract<SerfOutput, { type: "keyRequest" }>): void {
     const answer = performKeyRequest(operation, key, this.config, this.logger);
     this.running?.driver.request({ type: "keyDone", ltime, id, answer }, () => {});
   }

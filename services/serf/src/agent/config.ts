@@ -1,14 +1,6 @@
 /** Configuration of an agent, and the settings of its process. */
 
-import {
-  lan,
-  local,
-  type SerfConfig,
-  serfDefaults,
-  type Tags,
-  wan,
-  type Wire,
-} from "@quorate/gossip";
+import { lan, local, type SerfConfig, serfDefaults, type Tags, wan, type Wire } from "@quorate/gossip";
 import type { Address } from "@quorate/net";
 
 import type { Keyring } from "../wire/keyring.ts";
@@ -45,10 +37,7 @@ export interface AgentConfig {
 }
 
 /** Returns Serf's default configuration with `changes` applied. */
-export function agentConfig(
-  name: string,
-  changes: Partial<Omit<AgentConfig, "name">> = {},
-): AgentConfig {
+export function agentConfig(name: string, changes: Partial<Omit<AgentConfig, "name">> = {}): AgentConfig {
   return {
     name,
     bind: { host: "0.0.0.0", port: DEFAULT_PORT },

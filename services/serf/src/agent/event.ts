@@ -13,11 +13,7 @@ export interface PendingQuery {
 }
 
 export type AgentEvent =
-  | {
-      readonly type: "members";
-      readonly change: MemberChange;
-      readonly members: readonly Member[];
-    }
+  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly Member[] }
   | {
       readonly type: "user";
       readonly ltime: number;
@@ -27,13 +23,7 @@ export type AgentEvent =
     }
   | { readonly type: "query"; readonly query: PendingQuery };
 
-const MEMBER_EVENTS = [
-  "member-join",
-  "member-leave",
-  "member-failed",
-  "member-update",
-  "member-reap",
-] as const;
+const MEMBER_EVENTS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
 
 /** Serf's event names. */
 export type EventName = (typeof MEMBER_EVENTS)[number] | "user" | "query";

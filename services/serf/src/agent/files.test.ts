@@ -7,15 +7,7 @@ import { type TestContext, test } from "node:test";
 import { pino } from "pino";
 
 import { Keyring } from "../wire/keyring.ts";
-import {
-  AgentError,
-  encodeBase64,
-  parseKey,
-  readKeyring,
-  readTags,
-  writeKeyring,
-  writeTags,
-} from "./files.ts";
+import { AgentError, encodeBase64, parseKey, readKeyring, readTags, writeKeyring, writeTags } from "./files.ts";
 import { performKeyRequest } from "./keys.ts";
 
 function place(t: TestContext, name: string): string {
@@ -29,13 +21,7 @@ const logger = pino({ level: "silent" });
 
 test("keys are base64 of 16, 24 or 32 bytes", () => {
   assert.deepEqual(parseKey(encodeBase64(key(1))), key(1));
-  for (const wrong of [
-    "",
-    "AAAA",
-    "not base64!",
-    "AAAAAAAAAAAAAAAAAAAAAA",
-    encodeBase64(new Uint8Array(33)),
-  ]) {
+  for (const wrong of ["", "AAAA", "not base64!", "AAAAAAAAAAAAAAAAAAAAAA", encodeBase64(new Uint8Array(33))]) {
     assert.throws(() => parseKey(wrong), AgentError, wrong);
   }
 });
@@ -43,10 +29,7 @@ test("keys are base64 of 16, 24 or 32 bytes", () => {
 test("a keyring file is a JSON array with the primary key first, readable by its owner only", (t) => {
   const file = place(t, "keyring");
   writeKeyring(file, new Keyring([key(1), key(2)]));
-  assert.deepEqual(JSON.parse(fs.readFileSync(file, "utf8")), [
-    encodeBase64(key(1)),
-    encodeBase64(key(2)),
-  ]);
+  assert.deepEqual(JSON.parse(fs.readFileSync(file, "utf8")), [encodeBase64(key(1)), encodeBase64(key(2))]);
   if (process.platform !== "win32") assert.equal(fs.statSync(file).mode & 0o777, 0o600);
   assert.deepEqual(readKeyring(file).list(), [key(1), key(2)]);
   fs.writeFileSync(file, `${encodeBase64(key(3))}\n`);

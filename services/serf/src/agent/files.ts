@@ -73,9 +73,7 @@ export function readTags(path: string): Tags | undefined {
   if (!fs.existsSync(path)) return undefined;
   const tags = parseJson(path, readFile(path));
   const fine =
-    typeof tags === "object" &&
-    tags !== null &&
-    Object.values(tags).every((value) => typeof value === "string");
+    typeof tags === "object" && tags !== null && Object.values(tags).every((value) => typeof value === "string");
   if (!fine) throw new AgentError(`${path} is not a JSON object of strings`);
   // The cast is safe because the shape was just checked.
   return tags as Tags;

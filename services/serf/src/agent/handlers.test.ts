@@ -60,10 +60,7 @@ function rig(t: TestContext, ...texts: readonly string[]): Rig {
 }
 
 test("filters have Serf's syntax", () => {
-  assert.deepEqual(parseHandler("a.sh"), {
-    filters: [{ event: "*", name: undefined }],
-    action: "a.sh",
-  });
+  assert.deepEqual(parseHandler("a.sh"), { filters: [{ event: "*", name: undefined }], action: "a.sh" });
   assert.deepEqual(parseHandler("member-join,user:deploy=a.sh x=1"), {
     filters: [
       { event: "member-join", name: undefined },
@@ -74,9 +71,7 @@ test("filters have Serf's syntax", () => {
   assert.equal(parseHandler("member-dance=a.sh"), undefined);
   assert.equal(parseHandler("member-join:x=a.sh"), undefined);
   assert.equal(parseHandler("https://h/?a=b")?.action, "https://h/?a=b");
-  assert.deepEqual(parseHandler("query=https://h/?a=b")?.filters, [
-    { event: "query", name: undefined },
-  ]);
+  assert.deepEqual(parseHandler("query=https://h/?a=b")?.filters, [{ event: "query", name: undefined }]);
 });
 
 test("a script receives a user event in its environment and its input", NEEDS_SHELL, async (t) => {
@@ -94,29 +89,22 @@ test("a script receives one line per member, with tabs", NEEDS_SHELL, async (t) 
   const other: Member = { ...self, name: "o\tther", address: "[fe80::2]:1", tags: {} };
   handlers.handle({ type: "members", change: "join", members: [self, other] });
   await until("it ran", () => lines().length === 2);
-  assert.deepEqual(lines(), [
-    "me\t10.0.0.1\tweb\trole=web,data-center=east",
-    "o\\tther\tfe80::2\t\t",
-  ]);
+  assert.deepEqual(lines(), ["me\t10.0.0.1\tweb\trole=web,data-center=east", "o\\tther\tfe80::2\t\t"]);
 });
 
-test(
-  "the output of a query's handler is the response, unless it fails or is empty",
-  NEEDS_SHELL,
-  async (t) => {
-    const { handlers, answers } = rig(
-      t,
-      'query:load=echo "$SERF_QUERY_NAME $SERF_QUERY_LTIME"; cat',
-      "query=echo not this; exit 3",
-      "query:load=true",
-      "user=echo not this either",
-    );
-    handlers.handle(query);
-    handlers.handle(user("x"));
-    await until("it answered", () => answers.length === 1);
-    assert.deepEqual(answers, ["load 8\nnow\n"]);
-  },
-);
+test("the output of a query's handler is the response, unless it fails or is empty", NEEDS_SHELL, async (t) => {
+  const { handlers, answers } = rig(
+    t,
+    'query:load=echo "$SERF_QUERY_NAME $SERF_QUERY_LTIME"; cat',
+    "query=echo not this; exit 3",
+    "query:load=true",
+    "user=echo not this either",
+  );
+  handlers.handle(query);
+  handlers.handle(user("x"));
+  await until("it answered", () => answers.length === 1);
+  assert.deepEqual(answers, ["load 8\nnow\n"]);
+});
 
 test("a response has the last 8 KiB of the output", NEEDS_SHELL, async (t) => {
   const { handlers, answers } = rig(t, "head -c 100000 /dev/zero | tr '\\0' x; printf end");

@@ -38,9 +38,7 @@ function listed(keyring: Keyring): KeyAnswer {
   const all = keyring.list().map(encodeBase64);
   const keys = all.slice(0, LISTED_KEYS);
   const message =
-    keys.length < all.length
-      ? `truncated key list response, showing first ${keys.length} of ${all.length} keys`
-      : "";
+    keys.length < all.length ? `truncated key list response, showing first ${keys.length} of ${all.length} keys` : "";
   return { result: true, message, keys, primaryKey: encodeBase64(keyring.primary) };
 }
 

@@ -11,13 +11,7 @@ export const SERF_LEVELS = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"] as const;
 export type SerfLevel = (typeof SERF_LEVELS)[number];
 
 /** Pino's numeric level for each of Serf's levels. */
-const NUMBERS: { readonly [L in SerfLevel]: number } = {
-  TRACE: 10,
-  DEBUG: 20,
-  INFO: 30,
-  WARN: 40,
-  ERR: 50,
-};
+const NUMBERS: { readonly [L in SerfLevel]: number } = { TRACE: 10, DEBUG: 20, INFO: 30, WARN: 40, ERR: 50 };
 
 /** Number of recent lines kept for new `serf monitor` clients, as in Serf. */
 const KEPT_LINES = 512;

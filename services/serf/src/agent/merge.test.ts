@@ -6,10 +6,7 @@ import { until } from "@quorate/testkit/wait";
 import { run } from "../service-harness.fixture.ts";
 
 const cluster = (name: string) =>
-  ({
-    tags: { cluster: name },
-    protocol: { admission: { type: "tagged", tags: { cluster: name } } },
-  }) as const;
+  ({ tags: { cluster: name }, protocol: { admission: { type: "tagged", tags: { cluster: name } } } }) as const;
 
 test("clusters that require a tag do not merge by joins", async (t) => {
   const east = await run(t, "e1", cluster("east"));
@@ -17,14 +14,8 @@ test("clusters that require a tag do not merge by joins", async (t) => {
   const west = await run(t, "w1", cluster("west"));
   const open = await run(t, "o1");
   assert.equal(await east2.service.agent.join([east.address], false), 1);
-  await assert.rejects(
-    west.service.agent.join([east.address], false),
-    /no address could be joined/,
-  );
-  await assert.rejects(
-    east.service.agent.join([west.address], false),
-    /no address could be joined/,
-  );
+  await assert.rejects(west.service.agent.join([east.address], false), /no address could be joined/);
+  await assert.rejects(east.service.agent.join([west.address], false), /no address could be joined/);
   // A node that admits all members does not connect the clusters either.
   await open.service.agent.join([west.address], false).catch(() => {});
   await open.service.agent.join([east.address], false).catch(() => {});

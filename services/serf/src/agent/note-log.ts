@@ -4,12 +4,7 @@ import type { SerfNote } from "@quorate/gossip";
 import { PeerWarnings } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
-const WARNINGS: ReadonlySet<SerfNote["type"]> = new Set([
-  "onlyStreams",
-  "conflict",
-  "mergeRefused",
-  "dropped",
-]);
+const WARNINGS: ReadonlySet<SerfNote["type"]> = new Set(["onlyStreams", "conflict", "mergeRefused", "dropped"]);
 const INFOS: ReadonlySet<SerfNote["type"]> = new Set([
   "exchangeFailed",
   "suspected",

@@ -1,24 +1,13 @@
 /** The format of Serf's snapshot file: one line per record. */
 
 import type { SerfVocabulary } from "@quorate/gossip";
-import {
-  type Codec,
-  MalformedInput,
-  type Reader,
-  readUtf8,
-  unreachable,
-  utf8,
-} from "@quorate/kernel";
+import { type Codec, MalformedInput, type Reader, readUtf8, unreachable, utf8 } from "@quorate/kernel";
 
 import { endpointOf } from "../wire/address.ts";
 
 type Line = SerfVocabulary["Record"];
 
-const TIMES = {
-  "clock: ": "clock",
-  "event-clock: ": "eventClock",
-  "query-clock: ": "queryClock",
-} as const;
+const TIMES = { "clock: ": "clock", "event-clock: ": "eventClock", "query-clock: ": "queryClock" } as const;
 const ALIVE = "alive: ";
 const NOT_ALIVE = "not-alive: ";
 

@@ -65,14 +65,7 @@ test("a name with a line end adds no record", () => {
 test("comments and coordinates are ignored; other lines are malformed", () => {
   assert.equal(parseLine("# a comment"), undefined);
   assert.equal(parseLine("coordinate: {}"), undefined);
-  for (const wrong of [
-    "alive: n",
-    "alive: n 10.0.0.1",
-    "clock: x",
-    "clock: -1",
-    "hello",
-    "leaves",
-  ]) {
+  for (const wrong of ["alive: n", "alive: n 10.0.0.1", "clock: x", "clock: -1", "hello", "leaves"]) {
     assert.throws(() => parseLine(wrong), MalformedInput, wrong);
   }
 });
@@ -116,14 +109,9 @@ test("a restarted agent rejoins the members of its snapshot", async (t) => {
   const snapshotPath = place(t);
   const b = await run(t, "b", { snapshotPath });
   await b.service.agent.join([a.address], false);
-  await until("the snapshot contains the member", () =>
-    fs.readFileSync(snapshotPath, "utf8").includes("alive: a "),
-  );
+  await until("the snapshot contains the member", () => fs.readFileSync(snapshotPath, "utf8").includes("alive: a "));
   b.service.stop();
-  const again = await run(t, "b", {
-    snapshotPath,
-    bind: { host: "127.0.0.1", port: b.addresses.gossip.port },
-  });
+  const again = await run(t, "b", { snapshotPath, bind: { host: "127.0.0.1", port: b.addresses.gossip.port } });
   await until(
     "b knows a, before a's periodic reconnect or exchange",
     () => again.service.agent.members().length === 2,

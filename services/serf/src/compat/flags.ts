@@ -31,8 +31,7 @@ export function canonicalFlags(args: readonly string[]): readonly string[] {
       if (value === undefined || isTrue(value)) canonical.push(`--${name}`);
       // Pass on a value that is neither true nor false, so that the parser rejects it.
       else if (!isFalse(value)) canonical.push(`--${name}=${value}`);
-    } else if (value === undefined && i + 1 < args.length)
-      canonical.push(`--${name}=${args[++i]!}`);
+    } else if (value === undefined && i + 1 < args.length) canonical.push(`--${name}=${args[++i]!}`);
     else canonical.push(value === undefined ? `--${name}` : `--${name}=${value}`);
   }
   return canonical;

@@ -8,13 +8,7 @@ import type { LogLevel } from "@quorate/net/logging";
 import { ServerError } from "@quorate/service/settings";
 
 import { parseAddress } from "../agent/addresses.ts";
-import {
-  type AgentConfig,
-  DEFAULT_PORT,
-  DEFAULT_RPC_PORT,
-  type Profile,
-  PROFILE_NAMES,
-} from "../agent/config.ts";
+import { type AgentConfig, DEFAULT_PORT, DEFAULT_RPC_PORT, type Profile, PROFILE_NAMES } from "../agent/config.ts";
 import { AgentError, parseKey, readKeyring, readTags } from "../agent/files.ts";
 import { type EventHandler, parseHandler } from "../agent/handlers.ts";
 import { Keyring } from "../wire/keyring.ts";
@@ -53,8 +47,7 @@ export function agentPlan(settings: AgentSettings): AgentPlan {
   try {
     return plan(settings);
   } catch (error) {
-    if (error instanceof AgentError)
-      throw new ServerError({ code: "settings", reason: error.message });
+    if (error instanceof AgentError) throw new ServerError({ code: "settings", reason: error.message });
     throw error;
   }
 }
@@ -65,15 +58,12 @@ function plan(settings: AgentSettings): AgentPlan {
     warnings.push("-rejoin has no effect without -snapshot");
   }
   const logLevel =
-    LEVELS[settings.log_level.toLowerCase()] ??
-    unknown("-log-level", settings.log_level, Object.keys(LEVELS));
+    LEVELS[settings.log_level.toLowerCase()] ?? unknown("-log-level", settings.log_level, Object.keys(LEVELS));
   const { profile } = settings;
   if (!isProfile(profile)) unknown("-profile", profile, PROFILE_NAMES);
   const name = settings.node_name === "" ? os.hostname() : settings.node_name;
   if (settings.validate_node_names && !NAME.test(name)) {
-    refuse(
-      `the name ${JSON.stringify(name)} must have at most 128 letters, digits, dashes and dots`,
-    );
+    refuse(`the name ${JSON.stringify(name)} must have at most 128 letters, digits, dashes and dots`);
   }
   return {
     config: {
@@ -92,13 +82,10 @@ function plan(settings: AgentSettings): AgentPlan {
     handlers: settings.event_handlers.map(
       (text) =>
         parseHandler(text) ??
-        refuse(
-          `${JSON.stringify(text)} is not an event handler: its filter contains an unknown event`,
-        ),
+        refuse(`${JSON.stringify(text)} is not an event handler: its filter contains an unknown event`),
     ),
     logLevel,
-    metrics:
-      settings.metrics_addr === "" ? undefined : parseAddress(settings.metrics_addr, METRICS_PORT),
+    metrics: settings.metrics_addr === "" ? undefined : parseAddress(settings.metrics_addr, METRICS_PORT),
     warnings,
   };
 }
@@ -125,9 +112,7 @@ function withoutDiscovery(settings: AgentSettings): readonly string[] {
   if (discover === "") return [];
   if (join.length + retryJoin.length > 0)
     return ["discover has no effect: only agents named with -join or -retry-join are joined"];
-  return refuse(
-    "-discover is not supported (multicast DNS): name agents with -join or -retry-join",
-  );
+  return refuse("-discover is not supported (multicast DNS): name agents with -join or -retry-join");
 }
 
 function bindAddress(settings: AgentSettings): Address {
@@ -192,12 +177,7 @@ function orUndefined(text: string): string | undefined {
 }
 
 function unknown(flag: string, value: string, allowed: readonly string[]): never {
-  throw new ServerError({
-    code: "setting",
-    source: flag,
-    value,
-    allowed: `one of ${allowed.join(", ")}`,
-  });
+  throw new ServerError({ code: "setting", source: flag, value, allowed: `one of ${allowed.join(", ")}` });
 }
 
 function refuse(reason: string): never {

@@ -14,10 +14,7 @@ function directory(t: TestContext, files: Readonly<Record<string, unknown>>): st
   const place = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-agent-"));
   t.after(() => fs.rmSync(place, { recursive: true }));
   for (const [name, content] of Object.entries(files)) {
-    fs.writeFileSync(
-      path.join(place, name),
-      typeof content === "string" ? content : JSON.stringify(content),
-    );
+    fs.writeFileSync(path.join(place, name), typeof content === "string" ? content : JSON.stringify(content));
   }
   return place;
 }
@@ -31,8 +28,7 @@ const refused = (act: () => unknown): string => {
   }
   return assert.fail("nothing was refused");
 };
-const planOf = (flags: Readonly<Record<string, unknown>>) =>
-  agentPlan(agentSettings({ node: "n", ...flags }));
+const planOf = (flags: Readonly<Record<string, unknown>>) => agentPlan(agentSettings({ node: "n", ...flags }));
 
 test("flags are parsed as in Go", () => {
   const forms: readonly (readonly [readonly string[], readonly string[]])[] = [
@@ -62,18 +58,12 @@ test("durations have Go's format", () => {
   assert.equal(parseDuration("1.5s"), 1500);
   assert.equal(parseDuration("300ms"), 300);
   assert.equal(parseDuration("0"), 0);
-  for (const wrong of ["", "5", "5 s", "s", "-1s", "1d"])
-    assert.equal(parseDuration(wrong), undefined, wrong);
+  for (const wrong of ["", "5", "5 s", "s", "-1s", "1d"]) assert.equal(parseDuration(wrong), undefined, wrong);
 });
 
 test("files are read in order, directories by name, flags last; lists are appended and tags merged", (t) => {
   const place = directory(t, {
-    "b.json": {
-      node_name: "b",
-      tags: { x: "2", y: "2" },
-      start_join: ["two"],
-      retry_interval: "1m",
-    },
+    "b.json": { node_name: "b", tags: { x: "2", y: "2" }, start_join: ["two"], retry_interval: "1m" },
     "a.json": { node_name: "a", tags: { x: "1" }, start_join: ["one"], leave_on_terminate: true },
     "c.txt": "not read",
   });
@@ -100,22 +90,16 @@ test("the error for an invalid setting names its file", (t) => {
     "broken.json": "{",
     "list.json": [],
   });
-  const read = (name: string): string =>
-    refused(() => agentSettings({ configFile: [path.join(place, name)] }));
+  const read = (name: string): string => refused(() => agentSettings({ configFile: [path.join(place, name)] }));
   assert.match(read("unknown.json"), /unknown\.json: there is no setting node_nam/);
-  assert.match(
-    read("type.json"),
-    /replay_on_join in .*type\.json is "yes", but must be true or false/,
-  );
+  assert.match(read("type.json"), /replay_on_join in .*type\.json is "yes", but must be true or false/);
   assert.match(read("broken.json"), /broken\.json is not valid JSON/);
   assert.match(read("list.json"), /is not a JSON object/);
   assert.match(read("missing.json"), /cannot read .*missing\.json/);
 });
 
 test("flags and configuration files are merged into the options of the agent", (t) => {
-  const place = directory(t, {
-    "agent.json": { encrypt_key: "cg8StVXbQJ0gPvMd9o7yrg==", rpc_auth: "secret" },
-  });
+  const place = directory(t, { "agent.json": { encrypt_key: "cg8StVXbQJ0gPvMd9o7yrg==", rpc_auth: "secret" } });
   const { config, rpc, handlers, logLevel, rpcAuthKey } = planOf({
     configFile: [place],
     bind: "10.0.0.1",
@@ -138,9 +122,7 @@ test("flags and configuration files are merged into the options of the agent", (
   assert.deepEqual(config.protocol.admission, { type: "tagged", tags: { cluster: "east" } });
   assert.deepEqual(rpc, { host: "127.0.0.1", port: 1234 });
   assert.equal(rpcAuthKey, "secret");
-  assert.deepEqual(handlers, [
-    { filters: [{ event: "user", name: "deploy" }], action: "deploy.sh" },
-  ]);
+  assert.deepEqual(handlers, [{ filters: [{ event: "user", name: "deploy" }], action: "deploy.sh" }]);
   assert.equal(logLevel, "error");
 });
 
@@ -195,10 +177,7 @@ test("what contradicts, or is not supported, is refused with its flag's name", (
     [{ logLevel: "loud" }, /-log-level is "loud"/],
     [{ tag: ["a"] }, /-tag is/],
     [{ configFile: [file("agent.json")] }, /the key has 3 bytes/],
-    [
-      { configFile: [file("agent.json")], keyringFile: file("keys.json") },
-      /encrypt_key cannot be given together/,
-    ],
+    [{ configFile: [file("agent.json")], keyringFile: file("keys.json") }, /encrypt_key cannot be given together/],
     [{ keyringFile: file("keys.json") }, /keys\.json: the key/],
     [{ keyringFile: file("none.json") }, /contains no keys/],
     [{ keyringFile: file("missing.json") }, /there is no file .*missing\.json/],

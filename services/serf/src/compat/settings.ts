@@ -89,9 +89,7 @@ export function agentSettings(
 
 function defaults(): AgentSettings {
   // The cast is safe because every row of the table has a default of the right type.
-  return Object.fromEntries(
-    SETTINGS.map((name) => [name, agentTable[name].fallback]),
-  ) as unknown as AgentSettings;
+  return Object.fromEntries(SETTINGS.map((name) => [name, agentTable[name].fallback])) as unknown as AgentSettings;
 }
 
 /** Returns the path itself if it is a file. For a directory, returns its `.json` files in alphabetical order. */
@@ -134,10 +132,7 @@ function readFile(file: string): Said {
     // Keys are case-insensitive, as in Serf.
     const key = written.toLowerCase();
     if (!isSetting(key)) {
-      throw new ServerError({
-        code: "settings",
-        reason: `${file}: there is no setting ${written}`,
-      });
+      throw new ServerError({ code: "settings", reason: `${file}: there is no setting ${written}` });
     }
     // As in Serf, an empty string or null counts as unset.
     if (value !== "" && value !== null) set(said, key, value, `${written} in ${file}`);
@@ -148,8 +143,7 @@ function readFile(file: string): Said {
 /** Returns a configuration file's keys and values. Keys in the `mdns` block are flattened, such as `mdns.interface`. */
 function entriesOf(content: object): readonly (readonly [string, unknown])[] {
   return Object.entries(content).flatMap(([key, value]: readonly [string, unknown]) => {
-    if (key.toLowerCase() !== "mdns" || typeof value !== "object" || value === null)
-      return [[key, value] as const];
+    if (key.toLowerCase() !== "mdns" || typeof value !== "object" || value === null) return [[key, value] as const];
     return Object.entries(value).map(([inner, each]) => [`${key}.${inner}`, each] as const);
   });
 }

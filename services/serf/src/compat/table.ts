@@ -82,12 +82,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     fallback: {},
   },
   tags_file: text("tags-file", "<file>", "file with tags; not together with -tag"),
-  bind: text(
-    "bind",
-    "<address>",
-    "address to listen on, UDP and TCP (default: 0.0.0.0:7946)",
-    "0.0.0.0",
-  ),
+  bind: text("bind", "<address>", "address to listen on, UDP and TCP (default: 0.0.0.0:7946)", "0.0.0.0"),
   interface: text("iface", "<name>", "network interface to listen on"),
   advertise: text("advertise", "<address>", "address to advertise to the other members"),
   /** The key that encrypts gossip: 16, 24 or 32 bytes in base64. */
@@ -97,12 +92,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     "<file>",
     "file of the keys that encrypt gossip; not together with encrypt_key in a configuration file",
   ),
-  log_level: text(
-    "log-level",
-    "<level>",
-    "trace, debug, info, warn or err (default: info)",
-    "info",
-  ),
+  log_level: text("log-level", "<level>", "trace, debug, info, warn or err (default: info)", "info"),
   rpc_addr: text(
     "rpc-addr",
     "<address>",
@@ -119,11 +109,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     fallback: 5,
   },
   profile: text("profile", "<name>", "timing: lan, wan or local (default: lan)", "lan"),
-  start_join: list(
-    "join",
-    "<address>",
-    "agent to join at start; exits if that fails; may be repeated",
-  ),
+  start_join: list("join", "<address>", "agent to join at start; exits if that fails; may be repeated"),
   replay_on_join: toggle("replay", "deliver past events after a join"),
   retry_join: list("retry-join", "<address>", "agent to join, with retries; may be repeated"),
   retry_interval: duration("retry-interval", "interval of -retry-join (default: 30s)", 30_000),
@@ -134,45 +120,22 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     description: "maximum number of attempts (default: 0, no limit)",
     fallback: 0,
   },
-  event_handlers: list(
-    "event-handler",
-    "<handler>",
-    "command or webhook for events; may be repeated",
-  ),
-  snapshot_path: text(
-    "snapshot",
-    "<file>",
-    "file in which members are saved, to rejoin after a restart",
-  ),
+  event_handlers: list("event-handler", "<handler>", "command or webhook for events; may be repeated"),
+  snapshot_path: text("snapshot", "<file>", "file in which members are saved, to rejoin after a restart"),
   rejoin_after_leave: toggle("rejoin", "rejoin even after a leave"),
   leave_on_terminate: toggle("leave-on-terminate", "leave on SIGTERM too"),
   skip_leave_on_interrupt: toggle("skip-leave-on-interrupt", "do not leave on SIGINT"),
-  reconnect_interval: duration(
-    undefined,
-    "interval of reconnection attempts to failed members",
-    30_000,
-  ),
+  reconnect_interval: duration(undefined, "interval of reconnection attempts to failed members", 30_000),
   reconnect_timeout: duration(undefined, "time until failed members are removed", 86_400_000),
-  tombstone_timeout: duration(
-    undefined,
-    "time until members that have left are removed",
-    86_400_000,
-  ),
-  broadcast_timeout: duration(
-    "broadcast-timeout",
-    "maximum time for gossiping a leave (default: 5s)",
-    5000,
-  ),
+  tombstone_timeout: duration(undefined, "time until members that have left are removed", 86_400_000),
+  broadcast_timeout: duration("broadcast-timeout", "maximum time for gossiping a leave (default: 5s)", 5000),
   disable_name_resolution: toggle(undefined, "keep running if another member has the same name"),
   disable_coordinates: toggle(undefined, "disable network coordinates"),
   enable_compression: { ...toggle(undefined, "compress sent messages"), fallback: true },
   query_size_limit: bytes("of a query", 1024),
   query_response_size_limit: bytes("of a response", 1024),
   user_event_size_limit: bytes("of a user event", 512),
-  validate_node_names: toggle(
-    undefined,
-    "reject names with characters other than letters, digits, dashes and dots",
-  ),
+  validate_node_names: toggle(undefined, "reject names with characters other than letters, digits, dashes and dots"),
   discover: text("discover", "<cluster>", "not supported (multicast DNS): use -join"),
   "mdns.interface": text("mdns-iface", "<name>", "no effect: there is no multicast DNS"),
   "mdns.disable_ipv4": toggle("mdns-disable-ipv4", "no effect: there is no multicast DNS"),
@@ -192,10 +155,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
 };
 
 /** The Serf settings that are accepted but have no effect here, each with advice on what to use instead. */
-export const WITHOUT_EFFECT: readonly {
-  readonly settings: readonly AgentSetting[];
-  readonly instead: string;
-}[] = [
+export const WITHOUT_EFFECT: readonly { readonly settings: readonly AgentSetting[]; readonly instead: string }[] = [
   {
     settings: ["mdns.interface", "mdns.disable_ipv4", "mdns.disable_ipv6"],
     instead: "there is no multicast DNS: name agents with -join or -retry-join",
@@ -204,10 +164,7 @@ export const WITHOUT_EFFECT: readonly {
     settings: ["enable_syslog", "syslog_facility"],
     instead: "logs go to standard error: redirect them with systemd or logger(1)",
   },
-  {
-    settings: ["statsd_addr", "statsite_addr"],
-    instead: "configure Prometheus to scrape -metrics-addr",
-  },
+  { settings: ["statsd_addr", "statsite_addr"], instead: "configure Prometheus to scrape -metrics-addr" },
 ];
 
 /** Flags that are not settings themselves. */
@@ -239,10 +196,7 @@ function list(
   return { kind: "list", flag, argument, description, fallback: [] };
 }
 
-function toggle(
-  flag: string | undefined,
-  description: string,
-): AgentRow & { readonly fallback: boolean } {
+function toggle(flag: string | undefined, description: string): AgentRow & { readonly fallback: boolean } {
   return { kind: "switch", ...(flag === undefined ? {} : { flag }), description, fallback: false };
 }
 

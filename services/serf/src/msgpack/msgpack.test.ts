@@ -85,26 +85,14 @@ const sample: Pack<Sample> = record<Sample>({
 });
 
 test("a record has its fields in the byte order of their names, without omitted ones", () => {
-  const value: Sample = {
-    type: "sample",
-    node: "n",
-    seq: 1,
-    source: undefined,
-    payload: undefined,
-  };
+  const value: Sample = { type: "sample", node: "n", seq: 1, source: undefined, payload: undefined };
   assert.equal(hex(packed(old, sample, value)), "83a44e6f6465a16ea75061796c6f6164c0a55365714e6f01");
   assert.deepEqual(sample.read(from("83a44e6f6465a16ea75061796c6f6164c0a55365714e6f01")), value);
 });
 
 test("a record is decoded in any order, with unknown and missing fields", () => {
   const read = sample.read(from("83a55365714e6f07a3466f6f9293010203a161a44e6f6465a16e"));
-  assert.deepEqual(read, {
-    type: "sample",
-    node: "n",
-    seq: 7,
-    source: undefined,
-    payload: undefined,
-  });
+  assert.deepEqual(read, { type: "sample", node: "n", seq: 7, source: undefined, payload: undefined });
 });
 
 test("a whole number may be written as a float", () => {

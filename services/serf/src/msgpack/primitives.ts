@@ -173,8 +173,7 @@ export const int: Pack<number> = {
 };
 
 function safe(value: number): number {
-  if (!Number.isSafeInteger(value))
-    throw new MalformedInput(`${value} is not an integer below 2^53`);
+  if (!Number.isSafeInteger(value)) throw new MalformedInput(`${value} is not an integer below 2^53`);
   return value;
 }
 
@@ -220,10 +219,7 @@ export const bytes: Pack<Uint8Array> = {
 };
 
 /** A byte string that is copied out of the input, so that it can be kept. (`slice` would not copy a Node buffer.) */
-export const kept: Pack<Uint8Array> = {
-  ...bytes,
-  read: (reader) => new Uint8Array(bytes.read(reader)),
-};
+export const kept: Pack<Uint8Array> = { ...bytes, read: (reader) => new Uint8Array(bytes.read(reader)) };
 
 /** Bytes, or `nil` for undefined. */
 export const nullableBytes: Pack<Uint8Array | undefined> = {
@@ -324,7 +320,6 @@ function readHead(reader: Reader, short: number, long: number): number {
 /** Skips one value of any type. */
 export function skip(reader: Reader): void {
   const scanner = new ValueScanner(reader.offset);
-  if (!scanner.scan(reader.bytes, reader.bytes.length))
-    throw new MalformedInput("input ends early");
+  if (!scanner.scan(reader.bytes, reader.bytes.length)) throw new MalformedInput("input ends early");
   reader.offset = scanner.offset;
 }

@@ -122,11 +122,7 @@ export function packed<T>(writer: PackWriter, pack: Pack<T>, value: T): Uint8Arr
 }
 
 /** A codec for `T` that uses the encoding of another type. */
-export function mapped<T, Wire>(
-  wire: Pack<Wire>,
-  to: (value: T) => Wire,
-  from: (wire: Wire) => T,
-): Pack<T> {
+export function mapped<T, Wire>(wire: Pack<Wire>, to: (value: T) => Wire, from: (wire: Wire) => T): Pack<T> {
   return {
     // Compute the zero value (Go's default for a missing field) only on demand. Some message types have none, and it is
     // never needed for them because they are not used as fields.
@@ -140,8 +136,5 @@ export function mapped<T, Wire>(
 
 /** A constant field, such as a union's `type` tag. It is not transmitted, and is filled in when decoding. */
 export function is<const T extends string>(value: T): readonly [name: string, pack: Pack<T>] {
-  return [
-    "",
-    { zero: value, omits: () => true, write: () => {}, read: (reader) => (skip(reader), value) },
-  ];
+  return ["", { zero: value, omits: () => true, write: () => {}, read: (reader) => (skip(reader), value) }];
 }

@@ -59,11 +59,7 @@ export class Connection {
     this.framed.offer(this.encode(seq, "", body));
   }
 
-  private encode<T>(
-    seq: number,
-    error: string,
-    body: readonly [Pack<T>, T] | undefined,
-  ): Uint8Array {
+  private encode<T>(seq: number, error: string, body: readonly [Pack<T>, T] | undefined): Uint8Array {
     const { writer } = this;
     writer.length = 0;
     replyHeader.write(writer, { seq, error });

@@ -40,10 +40,7 @@ export interface ReplyHeader {
   readonly error: string;
 }
 
-export const replyHeader: Pack<ReplyHeader> = record<ReplyHeader>({
-  seq: ["Seq", uint],
-  error: ["Error", text],
-});
+export const replyHeader: Pack<ReplyHeader> = record<ReplyHeader>({ seq: ["Seq", uint], error: ["Error", text] });
 
 const texts = dictionary(text);
 
@@ -51,11 +48,7 @@ const texts = dictionary(text);
 interface Bodies {
   readonly handshake: { readonly version: number };
   readonly auth: { readonly authKey: string };
-  readonly event: {
-    readonly name: string;
-    readonly payload: Uint8Array;
-    readonly coalesce: boolean;
-  };
+  readonly event: { readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean };
   readonly "force-leave": { readonly node: string; readonly prune: boolean };
   readonly join: { readonly existing: readonly string[]; readonly replay: boolean };
   readonly "members-filtered": {
@@ -69,10 +62,7 @@ interface Bodies {
   readonly "install-key": { readonly key: string };
   readonly "use-key": { readonly key: string };
   readonly "remove-key": { readonly key: string };
-  readonly tags: {
-    readonly tags: ReadonlyMap<string, string>;
-    readonly deleteTags: readonly string[];
-  };
+  readonly tags: { readonly tags: ReadonlyMap<string, string>; readonly deleteTags: readonly string[] };
   readonly query: {
     readonly filterNodes: readonly string[];
     readonly filterTags: ReadonlyMap<string, string>;
@@ -91,11 +81,7 @@ const keyBody = record<{ readonly key: string }>({ key: ["Key", text] });
 export const requests: { readonly [C in keyof Bodies]: Pack<Bodies[C]> } = {
   handshake: record<Bodies["handshake"]>({ version: ["Version", int] }),
   auth: record<Bodies["auth"]>({ authKey: ["AuthKey", text] }),
-  event: record<Bodies["event"]>({
-    name: ["Name", text],
-    payload: ["Payload", kept],
-    coalesce: ["Coalesce", bool],
-  }),
+  event: record<Bodies["event"]>({ name: ["Name", text], payload: ["Payload", kept], coalesce: ["Coalesce", bool] }),
   "force-leave": record<Bodies["force-leave"]>({ node: ["Node", text], prune: ["Prune", bool] }),
   join: record<Bodies["join"]>({ existing: ["Existing", list(text)], replay: ["Replay", bool] }),
   "members-filtered": record<Bodies["members-filtered"]>({
@@ -232,10 +218,7 @@ export const replies: { readonly [R in keyof Replies]: Pack<Replies[R]> } = {
   }),
   stats: dictionary(texts),
   coordinate: record<Replies["coordinate"]>({ coord: ["Coord", coordinate], ok: ["Ok", bool] }),
-  memberEvent: record<Replies["memberEvent"]>({
-    event: ["Event", text],
-    members: ["Members", members],
-  }),
+  memberEvent: record<Replies["memberEvent"]>({ event: ["Event", text], members: ["Members", members] }),
   userEvent: record<Replies["userEvent"]>({
     event: ["Event", text],
     ltime: ["LTime", uint],

@@ -17,15 +17,9 @@ test("a handshake is required, and possible once", async (t) => {
   assert.equal(await early.next(), undefined, "the agent closes the connection");
   const client = await RpcClient.connect(addresses.rpc.port);
   t.after(() => client.close());
-  assert.deepEqual(await client.request("handshake", { Version: 2 }), {
-    Error: "Unsupported IPC version",
-    Seq: 1,
-  });
+  assert.deepEqual(await client.request("handshake", { Version: 2 }), { Error: "Unsupported IPC version", Seq: 1 });
   assert.deepEqual(await client.request("handshake", { Version: 1 }), NO_ERROR);
-  assert.deepEqual(await client.request("handshake", { Version: 1 }), {
-    Error: "Handshake already performed",
-    Seq: 1,
-  });
+  assert.deepEqual(await client.request("handshake", { Version: 1 }), { Error: "Handshake already performed", Seq: 1 });
 });
 
 test("with a password, clients must authenticate", async (t) => {
@@ -33,10 +27,7 @@ test("with a password, clients must authenticate", async (t) => {
   const client = await RpcClient.connected(addresses.rpc.port);
   t.after(() => client.close());
   const required = { Error: "Authentication required", Seq: 1 };
-  assert.deepEqual(
-    await client.request("event", { Name: "x", Payload: new Uint8Array(9), Coalesce: false }),
-    required,
-  );
+  assert.deepEqual(await client.request("event", { Name: "x", Payload: new Uint8Array(9), Coalesce: false }), required);
   assert.deepEqual(await client.request("auth", { AuthKey: "secre" }), {
     Error: "Invalid authentication token",
     Seq: 1,
@@ -59,8 +50,7 @@ test("keys are for clients with a password", async (t) => {
     if (rpcAuthKey !== undefined) await client.request("auth", { AuthKey: rpcAuthKey });
     return client.request("list-keys");
   };
-  const refusal =
-    "key operations need a client with a password, and this agent has no RPC password";
+  const refusal = "key operations need a client with a password, and this agent has no RPC password";
   assert.deepEqual(await keys(), { Error: refusal, Seq: 1 });
   assert.deepEqual(await keys("secret"), NO_ERROR);
 });
@@ -80,10 +70,7 @@ test("a stream delivers events that match its filter until it is stopped", async
     Error: "Invalid event filter",
     Seq: 7,
   });
-  assert.deepEqual(await client.request("stream", { Type: "user:deploy" }, 7), {
-    Error: "",
-    Seq: 7,
-  });
+  assert.deepEqual(await client.request("stream", { Type: "user:deploy" }, 7), { Error: "", Seq: 7 });
   assert.deepEqual(await client.request("stream", { Type: "*" }, 7), {
     Error: "Stream with given sequence exists",
     Seq: 7,
@@ -100,11 +87,7 @@ test("a stream delivers events that match its filter until it is stopped", async
   });
   assert.deepEqual(await client.request("stop", { Stop: 7 }, 8), { Error: "", Seq: 8 });
   await service.agent.userEvent("deploy", Uint8Array.from([2]), false);
-  assert.deepEqual(
-    await client.request("stop", { Stop: 7 }, 9),
-    { Error: "", Seq: 9 },
-    "no event was sent before",
-  );
+  assert.deepEqual(await client.request("stop", { Stop: 7 }, 9), { Error: "", Seq: 9 }, "no event was sent before");
 });
 
 test("a client of another agent responds to a query", async (t) => {
@@ -130,10 +113,7 @@ test("a client of another agent responds to a query", async (t) => {
   assert.equal(event.Name, "load");
   const answer = { ID: event.ID, Payload: Uint8Array.from([6]) };
   assert.deepEqual(await answering.request("respond", answer, 5), { Error: "", Seq: 5 });
-  assert.deepEqual(await answering.request("respond", answer, 6), {
-    Error: "No pending queries matching ID",
-    Seq: 6,
-  });
+  assert.deepEqual(await answering.request("respond", answer, 6), { Error: "No pending queries matching ID", Seq: 6 });
 
   const received: unknown[] = [];
   for (let i = 0; i < 3; i++) {
@@ -151,12 +131,8 @@ test("names of internal queries are refused, except for the ping", async (t) => 
   const { addresses } = await run(t, "a");
   const client = await RpcClient.connected(addresses.rpc.port);
   t.after(() => client.close());
-  const ask = (Name: string): Promise<unknown> =>
-    client.request("query", { Name, Payload: new Uint8Array(0) });
-  assert.match(
-    ((await ask("_serf_conflict")) as { Error: string }).Error,
-    /cannot contain the '_serf_' prefix/,
-  );
+  const ask = (Name: string): Promise<unknown> => client.request("query", { Name, Payload: new Uint8Array(0) });
+  assert.match(((await ask("_serf_conflict")) as { Error: string }).Error, /cannot contain the '_serf_' prefix/);
   assert.deepEqual(await ask("_serf_ping"), NO_ERROR);
 });
 
@@ -171,10 +147,7 @@ test("a monitor receives the last log lines, then new ones, from its level on", 
   assert.deepEqual(await client.request("monitor", { LogLevel: "info" }, 2), { Error: "", Seq: 2 });
   await client.next();
   const { Log: first } = (await client.next()) as { Log: string };
-  assert.match(
-    first,
-    /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d \[INFO\] agent: agent started address=127/,
-  );
+  assert.match(first, /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d \[INFO\] agent: agent started address=127/);
   service.logs.logger.debug("too detailed");
   service.logs.logger.warn({ node: "b" }, "important");
   for (;;) {
@@ -190,8 +163,7 @@ test("requests are answered in order", async (t) => {
   const client = await RpcClient.connected(addresses.rpc.port);
   t.after(() => client.close());
   for (let seq = 1; seq <= 50; seq++) client.send({ Command: "stop", Seq: seq }, { Stop: 0 });
-  for (let seq = 1; seq <= 50; seq++)
-    assert.deepEqual(await client.next(), { Error: "", Seq: seq });
+  for (let seq = 1; seq <= 50; seq++) assert.deepEqual(await client.next(), { Error: "", Seq: seq });
 });
 
 test("malformed and too large requests end only their own connection", async (t) => {
@@ -211,12 +183,7 @@ test("malformed and too large requests end only their own connection", async (t)
   }
   for (let seed = 0; seed < 200; seed++) {
     const client = await RpcClient.connected(addresses.rpc.port);
-    client.raw(
-      Uint8Array.from(
-        { length: 60 },
-        (_, i) => (Math.imul(seed * 61 + i, 0x9e3779b1) >>> 13) & 0xff,
-      ),
-    );
+    client.raw(Uint8Array.from({ length: 60 }, (_, i) => (Math.imul(seed * 61 + i, 0x9e3779b1) >>> 13) & 0xff));
     client.close();
   }
   const client = await RpcClient.connected(addresses.rpc.port);

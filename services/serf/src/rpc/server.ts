@@ -14,15 +14,10 @@ export class RpcServer {
 
   constructor(options: SessionOptions) {
     const { logger } = options.agent;
-    const warnings = new PeerWarnings((client, text, cause) =>
-      logger.warn({ client, cause }, text),
-    );
+    const warnings = new PeerWarnings((client, text, cause) => logger.warn({ client, cause }, text));
     this.port = new Port({
       onConnection: (incoming) => {
-        const connection = new Connection(incoming, {
-          warnings,
-          onRequest: (request) => session.handle(request),
-        });
+        const connection = new Connection(incoming, { warnings, onRequest: (request) => session.handle(request) });
         const session = new Session(connection, incoming.socket, options);
       },
       // Do not limit connections per address any further, because all clients may be on this machine.

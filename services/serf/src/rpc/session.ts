@@ -6,13 +6,7 @@ import type { Socket } from "node:net";
 import type { KeyOperation, QueryFilter, Tags } from "@quorate/gossip";
 
 import type { Agent } from "../agent/agent.ts";
-import {
-  type AgentEvent,
-  eventName,
-  parseFilters,
-  type PendingQuery,
-  matches,
-} from "../agent/event.ts";
+import { type AgentEvent, eventName, parseFilters, type PendingQuery, matches } from "../agent/event.ts";
 import { AgentError, decodeBase64 } from "../agent/files.ts";
 import type { EventHandlers } from "../agent/handlers.ts";
 import { type LogHub, SERF_LEVELS, type SerfLevel } from "../agent/log-hub.ts";
@@ -71,8 +65,7 @@ export class Session {
   /** Handles a request. Resolves to false if the connection should be closed. */
   async handle({ header, body }: Request): Promise<boolean> {
     const { command, seq } = header;
-    if (command !== "handshake" && !this.hasHandshake)
-      return this.refuse(seq, "Handshake required");
+    if (command !== "handshake" && !this.hasHandshake) return this.refuse(seq, "Handshake required");
     if (command !== "handshake" && command !== "auth" && !this.isAuthenticated) {
       this.connection.reply(seq, "Authentication required");
       return true;
@@ -164,10 +157,7 @@ export class Session {
       case "respond":
         return this.respond(seq, of(command));
       case "stats":
-        this.connection.reply(seq, "", [
-          replies.stats,
-          agentStats(agent, this.options.handlers.all),
-        ]);
+        this.connection.reply(seq, "", [replies.stats, agentStats(agent, this.options.handlers.all)]);
         return true;
       case "get-coordinate": {
         const coord = agent.coordinateOf(of(command).node);
@@ -182,11 +172,7 @@ export class Session {
 
   private handshake(seq: number, version: number): true {
     const error =
-      version === VERSION
-        ? this.hasHandshake
-          ? "Handshake already performed"
-          : ""
-        : "Unsupported IPC version";
+      version === VERSION ? (this.hasHandshake ? "Handshake already performed" : "") : "Unsupported IPC version";
     if (error === "") this.hasHandshake = true;
     this.connection.reply(seq, error);
     return true;
@@ -227,11 +213,7 @@ export class Session {
   private stream(seq: number, type: string): true {
     const filters = parseFilters(type);
     const error =
-      filters === undefined
-        ? "Invalid event filter"
-        : this.streams.has(seq)
-          ? "Stream with given sequence exists"
-          : "";
+      filters === undefined ? "Invalid event filter" : this.streams.has(seq) ? "Stream with given sequence exists" : "";
     this.connection.reply(seq, error);
     if (error !== "" || filters === undefined) return true;
     const end = this.options.agent.subscribe((event) => {
@@ -246,10 +228,7 @@ export class Session {
     const name = eventName(event);
     switch (event.type) {
       case "members":
-        return connection.publish(seq, [
-          replies.memberEvent,
-          { event: name, members: event.members },
-        ]);
+        return connection.publish(seq, [replies.memberEvent, { event: name, members: event.members }]);
       case "user": {
         const { ltime, name: of, payload, coalesce } = event;
         const record = { event: name, ltime, name: of, payload, coalesce };
@@ -313,16 +292,11 @@ export class Session {
   private async keys(seq: number, operation: KeyOperation, text: string): Promise<true> {
     // Refuse key operations if there is no RPC password, because any user of this machine could then be the client.
     if (this.options.authKey === undefined) {
-      throw new AgentError(
-        "key operations need a client with a password, and this agent has no RPC password",
-      );
+      throw new AgentError("key operations need a client with a password, and this agent has no RPC password");
     }
     const key = decodeBase64(text);
     if (key === undefined) throw new AgentError("the key is not base64");
-    const { nodes, responses, errors, messages, keys } = await this.options.agent.keys(
-      operation,
-      key,
-    );
+    const { nodes, responses, errors, messages, keys } = await this.options.agent.keys(operation, key);
     // The error texts are those of Serf's key manager. The reply has a body even if it reports an error.
     const error =
       errors > 0
@@ -347,11 +321,8 @@ export class Session {
       throw new AgentError(`Queries cannot contain the '${INTERNAL}' prefix`);
     }
     const { connection } = this;
-    const send = (
-      type: "ack" | "response" | "done",
-      from: string,
-      bytes: Uint8Array | undefined,
-    ): void => connection.publish(seq, [replies.queryRecord, { type, from, payload: bytes }]);
+    const send = (type: "ack" | "response" | "done", from: string, bytes: Uint8Array | undefined): void =>
+      connection.publish(seq, [replies.queryRecord, { type, from, payload: bytes }]);
     let early: (() => void)[] | undefined = [];
     // Hold back acks and responses until the reply to the request itself has been sent.
     const later = (act: () => void): void => void (early === undefined ? act() : early.push(act));
@@ -379,11 +350,8 @@ export class Session {
 }
 
 function filtersOf({ filterNodes, filterTags }: BodyOf<"query">): readonly QueryFilter[] {
-  const nodes: QueryFilter[] =
-    filterNodes.length === 0 ? [] : [{ type: "nodes", names: filterNodes }];
-  const tags = [...filterTags].map(
-    ([tag, expression]) => ({ type: "tag", tag, expression }) as const,
-  );
+  const nodes: QueryFilter[] = filterNodes.length === 0 ? [] : [{ type: "nodes", names: filterNodes }];
+  const tags = [...filterTags].map(([tag, expression]) => ({ type: "tag", tag, expression }) as const);
   return [...nodes, ...tags];
 }
 

@@ -27,9 +27,7 @@ async function pair(
 }
 
 function send(socket: dgram.Socket, to: Running, bytes: Uint8Array): Promise<void> {
-  return new Promise((resolve) =>
-    socket.send(bytes, to.addresses.gossip.port, "127.0.0.1", () => resolve()),
-  );
+  return new Promise((resolve) => socket.send(bytes, to.addresses.gossip.port, "127.0.0.1", () => resolve()));
 }
 
 const statuses = ({ service }: Running): string =>
@@ -50,8 +48,7 @@ test("thousands of damaged packets are counted, logged once a minute, and have n
     const bytes = whole.slice(0, 1 + random.below(whole.length));
     // The first byte makes each message incomplete or invalid.
     bytes[0] = [200, 9, 7, 3, 244][i % 5]!;
-    for (let change = 0; change < 4; change++)
-      bytes[1 + random.below(Math.max(1, bytes.length - 1))] = 0xc1;
+    for (let change = 0; change < 4; change++) bytes[1 + random.below(Math.max(1, bytes.length - 1))] = 0xc1;
     await send(outsider, a, bytes.subarray(0, 1400));
   }
   const faults = (): number =>
@@ -59,10 +56,7 @@ test("thousands of damaged packets are counted, logged once a minute, and have n
   await until("the packets were received", () => faults() > 1000);
   const lines = a.log.filter((line) => line.includes("damaged packet"));
   assert.ok(lines.length >= 1 && lines.length < 60, `${lines.length} lines`);
-  await until(
-    "both members are alive",
-    () => statuses(a) === "a alive, b alive" && statuses(b) === "a alive, b alive",
-  );
+  await until("both members are alive", () => statuses(a) === "a alive, b alive" && statuses(b) === "a alive, b alive");
 });
 
 test("replayed packets have no effect", async (t) => {
@@ -106,10 +100,7 @@ test("an agent with a key rejects plain packets and streams", async (t) => {
   );
   await send(outsider, a, plain);
   await send(outsider, a, other);
-  await until(
-    "both packets were rejected",
-    () => a.service.agent.counters.packetFaults.encryption === 2,
-  );
+  await until("both packets were rejected", () => a.service.agent.counters.packetFaults.encryption === 2);
   const c = await run(t, "c");
   await assert.rejects(
     c.service.agent.join([a.address], false),
@@ -176,23 +167,9 @@ test("invalid addresses of members do not stop the agent", async (t) => {
   const versions = [1, 5, 2, 2, 5, 5] as const;
   const nowhere = ["127.0.0.1:0", "0.0.0.0:0", "255.255.255.255:9", "[::1]:7946", "[ff02::1]:0"];
   const parts = nowhere.flatMap((address, i): Part[] => [
-    {
-      type: "alive",
-      node: `x${i}`,
-      address,
-      incarnation: 1,
-      meta: new Uint8Array(0),
-      versions,
-    },
+    { type: "alive", node: `x${i}`, address, incarnation: 1, meta: new Uint8Array(0), versions },
     { type: "ping", seq: i, node: "a", source: { name: "x", address } },
-    {
-      type: "indirectPing",
-      seq: i,
-      node: "x",
-      target: address,
-      nack: true,
-      source: { name: "x", address },
-    },
+    { type: "indirectPing", seq: i, node: "x", target: address, nack: true, source: { name: "x", address } },
     {
       type: "user",
       body: {
@@ -213,16 +190,9 @@ test("invalid addresses of members do not stop the agent", async (t) => {
   ]);
   const layers = { keyring: undefined, compress: false };
   for (const part of parts) {
-    await send(
-      outsider,
-      a,
-      encodePacket({ type: "packet", parts: [part], checksum: false }, layers),
-    );
+    await send(outsider, a, encodePacket({ type: "packet", parts: [part], checksum: false }, layers));
   }
-  await until(
-    "all are in the member list",
-    () => a.service.agent.members().length === 2 + nowhere.length,
-  );
+  await until("all are in the member list", () => a.service.agent.members().length === 2 + nowhere.length);
   await until("packets to them were dropped", () => a.service.agent.counters.packetsDropped > 0);
   await a.service.agent.userEvent("still there", new Uint8Array(0), false);
 });

@@ -6,13 +6,7 @@ import { isIP, isIPv4 } from "node:net";
 
 import type { Packet, Part } from "@quorate/gossip";
 import type { NodeId } from "@quorate/kernel";
-import {
-  type Address,
-  formatAddress,
-  ListenError,
-  parseAddress,
-  type PeerWarnings,
-} from "@quorate/net";
+import { type Address, formatAddress, ListenError, parseAddress, type PeerWarnings } from "@quorate/net";
 
 import { decodePacket, encodePacket, type PacketLayers } from "../wire/packet.ts";
 import type { TransportCounters } from "./counters.ts";

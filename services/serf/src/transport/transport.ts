@@ -36,8 +36,7 @@ export class GossipTransport {
   constructor({ layers, logger, streamTimeoutMs, onError }: GossipTransportOptions) {
     const { counters } = this;
     const warnings = new PeerWarnings((from, text, cause) => logger.warn({ from, cause }, text));
-    const onMessage = (from: NodeId, message: Message): void =>
-      this.receiver?.receive(from, message);
+    const onMessage = (from: NodeId, message: Message): void => this.receiver?.receive(from, message);
     this.packets = new PacketPort({ layers, counters, warnings, onPacket: onMessage, onError });
     this.streams = new StreamPort({
       layers,

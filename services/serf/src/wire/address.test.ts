@@ -7,12 +7,7 @@ import fc from "fast-check";
 import { addressOf, endpointOf } from "./address.ts";
 
 test("an address is encoded and decoded", () => {
-  for (const address of [
-    "10.0.0.1:7946",
-    "[::1]:7946",
-    "[fe80::1:0:0:1]:1",
-    "[1:2:3:4:5:6:7:8]:0",
-  ]) {
+  for (const address of ["10.0.0.1:7946", "[::1]:7946", "[fe80::1:0:0:1]:1", "[1:2:3:4:5:6:7:8]:0"]) {
     assert.equal(addressOf(endpointOf(address)), address);
   }
 });
@@ -32,16 +27,7 @@ test("each IPv6 address has one text", () => {
 });
 
 test("other texts are malformed", () => {
-  for (const wrong of [
-    "",
-    "10.0.0.1",
-    "10.0.0:1",
-    "10.0.0.256:1",
-    "[1::2::3]:1",
-    "[1:2]:1",
-    "a:1",
-    "1.2.3.4:65536",
-  ]) {
+  for (const wrong of ["", "10.0.0.1", "10.0.0:1", "10.0.0.256:1", "[1::2::3]:1", "[1:2]:1", "a:1", "1.2.3.4:65536"]) {
     assert.throws(() => endpointOf(wrong), MalformedInput, wrong);
   }
   assert.throws(() => addressOf({ ip: new Uint8Array(5), port: 1 }), MalformedInput);

@@ -42,9 +42,7 @@ test("version 0 with padding is decrypted", () => {
 
 test("decryption of arbitrary bytes throws nothing", () => {
   const ring = new Keyring([key(1), key(2)]);
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 100 }), (input) => ring.decrypt(input) === undefined),
-  );
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (input) => ring.decrypt(input) === undefined));
 });
 
 test("a cluster changes its key member by member: install, use, remove", () => {

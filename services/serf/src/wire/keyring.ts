@@ -94,8 +94,7 @@ export class Keyring {
   /** Decrypts a message. Returns undefined if no key of the ring fits, or if the message was tampered with. */
   decrypt(encrypted: Uint8Array, associated?: Uint8Array): Uint8Array | undefined {
     const version = encrypted[0];
-    if (encrypted.length < ENCRYPTION_OVERHEAD || version === undefined || version > VERSION)
-      return undefined;
+    if (encrypted.length < ENCRYPTION_OVERHEAD || version === undefined || version > VERSION) return undefined;
     for (const key of this.keys) {
       const plain = decryptWith(key, encrypted, associated);
       if (plain !== undefined) return version === VERSION_PADDED ? unpadded(plain) : plain;

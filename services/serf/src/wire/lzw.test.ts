@@ -25,9 +25,7 @@ test("decompression reverses compression", () => {
   const repetitive = fc
     .array(fc.tuple(fc.uint8Array({ maxLength: 6 }), fc.nat(60)), { maxLength: 40 })
     .map((runs) =>
-      Uint8Array.from(
-        runs.flatMap(([run, times]) => Array.from({ length: times }, () => [...run]).flat()),
-      ),
+      Uint8Array.from(runs.flatMap(([run, times]) => Array.from({ length: times }, () => [...run]).flat())),
     );
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 9000 }), repetitive), (input) => {

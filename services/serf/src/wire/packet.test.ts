@@ -5,13 +5,7 @@ import type { Packet, Part } from "@quorate/gossip";
 import fc from "fast-check";
 
 import { Keyring } from "./keyring.ts";
-import {
-  compressedMessage,
-  decodePacket,
-  encodePacket,
-  type Fault,
-  layersBytes,
-} from "./packet.ts";
+import { compressedMessage, decodePacket, encodePacket, type Fault, layersBytes } from "./packet.ts";
 import { decodePart, encodePart, partBytes } from "./parts.ts";
 import { anyPacket, PARTS } from "./samples.fixture.ts";
 
@@ -41,11 +35,7 @@ const CAPTURED: readonly (readonly [what: string, checksum: boolean, hex: string
       "4e6f6465a466616b65a4506f7274cd55bba356736ea60105020205050486a441646472a47f000001ab496e6361726e61" +
       "74696f6e01a44d657461a6ff81a161a131a44e6f6465a47265616ca4506f7274cd55baa356736ea6010502020505",
   ],
-  [
-    "a user event",
-    true,
-    "0c0b63d38d080384a24343c3a54c54696d6501a44e616d65a568656c6c6fa75061796c6f6164a5776f726c64",
-  ],
+  ["a user event", true, "0c0b63d38d080384a24343c3a54c54696d6501a44e616d65a568656c6c6fa75061796c6f6164a5776f726c64"],
   [
     "a ping and a user event",
     false,
@@ -136,8 +126,7 @@ test("a damaged part does not affect the others", () => {
 
 test("labels and messages of streams are refused in packets", () => {
   assert.deepEqual(open(Uint8Array.from([244, 1, 0x61, 0])).faults, ["label"]);
-  for (const type of [6, 10, 13, 14, 200])
-    assert.deepEqual(open(Uint8Array.from([type])).faults, ["unknown"]);
+  for (const type of [6, 10, 13, 14, 200]) assert.deepEqual(open(Uint8Array.from([type])).faults, ["unknown"]);
   assert.deepEqual(open(new Uint8Array(0)).faults, ["empty"]);
 });
 
@@ -152,10 +141,7 @@ test("the nesting of packets is limited", () => {
 test("all messages of a datagram together expand to 64 KiB at most", () => {
   const bomb = compressedMessage(new Uint8Array(60_000).fill(8));
   const copies = 100;
-  const heads = Array.from({ length: copies }, () => [
-    bomb.length >>> 8,
-    bomb.length & 0xff,
-  ]).flat();
+  const heads = Array.from({ length: copies }, () => [bomb.length >>> 8, bomb.length & 0xff]).flat();
   const bombs = Array.from({ length: copies }, () => [...bomb]).flat();
   const { faults } = open(Uint8Array.from([7, copies, ...heads, ...bombs]));
   assert.equal(faults.filter((fault) => fault === "compression").length, copies - 1);

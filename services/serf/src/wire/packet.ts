@@ -66,10 +66,7 @@ interface Compressed {
   readonly buffer: Uint8Array;
 }
 
-const compressed: Pack<Compressed> = record<Compressed>({
-  algorithm: ["Algo", uint],
-  buffer: ["Buf", bytes],
-});
+const compressed: Pack<Compressed> = record<Compressed>({ algorithm: ["Algo", uint], buffer: ["Buf", bytes] });
 
 const LZW = 0;
 
@@ -147,11 +144,7 @@ function withChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Decodes a datagram. Reports faults to `sink` and throws nothing. */
-export function decodePacket(
-  datagram: Uint8Array,
-  keyring: Keyring | undefined,
-  sink: PacketSink,
-): void {
+export function decodePacket(datagram: Uint8Array, keyring: Keyring | undefined, sink: PacketSink): void {
   const plain = keyring === undefined ? datagram : keyring.decrypt(datagram);
   if (plain === undefined) return sink.fault("encryption", "no key decrypts it");
   if (plain[0] !== TYPE.checksum) return new PacketDecoder(sink).message(plain, DEPTH);
@@ -190,9 +183,7 @@ class PacketDecoder {
   }
 
   private compressed(message: Uint8Array, depth: number): void {
-    const inner = this.attempt("compression", () =>
-      expand(new Reader(message.subarray(1)), this.budget),
-    );
+    const inner = this.attempt("compression", () => expand(new Reader(message.subarray(1)), this.budget));
     if (inner !== undefined) this.message(inner, depth);
   }
 

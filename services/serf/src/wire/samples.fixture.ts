@@ -5,14 +5,7 @@ import fc from "fast-check";
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const SOURCE = { name: "n1", address: "10.0.0.1:7946" };
-const response = {
-  type: "queryResponse",
-  ltime: 8,
-  id: 77,
-  from: "n2",
-  ack: false,
-  payload: bytes("42"),
-} as const;
+const response = { type: "queryResponse", ltime: 8, id: 77, from: "n2", ack: false, payload: bytes("42") } as const;
 
 const USER: readonly SerfMessage[] = [
   { type: "leave", ltime: 3, node: "n2", prune: true },
@@ -48,12 +41,7 @@ export const PARTS: readonly Part[] = [
   {
     type: "ack",
     seq: 2,
-    coordinate: {
-      vector: [1, -2, 0, 0.5, 0, 0, 0, 1e-9],
-      error: 1.5,
-      adjustment: -0.1,
-      height: 1e-5,
-    },
+    coordinate: { vector: [1, -2, 0, 0.5, 0, 0, 0, 1e-9], error: 1.5, adjustment: -0.1, height: 1e-5 },
   },
   { type: "nack", seq: 2 },
   { type: "suspect", node: "n2", incarnation: 9, from: "n1" },
@@ -69,16 +57,14 @@ export const PARTS: readonly Part[] = [
   ...USER.map((body) => ({ type: "user", body }) as const),
 ];
 
-export const MEMBERS: readonly MemberRecord[] = (["alive", "suspect", "dead", "left"] as const).map(
-  (state, i) => ({
-    name: `n${i}`,
-    address: `10.0.0.${i}:7946`,
-    incarnation: i,
-    meta: bytes(`meta ${i}`),
-    versions: [1, 5, 2, 2, 5, 5],
-    state,
-  }),
-);
+export const MEMBERS: readonly MemberRecord[] = (["alive", "suspect", "dead", "left"] as const).map((state, i) => ({
+  name: `n${i}`,
+  address: `10.0.0.${i}:7946`,
+  incarnation: i,
+  meta: bytes(`meta ${i}`),
+  versions: [1, 5, 2, 2, 5, 5],
+  state,
+}));
 
 export const STATE: SerfState = {
   ltime: 12,
@@ -95,10 +81,7 @@ export const STATE: SerfState = {
 /** Generates random packets from the sample parts, with random texts and numbers. */
 export const anyPacket: fc.Arbitrary<Packet> = fc
   .tuple(
-    fc.array(fc.tuple(fc.nat(PARTS.length - 1), fc.string(), fc.nat(0xffff_ffff)), {
-      minLength: 1,
-      maxLength: 12,
-    }),
+    fc.array(fc.tuple(fc.nat(PARTS.length - 1), fc.string(), fc.nat(0xffff_ffff)), { minLength: 1, maxLength: 12 }),
     fc.boolean(),
   )
   .map(([picks, checksum]) => ({

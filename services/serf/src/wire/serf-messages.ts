@@ -70,11 +70,7 @@ const leave: Pack<LeaveIntent> = record<LeaveIntent>({
   prune: ["Prune", bool],
 });
 
-const join: Pack<JoinIntent> = record<JoinIntent>({
-  type: is("join"),
-  ltime: ["LTime", ltime],
-  node: ["Node", text],
-});
+const join: Pack<JoinIntent> = record<JoinIntent>({ type: is("join"), ltime: ["LTime", ltime], node: ["Node", text] });
 
 const userEvent: Pack<UserEvent> = record<UserEvent>({
   type: is("userEvent"),
@@ -193,9 +189,7 @@ const relay: Pack<Relay> = {
 };
 
 const packs = { leave, join, userEvent, query, queryResponse, relay } as const;
-const byKind = new Map(
-  (Object.keys(packs) as SerfMessage["type"][]).map((type) => [KIND[type], packs[type]]),
-);
+const byKind = new Map((Object.keys(packs) as SerfMessage["type"][]).map((type) => [KIND[type], packs[type]]));
 
 /** Encodes a Serf message, which memberlist carries as the body of a user message. */
 export const serfMessage: Pack<SerfMessage> = {
@@ -226,9 +220,7 @@ const pastEvents = nullable(
     ltime: ["LTime", ltime],
     events: [
       "Events",
-      list(
-        record<PastEvents["events"][number]>({ name: ["Name", text], payload: ["Payload", kept] }),
-      ),
+      list(record<PastEvents["events"][number]>({ name: ["Name", text], payload: ["Payload", kept] })),
     ],
   }),
 );

@@ -10,20 +10,12 @@ import { MEMBERS, STATE } from "./samples.fixture.ts";
 import { encodeStream, StreamDecoder, type Unnumbered } from "./stream.ts";
 
 const ring = new Keyring([new Uint8Array(16).fill(3)]);
-const LAYERS = [undefined, ring].flatMap((keyring) =>
-  [false, true].map((compress) => ({ keyring, compress })),
-);
+const LAYERS = [undefined, ring].flatMap((keyring) => [false, true].map((compress) => ({ keyring, compress })));
 
 const MESSAGES: readonly StreamMessage[] = [
   { type: "pushPull", exchange: 1, reply: true, join: true, members: MEMBERS, state: STATE },
   { type: "pushPull", exchange: 1, reply: true, join: false, members: [], state: undefined },
-  {
-    type: "streamPing",
-    exchange: 1,
-    seq: 5,
-    node: "n2",
-    source: { name: "n1", address: "10.0.0.1:7946" },
-  },
+  { type: "streamPing", exchange: 1, seq: 5, node: "n2", source: { name: "n1", address: "10.0.0.1:7946" } },
   { type: "streamAck", exchange: 1, seq: 5 },
   { type: "streamError", exchange: 1, text: "no" },
 ];
@@ -59,12 +51,7 @@ test("the reply of a Go agent is decoded", () => {
   const decoded = decoder.decode(new Uint8Array(Buffer.from(ANSWER, "hex")));
   assert.ok(decoded?.type === "pushPull");
   assert.deepEqual(
-    decoded.members.map(({ name, address, incarnation, state }) => ({
-      name,
-      address,
-      incarnation,
-      state,
-    })),
+    decoded.members.map(({ name, address, incarnation, state }) => ({ name, address, incarnation, state })),
     [{ name: "real", address: "127.0.0.1:21946", incarnation: 1, state: "alive" }],
   );
   assert.deepEqual(decoded.members[0]?.versions, [1, 5, 2, 2, 5, 5]);
@@ -82,14 +69,8 @@ test("encrypted and plain messages are rejected by nodes without and with a key,
   const plain = encodeStream(MESSAGES[3]!, { keyring: undefined, compress: false });
   const encrypted = encodeStream(MESSAGES[3]!, { keyring: ring, compress: false });
   const other = new Keyring([new Uint8Array(16)]);
-  assert.throws(
-    () => new StreamDecoder("reply", ring).decode(plain),
-    /remote state is not encrypted/,
-  );
-  assert.throws(
-    () => new StreamDecoder("reply", undefined).decode(encrypted),
-    /encryption is not configured/,
-  );
+  assert.throws(() => new StreamDecoder("reply", ring).decode(plain), /remote state is not encrypted/);
+  assert.throws(() => new StreamDecoder("reply", undefined).decode(encrypted), /encryption is not configured/);
   assert.throws(() => new StreamDecoder("reply", other).decode(encrypted), /No installed keys/);
 });
 

@@ -38,9 +38,7 @@ const REFUSED = {
  * A stream message as it appears on the wire. It lacks the `exchange` number, which a node uses only internally to
  * match replies to requests.
  */
-export type Unnumbered<M extends StreamMessage = StreamMessage> = M extends StreamMessage
-  ? Omit<M, "exchange">
-  : never;
+export type Unnumbered<M extends StreamMessage = StreamMessage> = M extends StreamMessage ? Omit<M, "exchange"> : never;
 
 interface PushPullHead {
   readonly join: boolean;
@@ -113,11 +111,7 @@ export class StreamDecoder {
    * Creates a decoder for one side of an exchange.
    * @param side - Whether a push/pull that arrives is a request or a reply.
    */
-  constructor(
-    side: "request" | "reply",
-    keyring: Keyring | undefined,
-    limit: number = STREAM_BYTES,
-  ) {
+  constructor(side: "request" | "reply", keyring: Keyring | undefined, limit: number = STREAM_BYTES) {
     this.side = side;
     this.keyring = keyring;
     this.limit = limit;
@@ -193,8 +187,7 @@ class Extent {
 function readMessage(plain: Uint8Array, side: "request" | "reply"): Unnumbered {
   const reader = new Reader(plain);
   const type = reader.byte();
-  if (type === TYPE.compress)
-    return readPlain(new Reader(expand(reader, { left: EXPANDED_BYTES })), side);
+  if (type === TYPE.compress) return readPlain(new Reader(expand(reader, { left: EXPANDED_BYTES })), side);
   reader.offset = 0;
   return readPlain(reader, side);
 }

@@ -64,13 +64,7 @@ function readTags(meta: Uint8Array): Tags {
 }
 
 /** The member statuses. Each one's index is its value on the wire, where 0 means "none". */
-const STATUSES: readonly (MemberStatus | undefined)[] = [
-  undefined,
-  "alive",
-  "leaving",
-  "left",
-  "failed",
-];
+const STATUSES: readonly (MemberStatus | undefined)[] = [undefined, "alive", "leaving", "left", "failed"];
 
 const u8 = uintOf(8);
 

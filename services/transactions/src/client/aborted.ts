@@ -16,20 +16,16 @@ const LONGER = "run it again, or raise timeoutMs";
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
   conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
-  full: (by) =>
-    `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
-  tooLarge: (by) =>
-    `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
+  full: (by) => `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
+  tooLarge: (by) => `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
   noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
-  restricted: (by) =>
-    `${by} has authentication enabled, and transactions have no user: use a key space without it`,
+  restricted: (by) => `${by} has authentication enabled, and transactions have no user: use a key space without it`,
   lost: (by) => `the connection to ${by} was lost: check that it runs, then ${LONGER}`,
   unavailable: () => `the cluster could not answer in time: check quorate status, then ${LONGER}`,
   aborted: () => `recovery or an administrator aborted it: ${LONGER}`,
   expired: () => `its deadline passed before it could commit: ${LONGER}`,
   foreign: () => "the nodes belong to another cluster now: run it again",
-  unknownParticipant: (by) =>
-    `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
+  unknownParticipant: (by) => `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
 };
 const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
@@ -59,11 +55,7 @@ export class TransactionAborted extends QuorateError {
  * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
  */
-export function explained(
-  error: unknown,
-  participant: string | undefined,
-  awaited: readonly string[],
-): unknown {
+export function explained(error: unknown, participant: string | undefined, awaited: readonly string[]): unknown {
   if (!(error instanceof Error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
@@ -78,11 +70,7 @@ export function explained(
  * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
  * on the application.
  */
-function stepAfter(
-  error: Error,
-  participant: string | undefined,
-  awaited: readonly string[],
-): string {
+function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[]): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
     return `${place}: look for slow queries and held locks, or raise timeoutMs`;
@@ -90,7 +78,5 @@ function stepAfter(
   if (REFUSED.test(error.message)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;
   }
-  return isTemporary(error)
-    ? `: check that ${participant} runs and holds no old locks, then ${LONGER}`
-    : "";
+  return isTemporary(error) ? `: check that ${participant} runs and holds no old locks, then ${LONGER}` : "";
 }

@@ -72,8 +72,7 @@ function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
       const register = transaction.afterCommit.bind(transaction);
       // Register a wrapper with Sequelize, which passes the hook on to `tx` when it runs. Only Sequelize knows whether
       // its own transaction commits.
-      transaction.afterCommit = (hook) =>
-        register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
+      transaction.afterCommit = (hook) => register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
       return transaction;
     };
     const index = args.findIndex((each) => typeof each === "function");
@@ -106,11 +105,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
  * Makes a query runner of TypeORM usable again for the time of a hook. Subscribers may query through it, and often use it
  * as the key of their own state, so it must be the same object as in the transaction.
  */
-async function withRunner(
-  runner: QueryRunner,
-  data: object,
-  hook: () => Promise<void>,
-): Promise<void> {
+async function withRunner(runner: QueryRunner, data: object, hook: () => Promise<void>): Promise<void> {
   await runner.release();
   const unconnected = { databaseConnection: undefined, databaseConnectionPromise: undefined };
   Object.assign(runner, unconnected, { isReleased: false, data });

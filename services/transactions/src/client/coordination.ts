@@ -44,12 +44,7 @@ export interface Coordination {
    * Updates the list of participants after a failed attempt. Returns whether an outdated list caused the error.
    * @param participant - The participant that failed, if known.
    */
-  refresh(
-    tx: Transaction,
-    error: unknown,
-    participant: string | undefined,
-    plan: Plan,
-  ): Promise<boolean>;
+  refresh(tx: Transaction, error: unknown, participant: string | undefined, plan: Plan): Promise<boolean>;
   /**
    * If `tx` failed because the wrong database was chosen to store its commit decision, returns the database to use for
    * the next attempt.

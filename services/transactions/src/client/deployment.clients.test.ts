@@ -7,25 +7,13 @@ import { branchId, Commit, nameAt } from "@quorate/commit/ledger";
 import { until } from "@quorate/testkit/wait";
 
 import { Administration, applySchema } from "../administration.ts";
-import {
-  addresses,
-  administer,
-  createDatabase,
-  query,
-  SERVERS,
-  urlOf,
-} from "../participants/databases.fixture.ts";
+import { addresses, administer, createDatabase, query, SERVERS, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { type Branch, withPassword } from "../participants/participant.ts";
 import { mysqlPool } from "../pools/mysql2.ts";
 import { pgPool } from "../pools/pg.ts";
 import { perform, systemTimers } from "../tasks.ts";
-import {
-  type RecoveryEvent,
-  type Transaction,
-  Transactions,
-  type TransactionsOptions,
-} from "./index.ts";
+import { type RecoveryEvent, type Transaction, Transactions, type TransactionsOptions } from "./index.ts";
 import { newTxId } from "./transaction.ts";
 
 const HOUR_MS = 3_600_000;
@@ -54,24 +42,14 @@ async function prepare(t: TestContext, decider: "a" | "m") {
   for (const name of ["a", "m"]) {
     const participant = (await participants.get(name))!;
     assert.ok(participant.type === "postgres" || participant.type === "mariadb");
-    const branch = await participant.begin(nameAt(name, id, decider), {
-      lockMs: 5000,
-      idleMs: HOUR_MS,
-    });
+    const branch = await participant.begin(nameAt(name, id, decider), { lockMs: 5000, idleMs: HOUR_MS });
     const work: { query(text: string): Promise<unknown> } = branch;
     await work.query(`INSERT INTO items VALUES (${++lastId}, 1)`);
     branches.set(name, Promise.resolve(branch));
   }
   const refuse = () => assert.fail("a database decides");
   const commit = new Commit(
-    {
-      id,
-      key: "",
-      decidedBy: decider,
-      deadlineMs: performance.now() + HOUR_MS,
-      branches,
-      hasKeys: false,
-    },
+    { id, key: "", decidedBy: decider, deadlineMs: performance.now() + HOUR_MS, branches, hasKeys: false },
     { timers: systemTimers, participants, begin: refuse, commit: refuse, abort: refuse },
   );
   await perform(commit.prepare());
@@ -85,11 +63,7 @@ test("a role that may not create tables is told the command, and works once that
   const { password } = SERVERS.postgres;
   await createDatabase("postgres", "shop");
   await createDatabase("mariadb", "shop");
-  await administer(
-    "postgres",
-    "shop",
-    `CREATE ROLE app LOGIN PASSWORD '${password}'; GRANT ALL ON items TO app`,
-  );
+  await administer("postgres", "shop", `CREATE ROLE app LOGIN PASSWORD '${password}'; GRANT ALL ON items TO app`);
   await administer("mariadb", "shop", `CREATE USER app IDENTIFIED BY '${password}'`);
   await administer("mariadb", "shop", "GRANT SELECT, INSERT ON shop.* TO app");
   const urls = { a: urlOf("postgres", "shop"), m: urlOf("mariadb", "shop") };
@@ -97,20 +71,15 @@ test("a role that may not create tables is told the command, and works once that
   const asApp = (name: "a" | "m") => withPassword(urls[name].replace("bank@", "app@"), password);
   const transactions = open(t, { participants: { a: asApp("a"), m: asApp("m") } });
   for (const name of ["a", "m"] as const) {
-    await assert.rejects(
-      transactions.run(insertInto(name), { decidedBy: name }),
-      /quorate tx schema .*--grant/,
-    );
+    await assert.rejects(transactions.run(insertInto(name), { decidedBy: name }), /quorate tx schema .*--grant/);
     const admin = { url: withPassword(admins[name], password) };
     await applySchema(admin, { grant: "app" });
     await applySchema(admin, { grant: "app" });
   }
-  const run = () =>
-    transactions.run(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
+  const run = () => transactions.run(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
   assert.equal((await run()).tx, (await run()).tx);
   // A migration tool that drops every table that it does not know finds none of ours in the application's schema.
-  const tables =
-    "SELECT table_name AS name FROM information_schema.tables WHERE table_schema IN ('public', 'shop')";
+  const tables = "SELECT table_name AS name FROM information_schema.tables WHERE table_schema IN ('public', 'shop')";
   for (const type of ["postgres", "mariadb"] as const) {
     assert.deepEqual(await administer(type, "shop", tables), [{ name: "items" }]);
   }
@@ -118,12 +87,8 @@ test("a role that may not create tables is told the command, and works once that
 
 test("branches and pools ask a function for the password of each new connection", async (t) => {
   let token = "expired";
-  const secret = () =>
-    token === "" ? Promise.reject(new Error("no token")) : Promise.resolve(token);
-  const participants = {
-    a: { url: urlOf("postgres", "a"), secret },
-    m: { url: urlOf("mariadb", "m"), secret },
-  };
+  const secret = () => (token === "" ? Promise.reject(new Error("no token")) : Promise.resolve(token));
+  const participants = { a: { url: urlOf("postgres", "a"), secret }, m: { url: urlOf("mariadb", "m"), secret } };
   const transactions = open(t, { participants });
   const [one, other] = [pgPool(transactions, "a"), mysqlPool(transactions, "m").promise()];
   t.after(() => Promise.all([one.end(), other.end()]));
@@ -135,8 +100,7 @@ test("branches and pools ask a function for the password of each new connection"
   ];
   for (const call of calls) await assert.rejects(call(), /password/);
   token = "";
-  for (const call of calls)
-    await assert.rejects(call(), /[am]: its secret function has failed: no token/);
+  for (const call of calls) await assert.rejects(call(), /[am]: its secret function has failed: no token/);
   token = SERVERS.postgres.password;
   for (const call of calls) await call();
 });
@@ -148,29 +112,16 @@ for (const [decider, follower] of [
   test(`recovery spares a slow client, and frees a dead one's locks before the deadline (${decider} decides)`, async (t) => {
     const events: RecoveryEvent[] = [];
     const [slow, dead] = [await prepare(t, decider), await prepare(t, decider)];
-    const transactions = open(t, {
-      participants: { a, m },
-      onRecovery: (event) => events.push(event),
-    });
-    await until(
-      "both are in doubt",
-      () => transactions.stats().participants[follower]!.inDoubt === 2,
-    );
+    const transactions = open(t, { participants: { a, m }, onRecovery: (event) => events.push(event) });
+    await until("both are in doubt", () => transactions.stats().participants[follower]!.inDoubt === 2);
     assert.ok(transactions.stats().oldestInDoubtMs > 0);
     await dead.kill();
-    await until(
-      "the dead one is rolled back",
-      () => transactions.stats().participants[follower]!.inDoubt === 1,
-    );
+    await until("the dead one is rolled back", () => transactions.stats().participants[follower]!.inDoubt === 1);
     assert.deepEqual(
       events.find(({ type }) => type === "settled"),
       { type: "settled", participant: follower, tx: dead.tx, outcome: "aborted" },
     );
-    assert.deepEqual(await perform(slow.commit.decide()), {
-      type: "committed",
-      tx: slow.tx,
-      pending: [],
-    });
+    assert.deepEqual(await perform(slow.commit.decide()), { type: "committed", tx: slow.tx, pending: [] });
     await until("nothing is in doubt", () => transactions.stats().oldestInDoubtMs === 0);
   });
 }
@@ -178,11 +129,8 @@ for (const [decider, follower] of [
 test("the next run finds none of the settings and session locks that a SELECT has left in PostgreSQL", async (t) => {
   const transactions = open(t, { participants: { a }, connections: 1 });
   const rows = (sql: string) => transactions.run((tx) => query(tx, "a", sql));
-  await rows(
-    "CREATE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', false) $$",
-  );
-  const left =
-    "SELECT 1 WHERE current_setting('app.tenant', true) = '7' UNION SELECT 2 FROM pg_locks WHERE objid = 77";
+  await rows("CREATE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', false) $$");
+  const left = "SELECT 1 WHERE current_setting('app.tenant', true) = '7' UNION SELECT 2 FROM pg_locks WHERE objid = 77";
   for (const sql of [
     "SET app.tenant = 7",
     "SELECT 1, set_config('app.tenant', '7', false)",
@@ -232,13 +180,8 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   const onWarning = ({ message }: Error) => void warnings.push(message);
   process.on("warning", onWarning);
   t.after(() => process.off("warning", onWarning));
-  const transactions = open(t, {
-    participants: { a, m },
-    onRecovery: (event) => events.push(event),
-  });
-  await until("the process warns", () =>
-    warnings.some((text) => text.includes(`${tx} keeps its locks`)),
-  );
+  const transactions = open(t, { participants: { a, m }, onRecovery: (event) => events.push(event) });
+  await until("the process warns", () => warnings.some((text) => text.includes(`${tx} keeps its locks`)));
   assert.deepEqual(
     events.flatMap((each) => (each.type === "undecidable" ? [each.tx] : [])),
     [tx],
@@ -246,8 +189,5 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   assert.match(transactions.metrics(), /^quorate_tx_undecidable\{participant="m"\} 1$/m);
   const administration = new Administration({ a, m });
   t.after(() => administration.close());
-  assert.equal(
-    (await administration.list()).transactions.find((each) => each.tx === tx)?.state,
-    "undecidable",
-  );
+  assert.equal((await administration.list()).transactions.find((each) => each.tx === tx)?.state, "undecidable");
 });

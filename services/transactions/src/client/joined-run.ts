@@ -29,9 +29,7 @@ export async function joinRun<T>(
   tx.joinedRuns++;
   try {
     const result = Promise.race([work(tx), tx.interrupted]);
-    const value = await (timeoutMs === undefined
-      ? result
-      : within(performance.now() + timeoutMs, result));
+    const value = await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
     return { outcome: "joined", tx: tx.id, value, pending: [] };
   } catch (error) {
     tx.failJoinedRun(error);

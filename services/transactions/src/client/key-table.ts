@@ -38,9 +38,7 @@ export class KeyTable {
    */
   async committedWith(key: string): Promise<TxId | undefined> {
     const database = await this.database();
-    const [row] = await database.rows(
-      `SELECT tx FROM ${database.schema}.keys WHERE digest = '${digestOf(key)}'`,
-    );
+    const [row] = await database.rows(`SELECT tx FROM ${database.schema}.keys WHERE digest = '${digestOf(key)}'`);
     // Ignore a failure to delete expired keys, because the next attempt deletes them too.
     if (performance.now() >= this.sweepMs) void this.sweep(database).catch(() => {});
     return row && String(row["tx"]);
@@ -55,9 +53,7 @@ export class KeyTable {
   async insert(tx: Transaction, key: string, result: TxId): Promise<void> {
     const { type, schema } = await this.database();
     const text = `INSERT INTO ${schema}.keys (digest, tx) VALUES ('${digestOf(key)}', '${result}')`;
-    await (type === "postgres"
-      ? tx.postgres(this.name).query(text)
-      : tx.mariadb(this.name).query(text));
+    await (type === "postgres" ? tx.postgres(this.name).query(text) : tx.mariadb(this.name).query(text));
   }
 
   private async sweep(database: Database): Promise<void> {

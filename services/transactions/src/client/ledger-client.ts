@@ -6,13 +6,7 @@
 import { type ClientTls, Failover, NodeFailure, QuorateError } from "@quorate/calls";
 import { JsonClient } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  type DecidedAnswer,
-  messageOf,
-  parseTxId,
-  PARTICIPANT_TYPES,
-  type Registration,
-} from "@quorate/commit/ledger";
+import { type DecidedAnswer, messageOf, parseTxId, PARTICIPANT_TYPES, type Registration } from "@quorate/commit/ledger";
 import { operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 
@@ -36,11 +30,7 @@ export interface ClusterView {
 export interface KeyWorkRequest {
   readonly reads: readonly (KeyRange & { readonly revision: number })[];
   /** The buffered writes. Each `value` is in Base64. */
-  readonly writes: readonly {
-    readonly key: string;
-    readonly value?: string;
-    readonly lease?: string;
-  }[];
+  readonly writes: readonly { readonly key: string; readonly value?: string; readonly lease?: string }[];
 }
 
 export interface CommitRequest {
@@ -92,10 +82,7 @@ const voteSchema = v.object({ vote: v.string() });
 const branchesSchema = v.object({ txs: v.array(v.string()) });
 const committedSchema = v.object({ tx: v.nullable(v.string()) });
 const valuesSchema = v.union([
-  v.object({
-    revision: v.number(),
-    kvs: v.array(v.object({ key: v.string(), value: v.string() })),
-  }),
+  v.object({ revision: v.number(), kvs: v.array(v.object({ key: v.string(), value: v.string() })) }),
   v.object({ refused: v.string() }),
 ]);
 
@@ -134,12 +121,7 @@ export class LedgerClient {
    * @param onlyLedger - If set, the client never switches to a cluster with another ledger.
    * @param isOwn - Whether to send the operator token. It must not be sent to the cluster of a remote key space.
    */
-  constructor(
-    endpoints: readonly string[],
-    tls: ClientTls | undefined,
-    onlyLedger?: string,
-    isOwn: boolean = false,
-  ) {
+  constructor(endpoints: readonly string[], tls: ClientTls | undefined, onlyLedger?: string, isOwn: boolean = false) {
     this.isOwn = isOwn;
     this.onlyLedger = onlyLedger;
     this.endpoints = endpoints;
@@ -151,8 +133,7 @@ export class LedgerClient {
   async describe(deadlineMs: number): Promise<ClusterView> {
     const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs);
     this.ledger = view.ledger;
-    if (!view.isLeader)
-      void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
+    if (!view.isLeader) void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
     return view;
   }
 
@@ -255,12 +236,7 @@ export class LedgerClient {
    * that arrives after the commit. That would prepare the branch again, and recovery would commit it a second time.
    * @throws BadRequest, OtherCluster, or Error without an answer in time
    */
-  async prepareBranch(
-    keyspace: string,
-    tx: string,
-    work: KeyWorkRequest,
-    deadlineMs: number,
-  ): Promise<string> {
+  async prepareBranch(keyspace: string, tx: string, work: KeyWorkRequest, deadlineMs: number): Promise<string> {
     const { endpoints, onlyLedger } = this;
     const path = "/transactions/branch/prepare";
     const body = { keyspace, tx, work };
@@ -276,32 +252,15 @@ export class LedgerClient {
     // Try each node exactly once. Other requests skip nodes that have timed out before, but here that could keep the
     // loop over the nodes from ending.
     const nodes = new Failover([...new Set([this.failover.current, ...endpoints])]);
-    return nodes.run(attempt, {
-      effect: "once",
-      unavailable: () => new OtherCluster(endpoints, onlyLedger),
-    });
+    return nodes.run(attempt, { effect: "once", unavailable: () => new OtherCluster(endpoints, onlyLedger) });
   }
 
-  async settleBranch(
-    keyspace: string,
-    tx: string,
-    outcome: Outcome,
-    deadlineMs: number,
-  ): Promise<void> {
-    await this.ask(
-      "/transactions/branch/settle",
-      { keyspace, tx, outcome },
-      v.unknown(),
-      deadlineMs,
-    );
+  async settleBranch(keyspace: string, tx: string, outcome: Outcome, deadlineMs: number): Promise<void> {
+    await this.ask("/transactions/branch/settle", { keyspace, tx, outcome }, v.unknown(), deadlineMs);
   }
 
   /** Lists the prepared branches in `keyspace` that belong to another cluster's ledger. */
-  async branchesInDoubt(
-    keyspace: string,
-    ledger: string,
-    deadlineMs: number,
-  ): Promise<readonly string[]> {
+  async branchesInDoubt(keyspace: string, ledger: string, deadlineMs: number): Promise<readonly string[]> {
     const path = "/transactions/branch/in-doubt";
     return (await this.ask(path, { keyspace, ledger }, branchesSchema, deadlineMs)).txs;
   }
@@ -311,11 +270,7 @@ export class LedgerClient {
   }
 
   /** Repeats a request until a node returns the outcome. */
-  private async outcome(
-    path: string,
-    body: { readonly tx: TxId },
-    deadlineMs: number,
-  ): Promise<DecidedAnswer> {
+  private async outcome(path: string, body: { readonly tx: TxId }, deadlineMs: number): Promise<DecidedAnswer> {
     const { ledger } = parseTxId(body.tx)!;
     return this.ask(path, body, decidedSchema, deadlineMs, ledger);
   }

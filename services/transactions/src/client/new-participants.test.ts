@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import {
-  addressOf,
-  connect,
-  register,
-  startCluster,
-} from "../participants/remote-keyspace.fixture.ts";
+import { addressOf, connect, register, startCluster } from "../participants/remote-keyspace.fixture.ts";
 import { Account } from "../services.fixture.ts";
 import type { Transaction } from "./index.ts";
 
@@ -26,9 +21,7 @@ test("a client uses participants that were registered after its last transaction
   assert.equal(await register(home, addressOf(far)), "");
   assert.equal(await home.register({ name: "alice", type: "http", url: alice.url }, ""), "");
   // Each client starts two runs, and only one of them needs to update the list of participants.
-  const runs = await Promise.all(
-    USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]),
-  );
+  const runs = await Promise.all(USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]));
   assert.deepEqual([await far.keys.written(), alice.balance], [["city"], 2]);
   assert.deepEqual(new Set(runs.map(({ outcome }) => outcome)), new Set(["committed"]));
 });
@@ -41,10 +34,7 @@ test("work with a name that is not registered runs only once", async (t) => {
       runs++;
       return use(tx);
     });
-    await assert.rejects(
-      work,
-      /far is not registered|no key space of this name|no participant alice/,
-    );
+    await assert.rejects(work, /far is not registered|no key space of this name|no participant alice/);
     assert.equal(runs, 1);
   }
 });

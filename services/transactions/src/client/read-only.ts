@@ -33,8 +33,7 @@ export async function removeReadOnly(
   });
   const votes = await within(deadlineMs, Promise.all(asked));
   const writers = votes.filter(({ vote }) => vote === "written");
-  const needsDecider =
-    writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
+  const needsDecider = writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
   const removed: Branch[] = [];
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;

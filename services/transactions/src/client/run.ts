@@ -61,12 +61,7 @@ export type RunResult<T> =
       readonly hookErrors?: readonly unknown[];
     }
   /** The call was nested in another `run`. Its work has succeeded, and commits if the outer run does. */
-  | {
-      readonly outcome: "joined";
-      readonly tx: TxId;
-      readonly value: T;
-      readonly pending: readonly [];
-    }
+  | { readonly outcome: "joined"; readonly tx: TxId; readonly value: T; readonly pending: readonly [] }
   /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
   | { readonly outcome: "unknown"; readonly tx: TxId };
 
@@ -181,8 +176,7 @@ export class Run<T> {
         if (other !== undefined) return other;
         const mayRetry = await this.mayRetry(error, progress);
         const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
-        if (!mayRetry || performance.now() + waitMs >= deadlineMs)
-          throw this.finalError(error, progress);
+        if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw this.finalError(error, progress);
         this.counts.retries++;
         await pause(waitMs);
         if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs);
@@ -194,9 +188,7 @@ export class Run<T> {
   private async earlierResult(deadlineMs: number): Promise<RunResult<T> | undefined> {
     const { key } = this.plan;
     const tx = key === "" ? undefined : await this.coordination.committedWith(key, deadlineMs);
-    return tx === undefined
-      ? undefined
-      : { outcome: "committed", tx, value: undefined, pending: [] };
+    return tx === undefined ? undefined : { outcome: "committed", tx, value: undefined, pending: [] };
   }
 
   private async attempt(progress: Progress): Promise<RunResult<T>> {
@@ -296,8 +288,7 @@ export class Run<T> {
       return true;
     }
     if (tx === undefined) return isPassing;
-    const decider =
-      plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
+    const decider = plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
     if (decider !== undefined) {
       this.plan = { ...plan, decidedBy: decider };
       this.obstacle = error;
@@ -314,20 +305,12 @@ export class Run<T> {
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }
-    return explained(
-      error,
-      failedAt(error, progress),
-      progress.awaited ?? this.coordination.participants.names,
-    );
+    return explained(error, failedAt(error, progress), progress.awaited ?? this.coordination.participants.names);
   }
 }
 
 /** Runs one phase of the two-phase commit in its own span. */
-function inPhase<T>(
-  phase: "prepare" | "commit",
-  tx: Transaction,
-  step: () => Promise<T>,
-): Promise<T> {
+function inPhase<T>(phase: "prepare" | "commit", tx: Transaction, step: () => Promise<T>): Promise<T> {
   return traced(`quorate.transaction.${phase}`, { isRequest: true }, (span) => {
     span?.setAttributes({ "quorate.transaction.participants": tx.names.join(",") });
     return step();
@@ -339,9 +322,7 @@ export function checkRunOptions(options: RunOptions): void {
   const { timeoutMs = TIMEOUT_MS, key = "", signal } = options;
   checkOptions(options, ["timeoutMs", "signal", "key", "decidedBy", "isolation"]);
   if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-    throw new RangeError(
-      `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
-    );
+    throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`);
   }
   if (typeof key !== "string") throw new TypeError("key must be a string");
   if (signal !== undefined && typeof signal.throwIfAborted !== "function") {

@@ -42,9 +42,7 @@ export function prometheusText(stats: TransactionStats): string {
     metric("runs_total", "Runs that have ended, by outcome.", outcomes),
     metric("retries_total", "Attempts after the first of each run.", [` ${stats.retries}`]),
     metric("recovered_total", "Branches that recovery has ended.", [` ${stats.recovered}`]),
-    metric("oldest_in_doubt_seconds", "Age of the oldest branch in doubt.", [
-      ` ${stats.oldestInDoubtMs / 1000}`,
-    ]),
+    metric("oldest_in_doubt_seconds", "Age of the oldest branch in doubt.", [` ${stats.oldestInDoubtMs / 1000}`]),
     metric(
       "in_doubt",
       "Branches in doubt.",

@@ -70,8 +70,7 @@ async function run(scenario: Scenario): Promise<Ending> {
   mock.method(JsonClient.prototype, "send", send);
 
   const transactions = new Transactions({ endpoints: ["node:1"] });
-  const work = (tx: Transaction) =>
-    Promise.all(["a", "b"].map((name) => tx.postgres(name).query("")));
+  const work = (tx: Transaction) => Promise.all(["a", "b"].map((name) => tx.postgres(name).query("")));
   for (let count = 0; count < ahead; count++) void transactions.run(work, { timeoutMs: 60_000 });
   const running = transactions.run(work, { ...options, timeoutMs: TIMEOUT_MS });
   const ended = running.then(() => true);

@@ -22,9 +22,7 @@ import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
 import type { Waits } from "./waits.ts";
 
-type BranchOf<T extends OpenParticipant["type"]> = Awaited<
-  ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>
->;
+type BranchOf<T extends OpenParticipant["type"]> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
 
 /** Work of a transaction in a PostgreSQL database; results are those of `pg`. */
 export type PostgresWork = Pick<PostgresBranch, "query">;
@@ -227,17 +225,14 @@ export class Transaction {
    * @internal
    */
   hasUnknownName(keyspaces: readonly string[]): boolean {
-    return (
-      this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name))
-    );
+    return this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name));
   }
 
   /** Whether a name that was unknown when the work used it has been registered since. */
   get isOutdated(): boolean {
     const { missing, participants, spaces } = this;
     return (
-      missing.some((name) => participants.has(name)) ||
-      [...spaces.keys()].some((name) => participants.isKeyspace(name))
+      missing.some((name) => participants.has(name)) || [...spaces.keys()].some((name) => participants.isKeyspace(name))
     );
   }
 
@@ -258,8 +253,7 @@ export class Transaction {
    */
   get hasTemporaryFailure(): boolean {
     return (
-      this.failedAt !== undefined ||
-      [...this.savepoints.values()].some((each) => each.reported instanceof Restart)
+      this.failedAt !== undefined || [...this.savepoints.values()].some((each) => each.reported instanceof Restart)
     );
   }
 
@@ -369,25 +363,15 @@ export class Transaction {
   }
 
   /** Runs a statement that the savepoint emulation (savepoints.ts) needs, and resolves to its rows. */
-  private async execute(
-    name: string,
-    type: DatabaseType,
-    sql: string,
-  ): Promise<readonly Record<string, unknown>[]> {
+  private async execute(name: string, type: DatabaseType, sql: string): Promise<readonly Record<string, unknown>[]> {
     // If the branch has not begun, send the savepoint together with its beginning. A serializable transaction cannot do
     // that. It must first take its ticket, the lock that orders such transactions (see postgres-locks.ts), because a
     // rollback to the savepoint would release a lock that was taken after it.
-    if (
-      !this.branches.has(name) &&
-      !this.isClosed &&
-      !this.isSerializable &&
-      sql.startsWith("SAVEPOINT")
-    ) {
+    if (!this.branches.has(name) && !this.isClosed && !this.isSerializable && sql.startsWith("SAVEPOINT")) {
       this.branches.set(name, this.begin(name, type, sql));
       return this.query(name, type, () => Promise.resolve([]));
     }
-    if (type === "postgres")
-      return (await this.query(name, type, (branch) => branch.query(sql))).rows;
+    if (type === "postgres") return (await this.query(name, type, (branch) => branch.query(sql))).rows;
     return (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0];
   }
 
@@ -403,9 +387,7 @@ export class Transaction {
     }
     const [name] = this.queries.keys();
     if (name === undefined) return;
-    throw new Error(
-      `the work has returned before its query to ${name} has ended: await each query`,
-    );
+    throw new Error(`the work has returned before its query to ${name} has ended: await each query`);
   }
 
   /**
@@ -430,9 +412,7 @@ export class Transaction {
     send: (branch: BranchOf<T>) => Promise<Result>,
   ): Promise<Result> {
     const inBranch = () =>
-      this.branch(name, type).then((branch) =>
-        this.waits.statement(name, branch, () => send(branch)),
-      );
+      this.branch(name, type).then((branch) => this.waits.statement(name, branch, () => send(branch)));
     const query = this.queries.get(name)?.then(inBranch, inBranch) ?? inBranch();
     this.queries.set(name, query);
     const onEnd = (): void => void (this.queries.get(name) === query && this.queries.delete(name));
@@ -489,16 +469,10 @@ export class Transaction {
     const participant = await this.participants.get(name);
     if (participant === undefined) {
       this.missing = [...this.missing, name];
-      throw new ParticipantError(
-        name,
-        `there is no participant ${name}: add its address to participants`,
-      );
+      throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
     }
     if (type !== undefined && participant.type !== type) {
-      throw new ParticipantError(
-        name,
-        `it is of type ${participant.type}, not ${type}: use tx.${participant.type}`,
-      );
+      throw new ParticipantError(name, `it is of type ${participant.type}, not ${type}: use tx.${participant.type}`);
     }
     const { id, decider } = (this.naming ??= this.name(name));
     const level = this.savepoints.get(name)?.level ?? this.needs.levels.get(name);

@@ -87,10 +87,7 @@ test("an error of the application ends the transaction and is thrown on", async 
 });
 
 test("of all runs with the same key one commits", async () => {
-  const [first, second] = await Promise.all([
-    transfer(10, { key: "invoice 7" }),
-    transfer(10, { key: "invoice 7" }),
-  ]);
+  const [first, second] = await Promise.all([transfer(10, { key: "invoice 7" }), transfer(10, { key: "invoice 7" })]);
   const third = await transfer(10, { key: "invoice 7" });
   assert.equal(first.tx, second.tx);
   assert.equal(first.tx, third.tx);
@@ -246,8 +243,7 @@ test("a heuristic outcome is recorded until an administrator acknowledges it", a
   // An administrator rolls back what the coordinator has committed.
   bob.fault = "contrary";
   const { tx } = await transfer(10);
-  const found = async () =>
-    (await manager.server.list()).transactions.find((each) => each.tx === tx);
+  const found = async () => (await manager.server.list()).transactions.find((each) => each.tx === tx);
   await until("both outcomes are recorded", async () => {
     const states = (await found())?.branches.map(({ state }) => state) ?? [];
     return states.includes("contrary") && !states.includes("pending");

@@ -7,12 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 
 import { type ClientTls, closed } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  DATABASE_LEDGERS,
-  isOfLedger,
-  parseTxId,
-  type RecoveryEvent,
-} from "@quorate/commit/ledger";
+import { DATABASE_LEDGERS, isOfLedger, parseTxId, type RecoveryEvent } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
@@ -71,17 +66,11 @@ export class Transactions {
     const { participants = {}, endpoints, tls, connections = 20, onRecovery = () => {} } = options;
     checkOptions(options, ["participants", "endpoints", "tls", "connections", "onRecovery"]);
     const own = candidatesOf(participants);
-    if (
-      endpoints === undefined &&
-      !own.some(({ type }) => type === "postgres" || type === "mariadb")
-    ) {
-      throw new TypeError(
-        "without endpoints, participants must include a database, which stores the commit decisions",
-      );
+    if (endpoints === undefined && !own.some(({ type }) => type === "postgres" || type === "mariadb")) {
+      throw new TypeError("without endpoints, participants must include a database, which stores the commit decisions");
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));
-    this.withCluster =
-      endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
+    this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
     this.withoutCluster = new WithoutCluster(own, connections, onRecovery);
   }
 
@@ -148,13 +137,7 @@ export class Transactions {
     if (outer !== undefined) return joinRun(outer, work, options);
     const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
     return this.whileOpen(() =>
-      new Run(
-        asCurrent,
-        options,
-        this.coordinationFor(options),
-        this.contention,
-        this.counts,
-      ).result(),
+      new Run(asCurrent, options, this.coordinationFor(options), this.contention, this.counts).result(),
     );
   }
 
@@ -220,8 +203,7 @@ export class Transactions {
   private coordinationFor({ key = "", decidedBy }: RunOptions): Coordination {
     const { withCluster, withoutCluster } = this;
     if (withCluster === undefined || decidedBy === undefined) return withCluster ?? withoutCluster;
-    if (key !== "")
-      throw new Error("key cannot be combined with decidedBy: the cluster stores the keys");
+    if (key !== "") throw new Error("key cannot be combined with decidedBy: the cluster stores the keys");
     return this.addresses.has(decidedBy) ? withoutCluster : withCluster;
   }
 }

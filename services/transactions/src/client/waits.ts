@@ -30,10 +30,7 @@ import type { Contender } from "./contender.ts";
  *
  * Deadlocks tend to come in series, so the shorter times apply if there has just been one.
  */
-const PATIENCE = {
-  usual: { probeMs: 20, connectionMs: 1000 },
-  afterYield: { probeMs: 2, connectionMs: 100 },
-} as const;
+const PATIENCE = { usual: { probeMs: 20, connectionMs: 1000 }, afterYield: { probeMs: 2, connectionMs: 100 } } as const;
 /**
  * After a transaction has rolled back to break a deadlock, the client uses the shorter times in `PATIENCE.afterYield`
  * for this long.
@@ -149,9 +146,7 @@ export class Waits {
     const blocked = await branch.blocked().catch(() => []);
     this.probes.delete(branch);
     const { timestamp, guesses } = this.run;
-    const older = blocked.filter(
-      ({ text }) => (LABEL.exec(text)?.[1] ?? timestamp) < timestamp && !guesses.has(text),
-    );
+    const older = blocked.filter(({ text }) => (LABEL.exec(text)?.[1] ?? timestamp) < timestamp && !guesses.has(text));
     if (older.length === 0 || wait.isOver) return;
     for (const { text, isCertain } of older) if (!isCertain) guesses.add(text);
     this.yield(

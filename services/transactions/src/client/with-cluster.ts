@@ -5,13 +5,7 @@
 
 import { type ClientTls, QuorateError } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  type DecidedAnswer,
-  messageOf,
-  parseTxId,
-  type Registration,
-  resolveOutcome,
-} from "@quorate/commit/ledger";
+import { type DecidedAnswer, messageOf, parseTxId, type Registration, resolveOutcome } from "@quorate/commit/ledger";
 
 import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
@@ -69,8 +63,7 @@ export class WithCluster implements Coordination {
   }
 
   async standIn({ key, decidedBy, deadlineMs }: Plan): Promise<Coordination | undefined> {
-    const hasDatabase = () =>
-      [...this.own.values()].some(({ type }) => type === "postgres" || type === "mariadb");
+    const hasDatabase = () => [...this.own.values()].some(({ type }) => type === "postgres" || type === "mariadb");
     const isKnown = () => this.fresh !== undefined;
     if (isKnown() || key !== "" || !hasDatabase()) return undefined;
     if (decidedBy !== undefined && !this.own.has(decidedBy)) return undefined;
@@ -112,22 +105,14 @@ export class WithCluster implements Coordination {
   }
 
   ledgerFor(tx: Transaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
-    return {
-      commit: () => this.requestCommit(tx, plan),
-      abort: (endMs) => this.ledger.abort(tx.id, endMs),
-    };
+    return { commit: () => this.requestCommit(tx, plan), abort: (endMs) => this.ledger.abort(tx.id, endMs) };
   }
 
   /**
    * Fetches the current list of participants. If the attempt used a participant that only the application knows,
    * registers it with the cluster.
    */
-  async refresh(
-    tx: Transaction,
-    error: unknown,
-    _: unknown,
-    { deadlineMs }: Plan,
-  ): Promise<boolean> {
+  async refresh(tx: Transaction, error: unknown, _: unknown, { deadlineMs }: Plan): Promise<boolean> {
     if (error instanceof TransactionAborted && error.reason !== "lost") this.known = undefined;
     if (!tx.hasUnknownName(this.keyspaces)) return false;
     const update = async (): Promise<void> => {
@@ -135,18 +120,14 @@ export class WithCluster implements Coordination {
       if (view !== undefined) this.adopt(view);
     };
     await update();
-    const missed = tx.names.flatMap((name) =>
-      this.registered.has(name) ? [] : (this.own.get(name) ?? []),
-    );
+    const missed = tx.names.flatMap((name) => (this.registered.has(name) ? [] : (this.own.get(name) ?? [])));
     for (const candidate of missed) await this.register(candidate, deadlineMs);
     if (missed.length > 0) await update();
     return tx.isOutdated;
   }
 
   betterDecider(tx: Transaction, error: unknown, { key }: Plan): string | undefined {
-    return error instanceof CannotPrepare && key === "" && !tx.hasKeys
-      ? error.participant
-      : undefined;
+    return error instanceof CannotPrepare && key === "" && !tx.hasKeys ? error.participant : undefined;
   }
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
@@ -195,10 +176,7 @@ export class WithCluster implements Coordination {
     for (const participant of view.participants) {
       const { name } = participant;
       const own = this.own.get(name);
-      const each = {
-        ...participant,
-        ...(own && { url: own.url, secret: own.secret, newPassword: own.newPassword }),
-      };
+      const each = { ...participant, ...(own && { url: own.url, secret: own.secret, newPassword: own.newPassword }) };
       // If the registration is unchanged, the connections stay open.
       const before = this.registered.get(name);
       if (JSON.stringify(before) !== JSON.stringify(each)) this.registered.set(name, each);

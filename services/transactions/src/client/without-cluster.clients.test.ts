@@ -12,12 +12,7 @@ import { Administration } from "../administration.ts";
 import { addresses, administer, manager, query, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { withPassword } from "../participants/participant.ts";
-import {
-  type RecoveryEvent,
-  type Transaction,
-  Transactions,
-  type TransactionsOptions,
-} from "./index.ts";
+import { type RecoveryEvent, type Transaction, Transactions, type TransactionsOptions } from "./index.ts";
 import { newTxId } from "./transaction.ts";
 
 const OFF = ["max_prepared_transactions=0"];
@@ -42,11 +37,7 @@ function counts(...urls: readonly string[]): Promise<readonly number[]> {
   return Promise.all(urls.map(async (url) => (await sql(url, "SELECT id FROM items")).length));
 }
 
-function open(
-  t: TestContext,
-  participants: Record<string, string>,
-  options: TransactionsOptions = {},
-): Transactions {
+function open(t: TestContext, participants: Record<string, string>, options: TransactionsOptions = {}): Transactions {
   const transactions = new Transactions({ ...options, participants });
   t.after(() => transactions.close());
   return transactions;
@@ -55,9 +46,7 @@ function open(
 let lastId = 0;
 
 /** Work that inserts a row into each database, and counts its runs. */
-function insertInto(
-  ...names: readonly string[]
-): ((tx: Transaction) => Promise<void>) & { runs: number } {
+function insertInto(...names: readonly string[]): ((tx: Transaction) => Promise<void>) & { runs: number } {
   const work = async (tx: Transaction): Promise<void> => {
     work.runs++;
     for (const name of names) await query(tx, name, `INSERT INTO items VALUES (${++lastId}, 1)`);
@@ -93,8 +82,7 @@ async function leave(isDecided: boolean, timeoutMs: number): Promise<string> {
 
 before(async () => {
   await server.start(OFF);
-  for (const url of [plain, plain2])
-    await sql(url, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
+  for (const url of [plain, plain2]) await sql(url, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
 });
 after(() => server.remove());
 beforeEach(async () => {
@@ -114,17 +102,11 @@ test("copies that start at once write atomically to MariaDB and a PostgreSQL wit
   });
   await assert.rejects(failing, new RangeError("out of stock"));
   assert.deepEqual(await counts(m, plain), [4, 4]);
-  await assert.rejects(
-    open(t, { m: b, plain: a }).outcome(results[0]!.tx),
-    /none of these databases/,
-  );
+  await assert.rejects(open(t, { m: b, plain: a }).outcome(results[0]!.tx), /none of these databases/);
 });
 
 test("the deciding database is one that cannot prepare, else PostgreSQL, else the first one used", async (t) => {
-  const decider = async (
-    participants: Record<string, string>,
-    work: ReturnType<typeof insertInto>,
-  ) => {
+  const decider = async (participants: Record<string, string>, work: ReturnType<typeof insertInto>) => {
     const transactions = open(t, participants);
     // On a busy machine the first run may begin before all databases are checked.
     for (const name of Object.keys(participants).filter((each) => each !== "absent")) {
@@ -153,10 +135,7 @@ test("a database with NOTIFY decides, with or without a cluster", async (t) => {
         for (const name of names) await query(tx, name, "NOTIFY jobs");
       });
     assert.equal(parseTxId((await notifyAt("b")).tx)!.decider, "b");
-    await assert.rejects(
-      notifyAt("a", "b"),
-      /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/,
-    );
+    await assert.rejects(notifyAt("a", "b"), /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/);
   }
   assert.deepEqual(await counts(a, b, m), [2, 2, 2]);
 });
@@ -177,10 +156,7 @@ test("a new copy and a running one end the branches that a killed copy has left"
   await until("the branches are rolled back", () => ends(undecided).size === 2);
   assert.deepEqual(ends(decided), new Set(["b committed", "m committed"]));
   assert.deepEqual(ends(undecided), new Set(["b aborted", "m aborted"]));
-  assert.deepEqual(
-    [await copies[0]!.outcome(undecided), await counts(a, b, m)],
-    ["aborted", [1, 1, 1]],
-  );
+  assert.deepEqual([await copies[0]!.outcome(undecided), await counts(a, b, m)], ["aborted", [1, 1, 1]]);
 });
 
 test("an administrator lists and resolves transactions, which another application leaves alone", async (t) => {
@@ -193,10 +169,7 @@ test("an administrator lists and resolves transactions, which another applicatio
   await assert.rejects(other.resolve(decided), /none of these databases decides/);
   const { transactions, problems } = await own.list();
   assert.deepEqual(
-    [
-      new Map(transactions.map(({ tx, state, branches }) => [tx, `${state} ${branches.length}`])),
-      problems,
-    ],
+    [new Map(transactions.map(({ tx, state, branches }) => [tx, `${state} ${branches.length}`])), problems],
     [
       new Map([
         [decided, "committed 2"],
@@ -213,9 +186,7 @@ test("an administrator lists and resolves transactions, which another applicatio
   assert.deepEqual([(await own.list()).transactions, await counts(a, b, m)], [[], [1, 1, 1]]);
 
   await sql(m, `DELETE FROM quorate_m.branches WHERE branch = '${decided}.m'`);
-  assert.deepEqual((await own.list()).transactions[0]?.branches, [
-    { participant: "m", state: "contrary" },
-  ]);
+  assert.deepEqual((await own.list()).transactions[0]?.branches, [{ participant: "m", state: "contrary" }]);
   await own.acknowledge(decided);
   assert.deepEqual((await own.list()).transactions, []);
 });
@@ -238,10 +209,7 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
 });
 
 test("a cluster registers a PostgreSQL with default settings, and lets it decide", async (t) => {
-  const warning = await manager.register(
-    { name: "plain", type: "postgres", url: server.url },
-    server.password,
-  );
+  const warning = await manager.register({ name: "plain", type: "postgres", url: server.url }, server.password);
   assert.match(warning, /prepared transactions are off.*ALTER SYSTEM SET/);
   const { tx } = await open(t, {}, { endpoints: [manager.endpoint] }).run(insertInto("m", "plain"));
   assert.deepEqual([parseTxId(tx)!.decider, await counts(m, plain)], ["plain", [1, 1]]);
@@ -276,14 +244,9 @@ test("a held lock and an early abort are reported with their participant", async
     async (holder) => {
       await update(holder);
       const waiter = transactions.outside(() =>
-        transactions.run(async (tx) => [await insertInto("m")(tx), await update(tx)], {
-          timeoutMs: 1000,
-        }),
+        transactions.run(async (tx) => [await insertInto("m")(tx), await update(tx)], { timeoutMs: 1000 }),
       );
-      await assert.rejects(
-        waiter,
-        /nothing was committed: (a: |.* at (a|m|a, m|m, a): ).*locks.* raise timeoutMs/,
-      );
+      await assert.rejects(waiter, /nothing was committed: (a: |.* at (a|m|a, m|m, a): ).*locks.* raise timeoutMs/);
     },
     { timeoutMs: 60_000 },
   );
@@ -317,10 +280,7 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
 
 test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
   assert.throws(() => new Transactions({}), /participants must include a database/);
-  assert.throws(
-    () => new Transactions({ participants: { a: undefined } }),
-    /a: its address must begin with/,
-  );
+  assert.throws(() => new Transactions({ participants: { a: undefined } }), /a: its address must begin with/);
   const transactions = open(t, { plain, plain2, m });
   await assert.rejects(
     transactions.run((tx) => tx.keyspace("etcd").put("a", "b")),
@@ -332,16 +292,12 @@ test("errors name the participant, the outcome and a step that works without a r
     (error: Error) => error,
   );
   const [, statement] =
-    /^nothing was committed: plain2: prepared transactions are off.* run (ALTER .*;) there and restart/.exec(
-      message,
-    ) ?? assert.fail(message);
+    /^nothing was committed: plain2: prepared transactions are off.* run (ALTER .*;) there and restart/.exec(message) ??
+    assert.fail(message);
   assert.deepEqual(await counts(plain, plain2, m), [0, 0, 0]);
   await sql(plain2, statement!);
   await server.stop();
-  await assert.rejects(
-    transactions.run(work, { timeoutMs: 1000 }),
-    /nothing was committed: .*plain.*raise timeoutMs/,
-  );
+  await assert.rejects(transactions.run(work, { timeoutMs: 1000 }), /nothing was committed: .*plain.*raise timeoutMs/);
   // The test's server is started with flags that override the `ALTER SYSTEM` statement.
   await server.start();
   await transactions.run(work);

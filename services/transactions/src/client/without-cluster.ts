@@ -63,11 +63,7 @@ export class WithoutCluster implements Coordination {
   private recovered = 0;
   private started: Promise<unknown> | undefined;
 
-  constructor(
-    own: readonly Candidate[],
-    connections: number,
-    onEvent: (event: RecoveryEvent) => void,
-  ) {
+  constructor(own: readonly Candidate[], connections: number, onEvent: (event: RecoveryEvent) => void) {
     const directory = new Directory(own);
     this.directory = directory;
     this.participants = directory.connect(connections, true);
@@ -98,9 +94,7 @@ export class WithoutCluster implements Coordination {
 
   /** What recovery in this process has done and seen. */
   recoveryStats(): Omit<TransactionStats, keyof RunCounts> {
-    const all = this.participants.names.map(
-      (name) => [name, this.recovery.healthOf(name)] as const,
-    );
+    const all = this.participants.names.map((name) => [name, this.recovery.healthOf(name)] as const);
     return {
       recovered: this.recovered,
       oldestInDoubtMs: Math.max(0, ...all.map(([, health]) => health.oldestInDoubtMs)),
@@ -119,13 +113,9 @@ export class WithoutCluster implements Coordination {
 
   async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
     const { directory } = this;
-    const names =
-      decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
+    const names = decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
     if (decidedBy !== undefined && !this.isDatabase(decidedBy)) {
-      throw new ParticipantError(
-        decidedBy,
-        "it cannot decide: decidedBy must name a database in participants",
-      );
+      throw new ParticipantError(decidedBy, "it cannot decide: decidedBy must name a database in participants");
     }
     if (names.some((name) => directory.known(name) === undefined)) {
       await within(deadlineMs, this.checkSome(names));
@@ -163,18 +153,14 @@ export class WithoutCluster implements Coordination {
   }
 
   refresh(_: Transaction, error: unknown, participant: string | undefined): Promise<boolean> {
-    return Promise.resolve(
-      participant !== undefined && this.directory.forgetAfter(error, participant),
-    );
+    return Promise.resolve(participant !== undefined && this.directory.forgetAfter(error, participant));
   }
 
   betterDecider(tx: Transaction, error: unknown): string | undefined {
     if (error instanceof CannotPrepare) return error.participant;
     const isIdle = error instanceof ParticipantError && !tx.branches.has(error.participant);
     // If the deciding database failed and the work does not use it, choose a database that the work does use.
-    return isIdle && error.participant === tx.decider
-      ? tx.names.find((name) => this.isDatabase(name))
-      : undefined;
+    return isIdle && error.participant === tx.decider ? tx.names.find((name) => this.isDatabase(name)) : undefined;
   }
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
@@ -240,8 +226,5 @@ export class WithoutCluster implements Coordination {
 }
 
 function needsCluster(what: string): QuorateError {
-  return new QuorateError(
-    "refused",
-    `${what} needs a cluster: set endpoints, and leave out decidedBy`,
-  );
+  return new QuorateError("refused", `${what} needs a cluster: set endpoints, and leave out decidedBy`);
 }

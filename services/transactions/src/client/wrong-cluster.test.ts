@@ -52,11 +52,7 @@ function loseAnswer(t: TestContext, replacement?: Manager): void {
   t.after(() => network.close());
   let isLost = false;
   const faulty: JsonClient["send"] = async (endpoint, path, ...rest) => {
-    const answer = await send(
-      isLost ? (replacement?.endpoint ?? endpoint) : endpoint,
-      path,
-      ...rest,
-    );
+    const answer = await send(isLost ? (replacement?.endpoint ?? endpoint) : endpoint, path, ...rest);
     if (isLost || !path.includes("commit")) return answer;
     isLost = true;
     throw new Error("the answer is lost");

@@ -53,9 +53,7 @@ test("other events run between the responses to concurrent long reads", async ()
     const body = Readable.from([Buffer.from('{"keyspace": "etcd", "key": "a"}')]);
     const request = Object.assign(body, { headers: { "content-type": "application/json" } });
     // The fake request has only the parts that the route uses.
-    await manager.server.routes
-      .get("/transactions/read")!
-      .answer(request as unknown as IncomingMessage);
+    await manager.server.routes.get("/transactions/read")!.answer(request as unknown as IncomingMessage);
     events.push("response");
   };
   const [first, ...others] = [read(), read(), read()];

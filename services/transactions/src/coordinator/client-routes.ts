@@ -3,13 +3,7 @@
 import type { IncomingMessage } from "node:http";
 import { setImmediate as otherEvents } from "node:timers/promises";
 
-import {
-  type CommitRequest,
-  type Coordinator,
-  KEYSPACE,
-  messageOf,
-  parseTxId,
-} from "@quorate/commit/ledger";
+import { type CommitRequest, type Coordinator, KEYSPACE, messageOf, parseTxId } from "@quorate/commit/ledger";
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
 import { OneAtATime } from "@quorate/kernel";
 import type { OperatorDenial } from "@quorate/net";
@@ -43,10 +37,7 @@ const lease = v.pipe(
   v.transform((id) => id.replace(/^0+/, "")),
 );
 const revision = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const range = {
-  key: v.pipe(v.string(), v.maxLength(4096)),
-  isPrefix: v.optional(v.boolean(), false),
-};
+const range = { key: v.pipe(v.string(), v.maxLength(4096)), isPrefix: v.optional(v.boolean(), false) };
 
 const workSchema = v.strictObject({
   reads: v.pipe(v.array(v.strictObject({ ...range, revision })), v.maxLength(1000)),
@@ -75,9 +66,7 @@ const commitSchema = v.pipe(
     return { tx, key: once, participants, keyspaces: new Map(work) };
   }),
 );
-const commitAllSchema = v.strictObject({
-  transactions: v.pipe(v.array(commitSchema), v.maxLength(1000)),
-});
+const commitAllSchema = v.strictObject({ transactions: v.pipe(v.array(commitSchema), v.maxLength(1000)) });
 
 /**
  * Builds the HTTP routes for clients.
@@ -104,10 +93,7 @@ export function clientRoutes(
         return Promise.all(transactions.map((request) => perform(coordinator.commit(request))));
       }),
     ],
-    [
-      "/transactions/abort",
-      post(v.strictObject({ tx: text }), ({ tx }) => perform(coordinator.abort(tx))),
-    ],
+    ["/transactions/abort", post(v.strictObject({ tx: text }), ({ tx }) => perform(coordinator.abort(tx)))],
     [
       "/transactions/committed",
       post(v.strictObject({ key: text }), async ({ key: once }) => {
@@ -122,8 +108,7 @@ export function clientRoutes(
         if ("refused" in found) return found;
         const { revision: at, kvs } = found;
         const length = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-        if (kvs.length > SHORT_READ.keys || length > SHORT_READ.bytes)
-          await longReads.run(() => otherEvents());
+        if (kvs.length > SHORT_READ.keys || length > SHORT_READ.bytes) await longReads.run(() => otherEvents());
         return {
           revision: at,
           kvs: kvs.map((kv) => ({ key: kv.key, value: Buffer.from(kv.value).toString("base64") })),
@@ -139,10 +124,7 @@ export function clientRoutes(
  * The two routes that describe the cluster. One answers from this node's state, and `/latest` first catches up with all
  * changes made before the request.
  */
-function viewRoutes(
-  coordinator: Coordinator,
-  denialOf: OperatorDenial,
-): readonly (readonly [string, Route])[] {
+function viewRoutes(coordinator: Coordinator, denialOf: OperatorDenial): readonly (readonly [string, Route])[] {
   const local = ({ socket, headers }: IncomingMessage): HttpResponse => {
     return describe(coordinator, denialOf(socket, (name) => headers[name]) === undefined);
   };
@@ -178,10 +160,7 @@ function branchRoutes(
   );
   const ledger = v.pipe(
     text,
-    v.check(
-      (name) => name !== own.name,
-      "this is the same cluster: use the key space by its own name",
-    ),
+    v.check((name) => name !== own.name, "this is the same cluster: use the key space by its own name"),
   );
   const outcome = v.picklist(["committed", "aborted"]);
   return [
@@ -217,10 +196,7 @@ function forLedger(ledger: Pick<Coordinator["ledger"], "name">, route: Route): R
     if (wanted === ledger.name) return route.answer(request);
     return ledger.name === ""
       ? json(503, { error: "the ledger has no name yet", code: "unavailable" })
-      : json(WRONG_LEDGER, {
-          error: `this cluster has the ledger ${ledger.name}`,
-          code: "wrongLedger",
-        });
+      : json(WRONG_LEDGER, { error: `this cluster has the ledger ${ledger.name}`, code: "wrongLedger" });
   };
   return { ...route, answer };
 }

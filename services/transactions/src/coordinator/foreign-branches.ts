@@ -22,8 +22,7 @@ export function withoutForeignBranches(keyspace: Keyspace): Keyspace {
     read: (range) => keyspace.read(range),
     prepare: (tx, attempt, work) => keyspace.prepare(tx, attempt, work),
     settle: (tx, outcome, attempt) => keyspace.settle(tx, outcome, attempt),
-    inDoubt: async (ledger) =>
-      (await keyspace.inDoubt(ledger)).filter((tx) => !tx.startsWith(PREFIX)),
+    inDoubt: async (ledger) => (await keyspace.inDoubt(ledger)).filter((tx) => !tx.startsWith(PREFIX)),
   };
 }
 

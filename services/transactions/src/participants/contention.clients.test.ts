@@ -9,15 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import { type Transaction, Transactions, type TransactionsOptions } from "../client/index.ts";
 import { mysqlPool } from "../pools/mysql2.ts";
 import { pgPool } from "../pools/pg.ts";
-import {
-  addresses,
-  administer,
-  manager,
-  query,
-  SERVERS,
-  transactions,
-  urlOf,
-} from "./databases.fixture.ts";
+import { addresses, administer, manager, query, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
 /**
@@ -76,10 +68,7 @@ beforeEach(async () => {
 
 for (const mode of ["without a cluster", "with a cluster"]) {
   const newClient = (t: TestContext, options: TransactionsOptions = {}): Transactions =>
-    openClient(
-      t,
-      mode === "with a cluster" ? { endpoints: [manager.endpoint], ...options } : options,
-    );
+    openClient(t, mode === "with a cluster" ? { endpoints: [manager.endpoint], ...options } : options);
 
   for (const cycle of [
     ["a", "m"],
@@ -105,10 +94,7 @@ for (const mode of ["without a cluster", "with a cluster"]) {
           // Open the client's connections in advance, so that no transaction rolls back just because it had to wait for
           // one.
           const client = newClient(t);
-          await client.run(
-            (tx) => Promise.all(cycle.map((each) => query(tx, each, READ))),
-            PATIENT,
-          );
+          await client.run((tx) => Promise.all(cycle.map((each) => query(tx, each, READ))), PATIENT);
           runs.push(client.run(work, PATIENT));
           await holdsLock();
         }
@@ -123,36 +109,28 @@ for (const mode of ["without a cluster", "with a cluster"]) {
   }
 
   for (const connections of [20, 2]) {
-    test(
-      `${mode}, callers with opposite lock orders all commit on ${connections} connections`,
-      BOUNDED,
-      async (t) => {
-        const clients = [newClient(t, { connections }), newClient(t, { connections })];
-        const callers = Array.from({ length: 12 }, async (_, i) => {
-          const work = i < 6 ? adding("a", "m") : adding("m", "a");
-          for (let run = 0; run < 4; run++) await clients[i % 2]!.run(work, PATIENT);
-        });
-        await Promise.all(callers);
-        assert.deepEqual(await amounts("a", "m"), [48, 48]);
-      },
-    );
+    test(`${mode}, callers with opposite lock orders all commit on ${connections} connections`, BOUNDED, async (t) => {
+      const clients = [newClient(t, { connections }), newClient(t, { connections })];
+      const callers = Array.from({ length: 12 }, async (_, i) => {
+        const work = i < 6 ? adding("a", "m") : adding("m", "a");
+        for (let run = 0; run < 4; run++) await clients[i % 2]!.run(work, PATIENT);
+      });
+      await Promise.all(callers);
+      assert.deepEqual(await amounts("a", "m"), [48, 48]);
+    });
   }
 
-  test(
-    `${mode}, a prepared branch commits while transactions that wait for it fill PgBouncer`,
-    BOUNDED,
-    async (t) => {
-      const bouncer = new PgBouncer(SERVERS.postgres);
-      await bouncer.start(2);
-      const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
-      const client = newClient(t, { participants: { ...addresses, a } });
-      t.after(() => bouncer.remove());
-      const options = mode === "with a cluster" ? PATIENT : { ...PATIENT, decidedBy: "m" };
-      const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
-      await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
-      assert.deepEqual(await amounts("a", "m"), [15, 15]);
-    },
-  );
+  test(`${mode}, a prepared branch commits while transactions that wait for it fill PgBouncer`, BOUNDED, async (t) => {
+    const bouncer = new PgBouncer(SERVERS.postgres);
+    await bouncer.start(2);
+    const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+    const client = newClient(t, { participants: { ...addresses, a } });
+    t.after(() => bouncer.remove());
+    const options = mode === "with a cluster" ? PATIENT : { ...PATIENT, decidedBy: "m" };
+    const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
+    await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
+    assert.deepEqual(await amounts("a", "m"), [15, 15]);
+  });
 
   for (const reader of ["a", "m"]) {
     test(`${mode}, a branch in ${reader} that writes nothing takes no part in the commit`, async (t) => {
@@ -220,13 +198,9 @@ for (const older of ["a", "m"] as const) {
 
 test("a write within a SELECT is prepared", async (t) => {
   await outside("a", `CREATE FUNCTION adds() RETURNS int LANGUAGE sql AS '${ADD}; SELECT 1'`);
-  await outside(
-    "m",
-    `CREATE FUNCTION adds() RETURNS int DETERMINISTIC BEGIN ${ADD}; RETURN 1; END`,
-  );
+  await outside("m", `CREATE FUNCTION adds() RETURNS int DETERMINISTIC BEGIN ${ADD}; RETURN 1; END`);
   const before = [await markerRows("a"), await markerRows("m")];
-  const work = (tx: Transaction) =>
-    Promise.all(["a", "m"].map((name) => query(tx, name, "SELECT adds()")));
+  const work = (tx: Transaction) => Promise.all(["a", "m"].map((name) => query(tx, name, "SELECT adds()")));
   await openClient(t).run(work, { decidedBy: "b" });
   assert.deepEqual([(await markerRows("a")) - 1, (await markerRows("m")) - 1], before);
 });
@@ -234,42 +208,34 @@ test("a write within a SELECT is prepared", async (t) => {
 test("a transaction runs again if a branch that only read has lost its locks", async (t) => {
   let attempts = 0;
   await openClient(t).run(async (tx) => {
-    const [row] = await query(
-      tx,
-      "m",
-      "SELECT connection_id() AS id FROM items LOCK IN SHARE MODE",
-    );
+    const [row] = await query(tx, "m", "SELECT connection_id() AS id FROM items LOCK IN SHARE MODE");
     if (++attempts === 1) await outside("m", `KILL ${String(row?.["id"])}`);
     await query(tx, "a", ADD);
   });
   assert.deepEqual([attempts, await amounts("a")], [2, [1]]);
 });
 
-test(
-  "a slow statement runs once although an older transaction waits for another",
-  BOUNDED,
-  async (t) => {
-    const client = openClient(t);
-    const [isLocked, isDone] = [barrier(2), barrier(2)];
-    const holder = client.run(async (tx) => {
-      await query(tx, "a", ADD);
-      await Promise.all([isLocked(), isDone()]);
-    }, PATIENT);
-    await isLocked();
-    const older = client.run(adding("b", "a"), PATIENT);
-    const waiting = "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
-    await until("the older one waits", async () => (await outside("a", waiting)).length > 0);
-    let statements = 0;
-    await client.run(async (tx) => {
-      await query(tx, "a", "INSERT INTO items VALUES (2, 0)");
-      await query(tx, "m", READ);
-      statements++;
-      await query(tx, "m", "SELECT sleep(0.2)");
-    }, PATIENT);
-    await Promise.all([isDone(), holder, older]);
-    assert.equal(statements, 1);
-  },
-);
+test("a slow statement runs once although an older transaction waits for another", BOUNDED, async (t) => {
+  const client = openClient(t);
+  const [isLocked, isDone] = [barrier(2), barrier(2)];
+  const holder = client.run(async (tx) => {
+    await query(tx, "a", ADD);
+    await Promise.all([isLocked(), isDone()]);
+  }, PATIENT);
+  await isLocked();
+  const older = client.run(adding("b", "a"), PATIENT);
+  const waiting = "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
+  await until("the older one waits", async () => (await outside("a", waiting)).length > 0);
+  let statements = 0;
+  await client.run(async (tx) => {
+    await query(tx, "a", "INSERT INTO items VALUES (2, 0)");
+    await query(tx, "m", READ);
+    statements++;
+    await query(tx, "m", "SELECT sleep(0.2)");
+  }, PATIENT);
+  await Promise.all([isDone(), holder, older]);
+  assert.equal(statements, 1);
+});
 
 test("the isolation level of a branch can be set after a slow statement in another", async (t) => {
   await openClient(t).run(async (tx) => {

@@ -83,11 +83,7 @@ export async function administer(
 }
 
 /** Runs a statement in a branch, and resolves to its rows. */
-export async function query(
-  tx: Transaction,
-  name: string,
-  text: string,
-): Promise<readonly Record<string, unknown>[]> {
+export async function query(tx: Transaction, name: string, text: string): Promise<readonly Record<string, unknown>[]> {
   if (name === "m") return (await tx.mariadb(name).query<RowDataPacket[]>(text))[0];
   return (await tx.postgres(name).query(text)).rows;
 }

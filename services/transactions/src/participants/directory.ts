@@ -46,23 +46,16 @@ export function candidatesOf(
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
     // The address is undefined if it comes from an environment variable that is not set.
-    const { url = "", secret = "" } =
-      typeof address === "string" ? { url: address } : { ...address };
+    const { url = "", secret = "" } = typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
-      throw new ParticipantError(
-        name,
-        "a name must have at most 32 lower-case letters, digits, - and _",
-      );
+      throw new ParticipantError(name, "a name must have at most 32 lower-case letters, digits, - and _");
     }
     const type = typeOf(name, url);
     if (typeof secret === "function" && (type === "postgres" || type === "mariadb")) {
       return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };
     }
     if (typeof secret !== "string" || !/^(|env:\w+|file:.+)$/.test(secret)) {
-      throw new ParticipantError(
-        name,
-        "its secret must be env:NAME or file:PATH, or for a database a function",
-      );
+      throw new ParticipantError(name, "its secret must be env:NAME or file:PATH, or for a database a function");
     }
     return { name, type, url, secret };
   });
@@ -102,8 +95,7 @@ export class Directory {
    */
   forgetAfter(error: unknown, name: string): boolean {
     const isReplaced =
-      error instanceof OtherIdentity ||
-      (hasCause(error, ...NO_TABLE) && /quorate_/.test(messageOf(error)));
+      error instanceof OtherIdentity || (hasCause(error, ...NO_TABLE) && /quorate_/.test(messageOf(error)));
     if (isReplaced && this.checked.delete(name)) {
       this.checks.delete(name);
       this.openable.set(name, this.candidates.get(name)!);

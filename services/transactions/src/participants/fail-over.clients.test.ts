@@ -12,11 +12,7 @@ import { type RunOptions, type Transaction, Transactions } from "../client/index
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
-import {
-  assertReplacesBranchConnections,
-  assertReplacesConnections,
-  startProxy,
-} from "./proxy.fixture.ts";
+import { assertReplacesBranchConnections, assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
 import { isTemporary } from "./temporary.ts";
 
 const server = new PostgresServer();
@@ -123,10 +119,7 @@ test("a transaction that a database decides is shown with its outcome and its lo
   await alice.start();
 
   // The deciding database has no marker row for this transaction, as after a failover.
-  const lost = branchId(
-    txIdOf({ ledger: manager.ledger.name, deadlineMs: Date.now() - 1 }, "1"),
-    "orders",
-  );
+  const lost = branchId(txIdOf({ ledger: manager.ledger.name, deadlineMs: Date.now() - 1 }, "1"), "orders");
   alice.done.add(lost);
   assert.deepEqual(await shown(lost), ["aborted", "alice contrary"]);
 });
@@ -183,13 +176,7 @@ test("connections that hang block neither commands nor the shutdown, and are rep
 test("a query without an answer frees its place in the pool", async (t) => {
   const { url, hang, hangAt } = await startProxy(t, server.url);
   const { password } = server;
-  const orders = new PostgresParticipant({
-    name: "orders",
-    url,
-    password,
-    connections: 1,
-    queryMs: 100,
-  });
+  const orders = new PostgresParticipant({ name: "orders", url, password, connections: 1, queryMs: 100 });
   t.after(() => shutDown(orders));
   await assertReplacesConnections(orders, hang);
   await assertReplacesBranchConnections(orders, hangAt, "BEGIN", "RESET ALL");
@@ -209,13 +196,7 @@ test("the server limits the silence of a branch's link by TCP", async () => {
 
 test("a query that exceeds its limit leaves no session that waits for a lock", async (t) => {
   const { url, password } = server;
-  const orders = new PostgresParticipant({
-    name: "other",
-    url,
-    password,
-    connections: 1,
-    queryMs: 100,
-  });
+  const orders = new PostgresParticipant({ name: "other", url, password, connections: 1, queryMs: 100 });
   t.after(() => shutDown(orders));
   const [admin, observer] = [await connect(t), await connect(t)];
   const tx = manager.newTx();
@@ -246,8 +227,7 @@ test("recovery ends a branch for which VACUUM FULL waits, although the marker ro
 });
 
 test("a server with fsync=off is registered with a warning", async (t) => {
-  const register = () =>
-    manager.register({ name: "orders", type: "postgres", url: server.url }, server.password);
+  const register = () => manager.register({ name: "orders", type: "postgres", url: server.url }, server.password);
   assert.equal(await register(), "");
   const admin = await connect(t);
   await admin.query("ALTER SYSTEM SET fsync = off");

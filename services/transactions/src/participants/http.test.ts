@@ -7,23 +7,13 @@ import { test, type TestContext } from "node:test";
 import { HttpParticipant } from "./http.ts";
 import { isTemporary } from "./temporary.ts";
 
-async function serve(
-  t: TestContext,
-  listener: http.RequestListener,
-  queryMs: number = 5000,
-): Promise<HttpParticipant> {
+async function serve(t: TestContext, listener: http.RequestListener, queryMs: number = 5000): Promise<HttpParticipant> {
   const server = http.createServer(listener).listen(0, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
   await once(server, "listening");
   // The cast is safe, because the server listens on a TCP port.
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return new HttpParticipant({
-    name: "billing",
-    url,
-    password: undefined,
-    connections: 1,
-    queryMs,
-  });
+  return new HttpParticipant({ name: "billing", url, password: undefined, connections: 1, queryMs });
 }
 
 test("a redirect does not count as a prepare", async (t) => {

@@ -8,12 +8,7 @@ import { isOfLedger, messageOf } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
 import { checkIdentity } from "./identity.ts";
-import {
-  type Branch,
-  type Participant,
-  ParticipantError,
-  type ParticipantOptions,
-} from "./participant.ts";
+import { type Branch, type Participant, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
 const REQUEST_MS = 5000;
@@ -112,9 +107,7 @@ export class HttpParticipant implements Participant {
       // Mark a timeout while preparing as temporary, because another attempt may succeed in time. Other timeouts are
       // not marked, because a temporary error would make recovery skip the service's remaining branches.
       const isLate =
-        (path === "prepare" || path === "identity") &&
-        error instanceof Error &&
-        error.name === "TimeoutError";
+        (path === "prepare" || path === "identity") && error instanceof Error && error.name === "TimeoutError";
       throw isLate ? Object.assign(failure, { code: "ETIMEDOUT" }) : failure;
     }
   }

@@ -4,15 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Transactions } from "../client/index.ts";
-import {
-  administer,
-  createDatabase,
-  manager,
-  query,
-  register,
-  SERVERS,
-  urlOf,
-} from "./databases.fixture.ts";
+import { administer, createDatabase, manager, query, register, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 import { schemaStatements } from "./schema.ts";
 
@@ -26,10 +18,7 @@ for (const [name, type] of [
    */
   const writeAt = async (database: string): Promise<string> => {
     const url = withPassword(urlOf(type, database), SERVERS[type].password);
-    const client = new Transactions({
-      endpoints: [manager.endpoint],
-      participants: { [name]: { url } },
-    });
+    const client = new Transactions({ endpoints: [manager.endpoint], participants: { [name]: { url } } });
     let hasWritten = false;
     try {
       const { outcome } = await client.run(async (tx) => {
@@ -58,15 +47,10 @@ for (const [name, type] of [
 
   test(`${type}: a copy is refused until it is registered, and the original from then on`, async () => {
     await createDatabase(type, "copy");
-    const [original, copy] =
-      type === "postgres" ? ["quorate_tx", "quorate_tx"] : ["quorate_m", "quorate_copy"];
+    const [original, copy] = type === "postgres" ? ["quorate_tx", "quorate_tx"] : ["quorate_m", "quorate_copy"];
     const [row] = await administer(type, name, `SELECT id FROM ${original}.identity`);
     for (const sql of schemaStatements(urlOf(type, "copy"))) await administer(type, "copy", sql);
-    await administer(
-      type,
-      "copy",
-      `INSERT INTO ${copy}.identity (id) VALUES ('${String(row!["id"])}')`,
-    );
+    await administer(type, "copy", `INSERT INTO ${copy}.identity (id) VALUES ('${String(row!["id"])}')`);
     assert.match(await writeAt("copy"), /leads to a copy/);
     assert.equal(await register(name, type, "copy"), "");
     assert.equal(await writeAt("copy"), "committed");

@@ -26,10 +26,7 @@ export function checkIdentity(
     found !== undefined && hasSameData(found, identity)
       ? `its address leads to a copy of the registered participant: correct the address, or repeat quorate tx add ${name} if the copy replaces it`
       : "its address leads to a different participant than the registered one: correct the address";
-  throw new OtherIdentity(
-    name,
-    `${reason} (found ${found ?? "no identity"}, registered ${identity})`,
-  );
+  throw new OtherIdentity(name, `${reason} (found ${found ?? "no identity"}, registered ${identity})`);
 }
 
 /** Whether two identities are those of one participant, or of a database and its copy. */

@@ -60,11 +60,7 @@ async function interfere(name: string, work: (tx: Transaction) => Promise<unknow
   let isBlocked = false;
   const second = async (tx: Transaction): Promise<void> => {
     if (isBlocked) throw blocked;
-    await query(
-      tx,
-      name,
-      name === "m" ? "SET innodb_lock_wait_timeout = 1" : "SET LOCAL lock_timeout = 200",
-    );
+    await query(tx, name, name === "m" ? "SET innodb_lock_wait_timeout = 1" : "SET LOCAL lock_timeout = 200");
     await work(tx).catch((error: unknown) => {
       isBlocked = ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error));
       throw error;
@@ -74,10 +70,7 @@ async function interfere(name: string, work: (tx: Transaction) => Promise<unknow
   await run.catch((error: unknown) => assert.equal(error, blocked));
 }
 
-async function resultOf<T>(
-  work: (tx: Transaction) => Promise<T>,
-  options: RunOptions = PATIENT,
-): Promise<T> {
+async function resultOf<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = PATIENT): Promise<T> {
   const result = await transactions.run(work, options);
   assert.ok(result.outcome === "committed");
   return result.value!;
@@ -191,9 +184,7 @@ for (const mode of ["without a cluster", "with a cluster and its key space"]) {
     const cluster = mode === "without a cluster" ? undefined : await clusterOf(t);
     const clients = clientsOf(t, cluster && [cluster.endpoint]);
     const places = ["a", "b", "m", ...(cluster ? ["etcd"] : [])];
-    const { verdict, anomalies } = judgeIsolation(
-      await appendToLists(clients, places, SERIALIZABLE),
-    );
+    const { verdict, anomalies } = judgeIsolation(await appendToLists(clients, places, SERIALIZABLE));
     assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
   });
 }

@@ -39,10 +39,6 @@ export function readKeyspaceAddress(participant: string, url: string): KeyspaceA
     const tls = secure === "s" ? Object.fromEntries(pems) : undefined;
     return { endpoints, keyspace, tls };
   } catch (error) {
-    throw new ParticipantError(
-      participant,
-      `a file of its address cannot be read: ${messageOf(error)}`,
-      error,
-    );
+    throw new ParticipantError(participant, `a file of its address cannot be read: ${messageOf(error)}`, error);
   }
 }

@@ -26,10 +26,7 @@ export interface KeyWork {
 }
 
 type KeyValues =
-  | {
-      readonly revision: number;
-      readonly kvs: readonly { readonly key: string; readonly value: Uint8Array }[];
-    }
+  | { readonly revision: number; readonly kvs: readonly { readonly key: string; readonly value: Uint8Array }[] }
   /** The read was refused because the range is too large. */
   | { readonly refused: string };
 

@@ -32,13 +32,7 @@ test("only the first words of a statement of PostgreSQL end the transaction", ()
 });
 
 test("the keyword of MariaDB follows comments, or is in one that the server executes", () => {
-  for (const text of [
-    "# a\nuse b",
-    "-- a\n use b",
-    "/* /* a */ use b",
-    "/*!40101 use b */",
-    "/*!40101*/ use b",
-  ]) {
+  for (const text of ["# a\nuse b", "-- a\n use b", "/* /* a */ use b", "/*!40101 use b */", "/*!40101*/ use b"]) {
     assert.equal(mariaDbKeyword(text), "USE");
   }
 });

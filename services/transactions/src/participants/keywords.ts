@@ -16,9 +16,7 @@ const ENDING = /^(COMMIT|END|ABORT|PREPARE TRANSACTION|ROLLBACK(?!( WORK| TRANSA
  * because the server executes them.
  */
 export function mariaDbKeyword(statement: string): string {
-  return /^(?:\s|(?:--|#).*|\/\*M?!\d*|\*\/|\/\*[^]*?\*\/)*(\w*)/
-    .exec(statement)![1]!
-    .toUpperCase();
+  return /^(?:\s|(?:--|#).*|\/\*M?!\d*|\*\/|\/\*[^]*?\*\/)*(\w*)/.exec(statement)![1]!.toUpperCase();
 }
 
 /**

@@ -22,11 +22,7 @@ export async function createLists(): Promise<void> {
   for (const name of ["a", "b", "m"]) {
     const type = name === "m" ? "mariadb" : "postgres";
     await administer(type, name, "DROP TABLE IF EXISTS lists");
-    await administer(
-      type,
-      name,
-      "CREATE TABLE lists (list int, place int, element int, PRIMARY KEY (list, place))",
-    );
+    await administer(type, name, "CREATE TABLE lists (list int, place int, element int, PRIMARY KEY (list, place))");
   }
 }
 
@@ -77,25 +73,13 @@ export async function appendToLists(
 
 async function read(tx: Transaction, store: string, list: number): Promise<readonly number[]> {
   if (store === "etcd") {
-    return Array.from((await tx.keyspace(store).list(`${list}/`)).values(), (value) =>
-      Number(String(value)),
-    );
+    return Array.from((await tx.keyspace(store).list(`${list}/`)).values(), (value) => Number(String(value)));
   }
-  const rows = await query(
-    tx,
-    store,
-    `SELECT element FROM lists WHERE list = ${list} ORDER BY place`,
-  );
+  const rows = await query(tx, store, `SELECT element FROM lists WHERE list = ${list} ORDER BY place`);
   return rows.map((row) => Number(row["element"]));
 }
 
-function append(
-  tx: Transaction,
-  store: string,
-  list: number,
-  place: number,
-  element: number,
-): Promise<unknown> {
+function append(tx: Transaction, store: string, list: number, place: number, element: number): Promise<unknown> {
   return store === "etcd"
     ? tx.keyspace(store).put(`${list}/${String(place).padStart(9, "0")}`, String(element))
     : query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);

@@ -6,14 +6,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { Account } from "../services.fixture.ts";
-import {
-  alice,
-  behindProxy,
-  manager,
-  participant,
-  prepared,
-  transactions,
-} from "./mariadb.fixture.ts";
+import { alice, behindProxy, manager, participant, prepared, transactions } from "./mariadb.fixture.ts";
 import { shutDown } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 

@@ -90,17 +90,12 @@ export class MariaDbBranch implements DatabaseBranch {
    * @example
    * await tx.mariadb("stock").query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]);
    */
-  query<Result extends QueryResult>(
-    query: string | QueryOptions,
-    values?: unknown,
-  ): Promise<[Result, unknown]> {
+  query<Result extends QueryResult>(query: string | QueryOptions, values?: unknown): Promise<[Result, unknown]> {
     const options = typeof query === "string" ? { sql: query } : query;
     const modes = this.isEmpty ? SET_TRANSACTION.exec(options.sql)?.[1] : undefined;
     if (modes !== undefined) return this.restart(modes);
     // The cast is safe because the driver checks the values.
-    return this.lend(options.sql, (connection, sql) =>
-      connection.query<Result>({ ...options, sql }, values as never),
-    );
+    return this.lend(options.sql, (connection, sql) => connection.query<Result>({ ...options, sql }, values as never));
   }
 
   /**
@@ -192,10 +187,7 @@ export class MariaDbBranch implements DatabaseBranch {
     this.isPrepared = true;
   }
 
-  async commit(
-    markers: readonly string[] = [],
-    tx: TxId = this.tx,
-  ): Promise<"committed" | "unknown"> {
+  async commit(markers: readonly string[] = [], tx: TxId = this.tx): Promise<"committed" | "unknown"> {
     const connection = this.connection();
     try {
       const commit = `XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`;

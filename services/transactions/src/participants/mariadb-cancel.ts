@@ -13,10 +13,7 @@ import { CANCEL_MS, type ParticipantOptions, withPassword } from "./participant.
  * is killed.
  * @param sessionLock - The name of a user lock that only this session holds.
  */
-export async function cancelInMariaDb(
-  options: ParticipantOptions,
-  sessionLock: string,
-): Promise<void> {
+export async function cancelInMariaDb(options: ParticipantOptions, sessionLock: string): Promise<void> {
   const password = (await options.newPassword?.()) ?? options.password;
   const uri = withPassword(options.url, password);
   const connection = await createConnection({ uri, connectTimeout: CANCEL_MS });

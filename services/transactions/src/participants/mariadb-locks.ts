@@ -10,9 +10,7 @@ import { LABEL } from "./labels.ts";
  * who waits for whom without the `PROCESS` privilege, so we guess. If any session at all waits for a lock, we return
  * all running statements of Quorate transactions in the database.
  */
-export async function blockedStatements(
-  connection: Connection,
-): Promise<readonly BlockedStatement[]> {
+export async function blockedStatements(connection: Connection): Promise<readonly BlockedStatement[]> {
   const rows = async (sql: string) =>
     (await connection.query<RowDataPacket[]>({ sql, rowsAsArray: false, nestTables: false }))[0];
   const running = (await rows("SHOW PROCESSLIST")).filter(

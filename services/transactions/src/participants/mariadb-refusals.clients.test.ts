@@ -21,34 +21,27 @@ const limits = { lockMs: 30_000, idleMs: 60_000 };
 const ENDED = /^stock: a transaction of this name has already committed or aborted/;
 const USED_TWICE = /^stock: the name of the transaction is already in use/;
 
-test(
-  "a read-only server keeps an aborted branch prepared until it is writable",
-  onlyMariaDb,
-  async (t) => {
-    const tx = manager.newTx();
-    (await prepared(tx)).abandon();
-    await admin.query("SET GLOBAL read_only = 1");
-    t.after(() => admin.query("SET GLOBAL read_only = 0"));
-    await manager.server.abort(tx);
-    await until("the server has refused a rollback", async () => {
-      const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
-      return problem.includes("read-only; recovery will end the branch once");
-    });
-    await until("recovery has tried it, too", async () => {
-      return (await manager.metrics.registry.metrics()).includes('_up{participant="stock"} 0');
-    });
-    const [found] = (await manager.server.list()).transactions;
-    assert.deepEqual(
-      [found?.tx, found?.state, found?.branches[0]?.state],
-      [tx, "aborted", "prepared"],
-    );
-    await admin.query("SET GLOBAL read_only = 0");
-    await untilNothingIsInDoubt();
-    assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
-    // If the branch still held its lock, this insert would block.
-    await admin.query("INSERT INTO items VALUES ('lamp', 2)");
-  },
-);
+test("a read-only server keeps an aborted branch prepared until it is writable", onlyMariaDb, async (t) => {
+  const tx = manager.newTx();
+  (await prepared(tx)).abandon();
+  await admin.query("SET GLOBAL read_only = 1");
+  t.after(() => admin.query("SET GLOBAL read_only = 0"));
+  await manager.server.abort(tx);
+  await until("the server has refused a rollback", async () => {
+    const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
+    return problem.includes("read-only; recovery will end the branch once");
+  });
+  await until("recovery has tried it, too", async () => {
+    return (await manager.metrics.registry.metrics()).includes('_up{participant="stock"} 0');
+  });
+  const [found] = (await manager.server.list()).transactions;
+  assert.deepEqual([found?.tx, found?.state, found?.branches[0]?.state], [tx, "aborted", "prepared"]);
+  await admin.query("SET GLOBAL read_only = 0");
+  await untilNothingIsInDoubt();
+  assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
+  // If the branch still held its lock, this insert would block.
+  await admin.query("INSERT INTO items VALUES ('lamp', 2)");
+});
 
 test("the name of an open or prepared branch is refused, and that branch still commits", async (t) => {
   const tx = manager.newTx();

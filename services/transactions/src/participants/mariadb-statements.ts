@@ -9,12 +9,8 @@ import type { BranchLimits } from "./participant.ts";
  * such statement, and the driver's `multipleStatements` is no alternative: it would also apply to the application's
  * queries, where it makes SQL injection worse.
  */
-export async function runAll(
-  connection: PoolConnection,
-  statements: readonly string[],
-): Promise<void> {
-  if (isMariaDb(connection))
-    await connection.query(`BEGIN NOT ATOMIC ${statements.join("; ")}; END`);
+export async function runAll(connection: PoolConnection, statements: readonly string[]): Promise<void> {
+  if (isMariaDb(connection)) await connection.query(`BEGIN NOT ATOMIC ${statements.join("; ")}; END`);
   else for (const statement of statements) await connection.query(statement);
 }
 
@@ -47,9 +43,7 @@ export function seconds(ms: number): number {
  */
 function isMariaDb({ connection }: PoolConnection): boolean {
   // The driver's types omit the server's greeting.
-  const core = connection as
-    | { readonly _handshakePacket?: { readonly serverVersion: string } }
-    | undefined;
+  const core = connection as { readonly _handshakePacket?: { readonly serverVersion: string } } | undefined;
   const { _handshakePacket: greeting } = core ?? {};
   return greeting?.serverVersion.includes("MariaDB") === true;
 }

@@ -85,10 +85,7 @@ test("branches on a read-only server stay pending until it is writable", onlyMar
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL read_only = 1");
   await manager.commit(tx, "stock");
-  await assert.rejects(
-    participant.settle(tx, "committed"),
-    /read-only; recovery will end the branch once/,
-  );
+  await assert.rejects(participant.settle(tx, "committed"), /read-only; recovery will end the branch once/);
   await pause(500);
   const [found] = (await manager.server.list()).transactions;
   assert.deepEqual([found?.tx, found?.branches[0]?.state], [tx, "prepared"]);
@@ -139,16 +136,12 @@ test("a transaction with no other participant commits in one phase, and its mark
   const { outcome, tx } = await transactions.run(async (tx) => {
     await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual(
-    [outcome, await countItems(), manager.ledger.decision(tx)],
-    ["committed", 1, undefined],
-  );
+  assert.deepEqual([outcome, await countItems(), manager.ledger.decision(tx)], ["committed", 1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
 test("the database that decides records the other participants", async () => {
-  const work = (tx: Transaction) =>
-    Promise.all([tx.http("alice").add(-1), tx.mariadb("stock").query("SELECT 1")]);
+  const work = (tx: Transaction) => Promise.all([tx.http("alice").add(-1), tx.mariadb("stock").query("SELECT 1")]);
   const { tx } = await transactions.run(work, { decidedBy: "stock" });
   alice.done.delete(tx);
   const lost = { participant: "alice", state: "contrary" };
@@ -160,10 +153,7 @@ test("a query for the outcome of a one-phase commit aborts it unless it has comm
   const [done, late] = [manager.newTx(), manager.newTx()];
   const first = await participant.begin(done, limits);
   await first.query("INSERT INTO items VALUES ('lamp', 1)");
-  assert.deepEqual(
-    [await first.commit(), await participant.decide(done)],
-    ["committed", "committed"],
-  );
+  assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
   const second = await participant.begin(late, limits);
   await second.query("INSERT INTO items VALUES ('chair', 1)");
   assert.equal(await participant.decide(late), "aborted");
@@ -213,12 +203,8 @@ test("USE is refused, so that later branches on the connection keep their databa
 });
 
 test("a reused connection keeps its character set, whatever the server's default is", async (t) => {
-  await admin.query(
-    "SET GLOBAL character_set_client = latin1, GLOBAL collation_connection = latin1_bin",
-  );
-  t.after(() =>
-    admin.query("SET GLOBAL character_set_client = DEFAULT, GLOBAL collation_connection = DEFAULT"),
-  );
+  await admin.query("SET GLOBAL character_set_client = latin1, GLOBAL collation_connection = latin1_bin");
+  t.after(() => admin.query("SET GLOBAL character_set_client = DEFAULT, GLOBAL collation_connection = DEFAULT"));
   const single = withOneConnection(t);
   const branch = await single.begin(manager.newTx(), limits);
   const [found] = await branch.query("SELECT char_length(?) AS length, ? AS text", ["é😀", "é😀"]);
@@ -323,10 +309,7 @@ test("recovery reports no lost commits on a replica, and does not stay connected
   // Simulate a replica that has not received the commit yet.
   await admin.query("DELETE FROM quorate_bank.branches WHERE branch = ?", [`${tx}.stock`]);
   const first = await connections();
-  await until(
-    "recovery has polled on new connections",
-    async () => (await connections()) > first + 12,
-  );
+  await until("recovery has polled on new connections", async () => (await connections()) > first + 12);
   assert.deepEqual((await manager.server.list()).transactions, []);
   await admin.query("SET GLOBAL read_only = 0");
   await until("the loss is reported", () => manager.ledger.unfinished.has(tx));
@@ -357,19 +340,13 @@ test("a running node reads a changed password from its file", async () => {
   const { url, password } = server;
   await admin.query(`CREATE USER rotated IDENTIFIED BY '${password}'`);
   await admin.query("GRANT ALL ON *.* TO rotated");
-  const registration = {
-    name: "other",
-    type: "mariadb",
-    url: url.replace("bank@", "rotated@"),
-  } as const;
+  const registration = { name: "other", type: "mariadb", url: url.replace("bank@", "rotated@") } as const;
   assert.equal(await manager.register(registration, password), "");
   const problem = async () => (await manager.server.list()).problems["other"] ?? "";
   assert.equal(await problem(), "");
   await admin.query("ALTER USER rotated IDENTIFIED BY 'changed'");
   await until("the old password is refused", async () => {
-    const sessions = await rows(
-      "SELECT id AS id FROM information_schema.processlist WHERE user = 'rotated'",
-    );
+    const sessions = await rows("SELECT id AS id FROM information_schema.processlist WHERE user = 'rotated'");
     // A session may have closed since it was listed.
     for (const { id } of sessions) await admin.query(`KILL ${id}`).catch(() => {});
     return (await problem()).includes("the password is wrong");
@@ -416,17 +393,13 @@ test("a released connection does not keep the time limit of its branch", async (
   assert.deepEqual(await connectionOfBranch(), first);
 });
 
-test(
-  "recovery commits a prepared branch while the session that prepared it is open",
-  onlyMySql,
-  async () => {
-    const tx = manager.newTx();
-    const branch = await prepared(tx);
-    await participant.settle(tx, "committed");
-    assert.equal(await countItems(), 1);
-    branch.abandon();
-  },
-);
+test("recovery commits a prepared branch while the session that prepared it is open", onlyMySql, async () => {
+  const tx = manager.newTx();
+  const branch = await prepared(tx);
+  await participant.settle(tx, "committed");
+  assert.equal(await countItems(), 1);
+  branch.abandon();
+});
 
 test("a read-only server commits a prepared branch", onlyMySql, async () => {
   const tx = manager.newTx();
@@ -445,35 +418,25 @@ test("a user without the privilege to list prepared branches is refused", onlyMy
   await admin.query(`CREATE USER clerk IDENTIFIED BY '${password}'`);
   await admin.query("GRANT ALL ON bank.* TO clerk");
   const clerk = { name: "other", type: "mariadb", url: url.replace("bank@", "clerk@") } as const;
-  assert.match(
-    await manager.register(clerk, password),
-    /GRANT XA_RECOVER_ADMIN ON \*\.\* TO clerk/,
-  );
+  assert.match(await manager.register(clerk, password), /GRANT XA_RECOVER_ADMIN ON \*\.\* TO clerk/);
 });
 
-test(
-  "an address that works only while the server has cached the login is refused",
-  onlyMySql,
-  async () => {
-    const { password, authority: ca } = server;
-    const plain = server.url.split("?")[0]!;
-    const register = (url: string) =>
-      manager.register({ name: "other", type: "mariadb", url }, password);
-    await (await mysql.createConnection({ uri: plain, password })).end();
-    assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
-    await admin.query("FLUSH PRIVILEGES");
-    await assert.rejects(mysql.createConnection({ uri: plain, password }), {
-      code: "PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED",
-    });
-    assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
-    assert.match(await register(`${plain}?ssl={}`), /self-signed certificate/);
-    // The driver compares the certificate with the host name only when asked to, and this certificate names another
-    // host.
-    const strict = encodeURIComponent(JSON.stringify({ ca, verifyIdentity: true }));
-    assert.match(await register(`${plain}?ssl=${strict}`), /does not match certificate/);
-    assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");
-  },
-);
+test("an address that works only while the server has cached the login is refused", onlyMySql, async () => {
+  const { password, authority: ca } = server;
+  const plain = server.url.split("?")[0]!;
+  const register = (url: string) => manager.register({ name: "other", type: "mariadb", url }, password);
+  await (await mysql.createConnection({ uri: plain, password })).end();
+  assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
+  await admin.query("FLUSH PRIVILEGES");
+  await assert.rejects(mysql.createConnection({ uri: plain, password }), { code: "PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED" });
+  assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
+  assert.match(await register(`${plain}?ssl={}`), /self-signed certificate/);
+  // The driver compares the certificate with the host name only when asked to, and this certificate names another
+  // host.
+  const strict = encodeURIComponent(JSON.stringify({ ca, verifyIdentity: true }));
+  assert.match(await register(`${plain}?ssl=${strict}`), /does not match certificate/);
+  assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");
+});
 
 test("destroy ends the calls on a connection that hangs", async (t) => {
   const { single, hang } = await behindProxy(t);

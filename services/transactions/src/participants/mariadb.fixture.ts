@@ -12,12 +12,7 @@ import { Account, type Manager, startManager } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";
-import {
-  assertReplacesBranchConnections,
-  assertReplacesConnections,
-  type Proxy,
-  startProxy,
-} from "./proxy.fixture.ts";
+import { assertReplacesBranchConnections, assertReplacesConnections, type Proxy, startProxy } from "./proxy.fixture.ts";
 
 export const isMySql: boolean = MariaDbServer.isMySql;
 export const onlyMariaDb: TestOptions = { skip: isMySql && "MySQL behaves differently" };
@@ -80,13 +75,7 @@ export async function behindProxy(
 ): Promise<Proxy & { readonly single: MariaDbParticipant }> {
   const proxy = await startProxy(t, server.url);
   const { password } = server;
-  const single = new MariaDbParticipant({
-    name: "stock",
-    url: proxy.url,
-    password,
-    connections: 1,
-    queryMs,
-  });
+  const single = new MariaDbParticipant({ name: "stock", url: proxy.url, password, connections: 1, queryMs });
   return { ...proxy, single };
 }
 
@@ -113,9 +102,7 @@ export async function prepared(tx: string): Promise<MariaDbBranch> {
  * has a prepared branch.
  */
 export function resetSession(branch: MariaDbBranch): Promise<void> {
-  const { held } = branch as unknown as {
-    readonly held: { readonly connection: { reset(onDone: () => void): void } };
-  };
+  const { held } = branch as unknown as { readonly held: { readonly connection: { reset(onDone: () => void): void } } };
   return new Promise((resolve) => held.connection.reset(resolve));
 }
 

@@ -50,8 +50,7 @@ const READ_ONLY = "SELECT @@global.read_only AS setting";
  * behind an `ALTER TABLE` or `OPTIMIZE TABLE` that waits for recovery to end prepared branches. The first SQL comment
  * sets the limit in MariaDB, the second in MySQL.
  */
-const LIMITED_SELECT =
-  "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
+const LIMITED_SELECT = "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of old marker rows that are removed in one batch. */
 const SWEPT = 1000;
@@ -73,8 +72,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_BAD_DB_ERROR: "the database does not exist: create it",
   ER_NO_SUCH_TABLE:
     "a table of Quorate is missing: check the address, run quorate tx schema, and with a cluster repeat quorate tx add",
-  ER_OPTION_PREVENTS_STATEMENT:
-    "the server is read-only; recovery will end the branch once it is writable",
+  ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; recovery will end the branch once it is writable",
   ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };
@@ -184,9 +182,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   async warnings(): Promise<readonly string[]> {
-    const rows = await this.rows<{ Variable_name: string; Value: string } & RowDataPacket>(
-      MARIADB_VARIABLES,
-    );
+    const rows = await this.rows<{ Variable_name: string; Value: string } & RowDataPacket>(MARIADB_VARIABLES);
     return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])));
   }
 
@@ -201,8 +197,7 @@ export class MariaDbParticipant implements Participant {
 
   async checkPrimary(): Promise<void> {
     if (!isReadOnly(await this.rows(READ_ONLY))) return;
-    const reason =
-      "the server is read-only and lacks commits: the address must lead to the primary";
+    const reason = "the server is read-only and lacks commits: the address must lead to the primary";
     throw new ParticipantError(this.name, reason);
   }
 
@@ -237,8 +232,7 @@ export class MariaDbParticipant implements Participant {
    * @throws ParticipantError if the rollback was lost
    */
   private async verifyRollback(tx: TxId, wasEmpty: boolean): Promise<void> {
-    if ((await this.rows("SELECT 1 FROM DUAL WHERE version() LIKE '%MariaDB%'")).length === 0)
-      return;
+    if ((await this.rows("SELECT 1 FROM DUAL WHERE version() LIKE '%MariaDB%'")).length === 0) return;
     const markers = await this.query([
       ["SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
       // Do not wait for locks. The read could queue behind a table lock that itself waits for recovery to end branches.
@@ -333,9 +327,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   async isClaimed(tx: TxId): Promise<boolean> {
-    return (
-      (await this.rows("SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", [tx])).length > 0
-    );
+    return (await this.rows("SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", [tx])).length > 0;
   }
 
   close(): Promise<void> {
@@ -357,10 +349,7 @@ export class MariaDbParticipant implements Participant {
     try {
       connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
-      const start = [
-        ...branchSettings(connection, limits, sessionLock),
-        `XA START ${xid(tx, this.name)}`,
-      ];
+      const start = [...branchSettings(connection, limits, sessionLock), `XA START ${xid(tx, this.name)}`];
       await runAll(connection, savepoint === undefined ? start : [...start, savepoint]);
     } catch (error) {
       connection?.destroy();
@@ -409,9 +398,7 @@ export class MariaDbParticipant implements Participant {
    * some rows of prepared transactions.
    */
   private async checkEngines(): Promise<void> {
-    const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(
-      OTHER_ENGINES,
-    );
+    const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(OTHER_ENGINES);
     if (other === undefined) return;
     const reason = `the table ${other.name} is a table of ${other.engine}, and only InnoDB keeps the locks and the rows of prepared transactions: convert it, or move it to another database`;
     throw new ParticipantError(this.name, reason);
@@ -444,10 +431,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   /** Runs a statement as a transaction of its own. */
-  async rows<Row extends RowDataPacket>(
-    text: string,
-    values: readonly unknown[] = [],
-  ): Promise<readonly Row[]> {
+  async rows<Row extends RowDataPacket>(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
     try {
       return await this.query<Row>([[text, values]]);
     } catch (error) {

@@ -74,10 +74,7 @@ export async function openParticipant(
 ): Promise<OpenParticipant> {
   if (url === "") {
     const remedy = `new Transactions({ participants: { ${name}: { url } } })`;
-    throw new ParticipantError(
-      name,
-      `only operators may read its address from the cluster: ${remedy}`,
-    );
+    throw new ParticipantError(name, `only operators may read its address from the cluster: ${remedy}`);
   }
   const current = followSecret(name, secret);
   const missing = `its driver is missing: npm install ${DRIVERS[type]}`;
@@ -106,8 +103,7 @@ export async function openParticipant(
  */
 function isAbsent(driver: string): boolean {
   const here = import.meta.url;
-  if (driver === "" || !here.includes("/node_modules/quorate/") || "pnp" in process.versions)
-    return false;
+  if (driver === "" || !here.includes("/node_modules/quorate/") || "pnp" in process.versions) return false;
   const folders = createRequire(here).resolve.paths(driver);
   return folders?.every((folder) => !fs.existsSync(path.join(folder, driver))) === true;
 }

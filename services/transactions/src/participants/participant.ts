@@ -3,13 +3,7 @@
 import type { Duplex } from "node:stream";
 
 import { QuorateError } from "@quorate/calls";
-import {
-  ANSWER_MS,
-  noAnswerWithin,
-  type Reply,
-  type Resource,
-  type ResourceBranch,
-} from "@quorate/commit/ledger";
+import { ANSWER_MS, noAnswerWithin, type Reply, type Resource, type ResourceBranch } from "@quorate/commit/ledger";
 
 import { TimeLimit, within } from "../time.ts";
 
@@ -92,15 +86,9 @@ export class ParticipantError extends QuorateError {
 export class CannotPrepare extends ParticipantError {}
 
 /** The error codes of PostgreSQL, MariaDB and MySQL for a missing table or schema. */
-export const NO_TABLE: readonly string[] = [
-  "42P01",
-  "3F000",
-  "ER_NO_SUCH_TABLE",
-  "ER_BAD_DB_ERROR",
-];
+export const NO_TABLE: readonly string[] = ["42P01", "3F000", "ER_NO_SUCH_TABLE", "ER_BAD_DB_ERROR"];
 
-export const ENABLE_PREPARED =
-  "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
+export const ENABLE_PREPARED = "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /**
  * Default timeout for queries outside a branch. It is long because such a query may wait for a synchronous standby. The
@@ -116,11 +104,7 @@ const CLOSE_MS = 1000;
  * Waits for a participant's answer for at most `limitMs`. The call itself is not cancelled.
  * @throws ParticipantError after `limitMs`
  */
-export async function answerOf<T>(
-  name: string,
-  call: Promise<T>,
-  limitMs: number = ANSWER_MS,
-): Promise<T> {
+export async function answerOf<T>(name: string, call: Promise<T>, limitMs: number = ANSWER_MS): Promise<T> {
   try {
     return await within(performance.now() + limitMs, call);
   } catch (error) {
@@ -159,7 +143,5 @@ export function codeOf(error: unknown): string {
 
 /** Whether an error or one of its causes has one of the codes. */
 export function hasCause(error: unknown, ...codes: readonly string[]): boolean {
-  return (
-    error instanceof Error && (codes.includes(codeOf(error)) || hasCause(error.cause, ...codes))
-  );
+  return error instanceof Error && (codes.includes(codeOf(error)) || hasCause(error.cause, ...codes));
 }

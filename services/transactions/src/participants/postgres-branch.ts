@@ -49,8 +49,7 @@ const TRANSIENT = new Set([
  * Matches statements that may change the session although their command is in `TRANSIENT`. The last alternative matches
  * a `SELECT` that only calls a function.
  */
-const LASTING =
-  /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
+const LASTING = /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
@@ -171,8 +170,7 @@ export class PostgresBranch implements DatabaseBranch {
   submit(query: pg.Submittable & { readonly cursor?: object }, text: string): void {
     const client = this.connection();
     if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
-    if (mayEndTransaction(text))
-      throw this.explain(new Error("a cursor must not end the transaction"));
+    if (mayEndTransaction(text)) throw this.explain(new Error("a cursor must not end the transaction"));
     // A stream keeps its SQL text in its `cursor` object.
     Object.assign(query.cursor ?? query, this.labelled(text));
     this.mayHoldLocks = true;
@@ -206,8 +204,7 @@ export class PostgresBranch implements DatabaseBranch {
 
   async commit(markers: readonly string[] = [], tx?: TxId): Promise<"committed" | "unknown"> {
     const client = this.connection();
-    const own =
-      tx === undefined ? this.branch : branchId(tx, parseBranchId(this.branch)!.participant);
+    const own = tx === undefined ? this.branch : branchId(tx, parseBranchId(this.branch)!.participant);
     try {
       await this.end("decides", "COMMIT", [own, ...markers]);
     } catch (error) {
@@ -225,15 +222,10 @@ export class PostgresBranch implements DatabaseBranch {
    * Inserts the marker rows and runs `statement`, which prepares or commits the branch.
    * @throws the driver's error
    */
-  private async end(
-    state: "follows" | "decides",
-    statement: string,
-    markers: readonly string[],
-  ): Promise<void> {
+  private async end(state: "follows" | "decides", statement: string, markers: readonly string[]): Promise<void> {
     // Guard against an application that has ended the transaction or run `RESET ALL`. The setting `quorate.branch` is
     // empty then, so the row gets an empty name, which the table's constraint rejects.
-    const guarded = (name: string) =>
-      `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
+    const guarded = (name: string) => `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
     const restore = state === "follows" || this.needsReset ? `${RESTORE}; ` : "";
@@ -252,8 +244,7 @@ export class PostgresBranch implements DatabaseBranch {
       results = await allResults(client.on("notice", onNotice), text);
     } catch (error) {
       this.needsReset = true;
-      const isEnded =
-        error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
+      const isEnded = error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
       throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
     } finally {
       client.off("notice", onNotice);

@@ -20,9 +20,7 @@ export async function cancelInPostgres(client: pg.Client): Promise<void> {
   }
   // Use the connection's IP address, because the host name may lead to several servers.
   const host = (client.connection.stream as Socket).remoteAddress ?? client.host;
-  const socket = host.startsWith("/")
-    ? connect(`${host}/.s.PGSQL.${client.port}`)
-    : connect(client.port, host);
+  const socket = host.startsWith("/") ? connect(`${host}/.s.PGSQL.${client.port}`) : connect(client.port, host);
   const timer = destroyAfter(socket, CANCEL_MS);
   socket.resume().write(request);
   await once(socket, "close").finally(() => clearTimeout(timer));

@@ -47,9 +47,7 @@ const ENTER = "SAVEPOINT quorate_probe; SET LOCAL ROLE NONE";
 const LEAVE = "ROLLBACK TO quorate_probe; RELEASE quorate_probe";
 
 /** Returns the statements that wait for this idle session's locks, either directly or queued behind other waiters. */
-export async function blockedStatements(
-  client: pg.ClientBase,
-): Promise<readonly BlockedStatement[]> {
+export async function blockedStatements(client: pg.ClientBase): Promise<readonly BlockedStatement[]> {
   if (client.getTransactionStatus() !== "T") return [];
   try {
     // For several statements the driver returns an array, which its types do not declare.

@@ -73,9 +73,7 @@ function untilNothingIsPrepared(): Promise<unknown> {
 }
 
 test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an error, and the transaction aborts", async () => {
-  const client = new pg.Client({
-    connectionString: server.url.replace("@", `:${server.password}@`),
-  });
+  const client = new pg.Client({ connectionString: server.url.replace("@", `:${server.password}@`) });
   await client.connect();
   await client.query("BEGIN");
   await assert.rejects(client.query("SELECT 1/0"));
@@ -116,10 +114,7 @@ test("the name of a prepared transaction has no character that a driver removes"
 
 test("a name that is used twice is refused by the database", async () => {
   const tx = manager.newTx();
-  const [first, second] = [
-    await participant.begin(tx, limits),
-    await participant.begin(tx, limits),
-  ];
+  const [first, second] = [await participant.begin(tx, limits), await participant.begin(tx, limits)];
   await first.prepare();
   await assert.rejects(second.prepare(), /lock timeout|already in use/);
   await second.settle("aborted");
@@ -139,9 +134,7 @@ test("a prepared transaction that waits for a missing standby cannot be rolled b
   );
   await assert.rejects(work, /time limit/);
   const [{ gid }] = (await query("SELECT gid FROM pg_prepared_xacts")).rows;
-  await assert.rejects(query(`SET synchronous_commit = local`, `ROLLBACK PREPARED '${gid}'`), {
-    code: "55000",
-  });
+  await assert.rejects(query(`SET synchronous_commit = local`, `ROLLBACK PREPARED '${gid}'`), { code: "55000" });
   await query("ALTER SYSTEM RESET synchronous_standby_names", "SELECT pg_reload_conf()");
   await untilNothingIsPrepared();
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
@@ -181,8 +174,7 @@ test("a serializable reader fails after a restart until recovery has ended the t
   branch.abandon();
   await server.kill();
   await server.start();
-  const read = () =>
-    query("BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY", "SELECT count(*) FROM items");
+  const read = () => query("BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY", "SELECT count(*) FROM items");
   await assert.rejects(read(), { code: "40001" });
   await untilNothingIsPrepared();
   assert.equal((await read()).rows[0].count, "0");
@@ -208,10 +200,7 @@ test("a transaction with no other participant commits in one phase, and its mark
   const { outcome, tx } = await transactions.run(async (tx) => {
     await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual(
-    [outcome, await countItems(), manager.ledger.decision(tx)],
-    ["committed", 1, undefined],
-  );
+  assert.deepEqual([outcome, await countItems(), manager.ledger.decision(tx)], ["committed", 1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
@@ -219,10 +208,7 @@ test("a query for the outcome of a one-phase commit aborts it unless it has comm
   const [done, late] = [manager.newTx(), manager.newTx()];
   const first = await participant.begin(done, limits);
   await first.query("INSERT INTO items VALUES ('lamp', 1)");
-  assert.deepEqual(
-    [await first.commit(), await participant.decide(done)],
-    ["committed", "committed"],
-  );
+  assert.deepEqual([await first.commit(), await participant.decide(done)], ["committed", "committed"]);
   const second = await participant.begin(late, limits);
   await second.query("INSERT INTO items VALUES ('chair', 1)");
   assert.equal(await participant.decide(late), "aborted");
@@ -379,8 +365,7 @@ test("a query that is queued behind a ROLLBACK does not commit alone", async () 
 });
 
 test("a run that fails on the rows of another run with its key returns that commit", async () => {
-  const work = (tx: Transaction) =>
-    tx.postgres("orders").query("INSERT INTO items VALUES ('a', 1)");
+  const work = (tx: Transaction) => tx.postgres("orders").query("INSERT INTO items VALUES ('a', 1)");
   let other: string | undefined;
   const { outcome, tx } = await transactions.run(
     async (tx) => {
@@ -466,11 +451,7 @@ test("a user that may not create tables can be registered if it may write the ex
 test("a running node reads a changed password from its file", async () => {
   const { url, password } = server;
   await query(`CREATE ROLE rotated SUPERUSER LOGIN PASSWORD '${password}'`);
-  const registration = {
-    name: "other",
-    type: "postgres",
-    url: url.replace("bank@", "rotated@"),
-  } as const;
+  const registration = { name: "other", type: "postgres", url: url.replace("bank@", "rotated@") } as const;
   assert.equal(await manager.register(registration, password), "");
   const problem = async () => (await manager.server.list()).problems["other"] ?? "";
   assert.equal(await problem(), "");

@@ -13,10 +13,7 @@ function message(type: string, body: string): Buffer {
 }
 
 /** A participant with a server that passes each connection to `onSocket`. */
-async function serve(
-  t: TestContext,
-  onSocket: (socket: net.Socket) => void,
-): Promise<PostgresParticipant> {
+async function serve(t: TestContext, onSocket: (socket: net.Socket) => void): Promise<PostgresParticipant> {
   const server = net.createServer((socket) => onSocket(socket.on("error", () => {})));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());

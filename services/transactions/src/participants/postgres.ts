@@ -67,8 +67,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "25006": "the server is a standby: register the address of the primary",
 };
 
-const NO_SLOT =
-  "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
+const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
 
 /** A setting that the server reports at the login. */
 interface Parameter {
@@ -149,15 +148,11 @@ export class PostgresParticipant implements Participant {
 
   /** Runs the statements of schema.ts in one transaction. A lock makes instances that start together take turns. */
   async execute(statements: readonly string[]): Promise<void> {
-    await this.rows(
-      [`SELECT pg_advisory_xact_lock(${claimKey("schema")})`, ...statements].join("; "),
-    );
+    await this.rows([`SELECT pg_advisory_xact_lock(${claimKey("schema")})`, ...statements].join("; "));
   }
 
   async canPrepare(): Promise<boolean> {
-    const [row] = await this.rows<{ max_prepared_transactions: string }>(
-      "SHOW max_prepared_transactions",
-    );
+    const [row] = await this.rows<{ max_prepared_transactions: string }>("SHOW max_prepared_transactions");
     return row?.max_prepared_transactions !== "0";
   }
 
@@ -170,11 +165,7 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.connect();
-      const { rows } = await resultWithin<{ standby: boolean; gids: string[] }>(
-        client,
-        PREPARED,
-        ANSWER_MS,
-      );
+      const { rows } = await resultWithin<{ standby: boolean; gids: string[] }>(client, PREPARED, ANSWER_MS);
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
       client.release();
@@ -259,10 +250,7 @@ export class PostgresParticipant implements Participant {
   }
 
   /** Begins a branch. @throws ParticipantError */
-  async begin(
-    tx: TxId,
-    { lockMs, idleMs, level, savepoint = "" }: BranchLimits,
-  ): Promise<PostgresBranch> {
+  async begin(tx: TxId, { lockMs, idleMs, level, savepoint = "" }: BranchLimits): Promise<PostgresBranch> {
     const branch = branchId(tx, this.name);
     const settings = {
       // This setting disappears when the transaction ends, so the branch can tell if the application has ended it.
@@ -287,13 +275,7 @@ export class PostgresParticipant implements Participant {
       client?.release(true);
       throw this.explain(error);
     }
-    return new PostgresBranch(
-      client,
-      branch,
-      this.queryMs,
-      (error) => this.explain(error),
-      beginAt,
-    );
+    return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error), beginAt);
   }
 
   /**
@@ -326,10 +308,7 @@ export class PostgresParticipant implements Participant {
    * @param lockMs - The lock timeout. It is needed because the server keeps waiting for a lock even after we have
    *   destroyed the connection.
    */
-  async rows<Row extends pg.QueryResultRow>(
-    text: string,
-    lockMs: number = this.queryMs,
-  ): Promise<readonly Row[]> {
+  async rows<Row extends pg.QueryResultRow>(text: string, lockMs: number = this.queryMs): Promise<readonly Row[]> {
     try {
       return (await this.query<Row>(`SET LOCAL lock_timeout = ${lockMs}; ${text}`)).rows;
     } catch (error) {

@@ -30,10 +30,7 @@ export async function startProxy(t: TestContext, database: string): Promise<Prox
  * Checks that each of recovery's queries gets over a connection that hangs. The participant must have only one
  * connection, and a short `queryMs`.
  */
-export async function assertReplacesConnections(
-  participant: Participant,
-  hang: () => void,
-): Promise<void> {
+export async function assertReplacesConnections(participant: Participant, hang: () => void): Promise<void> {
   const tx = "q.l.1.1";
   const calls: readonly (() => Promise<unknown>)[] = [
     () => participant.committed([tx]),

@@ -4,14 +4,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { type Transaction, Transactions } from "../client/index.ts";
-import {
-  addressOf,
-  connect,
-  leaveBranch,
-  openPort,
-  register,
-  startCluster,
-} from "./remote-keyspace.fixture.ts";
+import { addressOf, connect, leaveBranch, openPort, register, startCluster } from "./remote-keyspace.fixture.ts";
 
 const REPLACED = /far: its address leads to another cluster than the registered one/;
 
@@ -64,10 +57,7 @@ test("a client refuses its own address of another key space of the registered cl
   const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
   assert.equal(await register(home, addressOf(far)), "");
   const transactions = connect(t, home, { far: { url: addressOf(far).replace("etcd", "config") } });
-  await assert.rejects(
-    transactions.run(write),
-    /far: its address leads to a different participant/,
-  );
+  await assert.rejects(transactions.run(write), /far: its address leads to a different participant/);
   await assert.rejects(transactions.run(read), /far: its address leads to a different participant/);
 });
 
@@ -99,8 +89,7 @@ test("a read that reaches the time limit names the key space and the error of ea
     message: /^nothing was committed: far: .*time limit.*ECONNREFUSED.*the key space has no quorum/,
   });
   await assert.rejects(onlyPaused.run(read, { timeoutMs: 200 }), {
-    message:
-      /^nothing was committed: far: .*time limit.*a node is paused.*locked by a prepared transaction/,
+    message: /^nothing was committed: far: .*time limit.*a node is paused.*locked by a prepared transaction/,
   });
 });
 

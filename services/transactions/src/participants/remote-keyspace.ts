@@ -18,13 +18,7 @@ import { within } from "../time.ts";
 import { checkIdentity } from "./identity.ts";
 import { type KeyspaceAddress, readKeyspaceAddress } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
-import {
-  type Branch,
-  codeOf,
-  type Participant,
-  ParticipantError,
-  type ParticipantOptions,
-} from "./participant.ts";
+import { type Branch, codeOf, type Participant, ParticipantError, type ParticipantOptions } from "./participant.ts";
 
 /** Time for each node to answer the check of an address. */
 const CHECK_MS = 4000;
@@ -72,8 +66,7 @@ export class RemoteKeyspace implements Participant {
       }
     };
     await Promise.all(endpoints.map(checkNode));
-    const error =
-      ledgers.size === 0 ? errors[0] : errors.find((each) => each instanceof BadRequest);
+    const error = ledgers.size === 0 ? errors[0] : errors.find((each) => each instanceof BadRequest);
     if (error !== undefined) throw new ParticipantError(this.name, messageOf(error), error);
     if (ledgers.size > 1) {
       const reason = "its address has nodes of several clusters: list the nodes of one";
@@ -94,10 +87,7 @@ export class RemoteKeyspace implements Participant {
     const requestsMs = endMs - EARLY_MS;
     const failures = new Map<string, unknown>();
     try {
-      return await within(
-        endMs,
-        this.cluster.read(this.address.keyspace, range, requestsMs, failures),
-      );
+      return await within(endMs, this.cluster.read(this.address.keyspace, range, requestsMs, failures));
     } catch (error) {
       if (performance.now() < requestsMs) throw this.explain(error);
       // Give the error no `cause` on purpose. A timeout as the cause would make the transaction retry with almost no
@@ -124,16 +114,12 @@ export class RemoteKeyspace implements Participant {
 
   settle(tx: TxId, outcome: Outcome): Promise<void> {
     const { cluster, address, name } = this;
-    return this.ask((endMs) =>
-      cluster.settleBranch(address.keyspace, branchId(tx, name), outcome, endMs),
-    );
+    return this.ask((endMs) => cluster.settleBranch(address.keyspace, branchId(tx, name), outcome, endMs));
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
     const { cluster, address, name } = this;
-    const branches = await this.ask((endMs) =>
-      cluster.branchesInDoubt(address.keyspace, ledger, endMs),
-    );
+    const branches = await this.ask((endMs) => cluster.branchesInDoubt(address.keyspace, ledger, endMs));
     return branches.flatMap((branch) => txOfBranch(branch, name, ledger) ?? []);
   }
 
@@ -210,9 +196,7 @@ export class RemoteBranch implements Branch {
 function whyLate(errors: readonly unknown[]): string {
   const causes = errors.map(messageOf);
   if (errors.every((error) => codeOf(error) === "ETIMEDOUT")) {
-    causes.push(
-      "a node is paused, unreachable or without a quorum, or a key is locked by a prepared transaction",
-    );
+    causes.push("a node is paused, unreachable or without a quorum, or a key is locked by a prepared transaction");
   }
   return `the transaction has reached its time limit during a read: ${causes.join("; ")}`;
 }

@@ -51,18 +51,11 @@ export function schemaStatements(url: string, { grant }: SchemaOptions = {}): re
 export function mariaDbSchema(participant: string, url: string): string {
   const database = decodeURIComponent(new URL(url).pathname.slice(1));
   if (database !== "") return quoted("`", `quorate_${database}`);
-  throw new ParticipantError(
-    participant,
-    "its address must name a database, as in mysql://db2/shop",
-  );
+  throw new ParticipantError(participant, "its address must name a database, as in mysql://db2/shop");
 }
 
 /** Builds the error for a role that can neither use our tables nor create them. It names the command that helps. */
-export function schemaError(
-  participant: string,
-  address: string,
-  cause: unknown,
-): ParticipantError {
+export function schemaError(participant: string, address: string, cause: unknown): ParticipantError {
   const { protocol, host, pathname, username } = new URL(address);
   const role = decodeURIComponent(username) || "ROLE";
   const command = `quorate tx schema ${protocol}//ADMIN@${host}${pathname} --grant ${role} --apply`;
@@ -89,10 +82,7 @@ function postgresStatements(role: string | undefined): readonly string[] {
     `GRANT SELECT ON ${schema}.identity TO PUBLIC`,
   ];
   if (role === undefined) return tables;
-  return [
-    ...tables,
-    `GRANT ${PRIVILEGES} ON ALL TABLES IN SCHEMA ${schema} TO ${quoted('"', role)}`,
-  ];
+  return [...tables, `GRANT ${PRIVILEGES} ON ALL TABLES IN SCHEMA ${schema} TO ${quoted('"', role)}`];
 }
 
 function mariaDbStatements(schema: string, user: string | undefined): readonly string[] {
@@ -113,9 +103,7 @@ function mariaDbStatements(schema: string, user: string | undefined): readonly s
   const account = `${quoted("`", name)}@${quoted("`", host)}`;
   return [
     ...tables,
-    ...["branches", "identity", "keys"].map(
-      (table) => `GRANT ${PRIVILEGES} ON ${schema}.${table} TO ${account}`,
-    ),
+    ...["branches", "identity", "keys"].map((table) => `GRANT ${PRIVILEGES} ON ${schema}.${table} TO ${account}`),
     // Only MySQL has this privilege and executes the comment. MariaDB lets every user list prepared branches.
     `/*!80000 GRANT XA_RECOVER_ADMIN ON *.* TO ${account} */`,
   ];

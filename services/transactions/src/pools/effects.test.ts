@@ -36,8 +36,7 @@ test("the written table is found, and a locking clause names none", () => {
 });
 
 test("only the settings that end with a transaction are listed", () => {
-  const sql =
-    "SET LOCAL ROLE app; SET a = 1; SELECT set_config('b.c', $1, false), set_config('d.e', f(1), TRUE)";
+  const sql = "SET LOCAL ROLE app; SET a = 1; SELECT set_config('b.c', $1, false), set_config('d.e', f(1), TRUE)";
   assert.deepEqual(localSettingsOf(sql), ["role", "d.e"]);
   const withParameters = "SELECT set_config($1::text, $2, $3), set_config($4, $2, $5)";
   assert.deepEqual(localSettingsOf(withParameters, ["a.b", "it's", true, "c.d", false]), ["a.b"]);

@@ -73,8 +73,7 @@ export function effectsOf(sql: string): Effects {
   }
   if (!QUERY.test(keyword) || written !== undefined) return unknown;
   // A locking clause does not extend to subqueries, which still read from the snapshot.
-  if (LOCKING.test(code))
-    return { ...NOTHING, locksGaps: true, snapshotReads: selects > 1 ? 1 : 0 };
+  if (LOCKING.test(code)) return { ...NOTHING, locksGaps: true, snapshotReads: selects > 1 ? 1 : 0 };
   return { ...NOTHING, isPlainRead: !LASTING.test(code), snapshotReads: 1 };
 }
 

@@ -80,9 +80,7 @@ export class Isolation {
   /** Notes a statement, and returns what keeps it from running in a branch at the level `current`, if anything does. */
   admit(unit: Unit, effects: Effects, current: Level): Conflict | undefined {
     const conflict =
-      this.type === "postgres"
-        ? this.inPostgres(unit, effects, current)
-        : this.inInnoDb(unit, effects, current);
+      this.type === "postgres" ? this.inPostgres(unit, effects, current) : this.inInnoDb(unit, effects, current);
     this.isClean &&= effects.isPlainRead;
     if (this.takesSnapshot(effects)) this.snapshotOwner ??= unit;
     return conflict;

@@ -20,10 +20,7 @@ export class LocalSettings {
 
   /** The statements that undo the settings. */
   get resets(): readonly string[] {
-    return Array.from(
-      this.earlier,
-      ([name, value]) => `SET LOCAL ${name.replace(/\w+/g, '"$&"')} TO ${value}`,
-    );
+    return Array.from(this.earlier, ([name, value]) => `SET LOCAL ${name.replace(/\w+/g, '"$&"')} TO ${value}`);
   }
 
   /** Notes the settings that the next statement will change. */

@@ -64,9 +64,7 @@ const CLIENT_OPTIONS = [
   "typeCast",
 ];
 /** The driver's factory for query objects, which its types omit. */
-const { createQuery } = (
-  mysql as unknown as { Connection: { createQuery: (...args: unknown[]) => Query } }
-).Connection;
+const { createQuery } = (mysql as unknown as { Connection: { createQuery: (...args: unknown[]) => Query } }).Connection;
 
 export class Router {
   readonly session: Session;
@@ -76,9 +74,7 @@ export class Router {
   constructor(options: RouterOptions) {
     this.options = options;
     this.session = new Session(options.database, options.owner);
-    this.clientOptions = Object.fromEntries(
-      CLIENT_OPTIONS.map((name) => [name, options.config[name]]),
-    );
+    this.clientOptions = Object.fromEntries(CLIENT_OPTIONS.map((name) => [name, options.config[name]]));
   }
 
   /** Patches a real connection so that its queries go through this router. */
@@ -89,9 +85,7 @@ export class Router {
     }
     const [prepare, release] = [core.prepare.bind(core), core.release.bind(core)];
     core.prepare = (...args) =>
-      this.options.database.transactions.current === undefined
-        ? prepare(...args)
-        : this.refusePrepare();
+      this.options.database.transactions.current === undefined ? prepare(...args) : this.refusePrepare();
     core.release = () => {
       void this.session.reset();
       release();
@@ -99,16 +93,11 @@ export class Router {
   }
 
   /** Routes a query. Returns undefined if the query should go to the connection's own socket. */
-  send(
-    method: Method,
-    [first, second, third]: readonly unknown[],
-    isInOwnTransaction: boolean,
-  ): Query | undefined {
+  send(method: Method, [first, second, third]: readonly unknown[], isInOwnTransaction: boolean): Query | undefined {
     const { database, pool, config, borrower } = this.options;
     const { session } = this;
     // The driver's pool passes a query object that it has already created and returned to its caller.
-    const query =
-      first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
+    const query = first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
     const { sql, values } = query;
     const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? pool.format(sql, values) : sql);
     const tx = session.route(statement, isInOwnTransaction);
@@ -142,26 +131,19 @@ export class Router {
   private async sendOn(core: Core, method: Method, query: Query, sql: string): Promise<unknown[]> {
     const { config } = core;
     let onLoss: (error: unknown) => void = () => {};
-    core.config = Object.assign(
-      Object.create(Object.getPrototypeOf(config)),
-      config,
-      this.clientOptions,
-    );
+    core.config = Object.assign(Object.create(Object.getPrototypeOf(config)), config, this.clientOptions);
     try {
       return await new Promise((resolve, reject) => {
         const options = { ...query._queryOptions, sql };
         if (query.onResult !== undefined) {
-          core[method](options, (error: unknown, ...results: unknown[]) =>
-            error ? reject(error) : resolve(results),
-          );
+          core[method](options, (error: unknown, ...results: unknown[]) => (error ? reject(error) : resolve(results)));
           return;
         }
         query._connection = core.on("error", (onLoss = reject));
         const source = core[method](options)
           .on("error", reject)
           .on("end", () => resolve([]));
-        for (const event of ["fields", "result"])
-          source.on(event, (...args) => query.emit(event, ...args));
+        for (const event of ["fields", "result"]) source.on(event, (...args) => query.emit(event, ...args));
       });
     } finally {
       query._connection = null;
@@ -184,14 +166,7 @@ function answer(query: Query, result: Promise<unknown[] | string>): Query {
     else if (error !== null) query.emit("error", error);
     query.emit("end");
   });
-  const header = {
-    fieldCount: 0,
-    affectedRows: 0,
-    insertId: 0,
-    info: "",
-    warningStatus: 0,
-    changedRows: 0,
-  };
+  const header = { fieldCount: 0, affectedRows: 0, insertId: 0, info: "", warningStatus: 0, changedRows: 0 };
   // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
     (results) => process.nextTick(end, null, typeof results === "string" ? [header] : results),

@@ -51,11 +51,7 @@ const LOGIN_FLAGS = new Map([
  * const pool = mysqlPool(transactions, "stock").promise();
  * await transactions.run(() => pool.query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]));
  */
-export function mysqlPool(
-  transactions: Transactions,
-  name: string,
-  options: mysql.PoolOptions = {},
-): mysql.Pool {
+export function mysqlPool(transactions: Transactions, name: string, options: mysql.PoolOptions = {}): mysql.Pool {
   const database = placeOf(databaseOf(transactions, name, "mariadb"), options);
   const pool = plainPool(database, options);
   const routing = { database, pool, config: configOf(pool) };
@@ -72,8 +68,7 @@ export function mysqlPool(
     if (owner === undefined) return getConnection(bound);
     const known = checkouts.take(owner);
     const connection: VirtualConnection =
-      known ??
-      new VirtualConnection({ ...routing, owner }, () => checkouts.release(owner, connection));
+      known ?? new VirtualConnection({ ...routing, owner }, () => checkouts.release(owner, connection));
     if (known === undefined) pool.emit("connection", connection);
     pool.emit("acquire", connection);
     process.nextTick(bound, null, connection);
@@ -91,11 +86,7 @@ export function mysqlPool(
  * @example
  * const stock = new DataSource({ type: "mysql", database: "shop", driver: mysqlDriver(transactions, "stock"), entities });
  */
-export function mysqlDriver(
-  transactions: Transactions,
-  name: string,
-  options: mysql.PoolOptions = {},
-): MysqlDriver {
+export function mysqlDriver(transactions: Transactions, name: string, options: mysql.PoolOptions = {}): MysqlDriver {
   const participant = databaseOf(transactions, name, "mariadb");
   const shared = new SharedLenders<Lender<Core> & { readonly pool: mysql.Pool }>();
   const merged = (config?: string | object): mysql.PoolOptions => ({
@@ -104,9 +95,7 @@ export function mysqlDriver(
   });
   const createConnection = (config?: string | mysql.ConnectionOptions): mysql.Connection => {
     const database = placeOf(participant, merged(config));
-    const lender = shared.join(database.replica, () =>
-      lenderOf(plainPool(database, merged(config))),
-    );
+    const lender = shared.join(database.replica, () => lenderOf(plainPool(database, merged(config))));
     const { pool } = lender;
     const borrower = new Borrower(lender);
     const connection = new VirtualConnection({ database, pool, config: configOf(pool), borrower });
@@ -114,8 +103,7 @@ export function mysqlDriver(
     // The virtual connection has all the members that ORMs use.
     return connection as unknown as mysql.Connection;
   };
-  const createPool = (config?: string | mysql.PoolOptions) =>
-    mysqlPool(transactions, name, merged(config));
+  const createPool = (config?: string | mysql.PoolOptions) => mysqlPool(transactions, name, merged(config));
   const createPoolCluster = (config?: mysql.PoolClusterOptions) => clusterOf(config, createPool);
   return { ...mysql, createPool, createPoolCluster, createConnection };
 }
@@ -133,8 +121,7 @@ function clusterOf(
   cluster.add = (...args: (string | mysql.PoolOptions)[]) => {
     const known = new Set(Object.values(nodes));
     add(...args);
-    for (const node of Object.values(nodes))
-      if (!known.has(node)) node.pool = createPool(args.at(-1));
+    for (const node of Object.values(nodes)) if (!known.has(node)) node.pool = createPool(args.at(-1));
   };
   return cluster;
 }

@@ -41,9 +41,7 @@ export class RoutedClient extends pg.Client {
   private readonly outside: Outside;
   /** The `query_timeout` option. The branch's connection does not have it, so it is passed with each query. */
   private readonly timeout: { readonly query_timeout?: number };
-  private readonly parsers: pg.CustomTypesConfig = {
-    getTypeParser: (oid, format) => this.getTypeParser(oid, format),
-  };
+  private readonly parsers: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
 
   constructor(database: Database, config: pg.ClientConfig, outside: Outside) {
     super(config);
@@ -80,27 +78,17 @@ export class RoutedClient extends pg.Client {
     const text = query.text ?? (query as Submittable).cursor?.text ?? "";
     const { outside, session } = this;
     const isInTransaction =
-      outside.type === "borrowed"
-        ? outside.borrower.isInTransaction
-        : /[TE]/.test(this.getTransactionStatus() ?? "");
+      outside.type === "borrowed" ? outside.borrower.isInTransaction : /[TE]/.test(this.getTransactionStatus() ?? "");
     const inner = withoutTransaction(text);
     const statement = classify("postgres", inner);
     const tx = session.route(statement, isInTransaction);
     if (tx === undefined && outside.type === "socket") {
       return super.query(...(args as [string])) as never;
     }
-    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as
-      | Callback
-      | undefined;
-    if ("submit" in query)
-      return this.submit(tx, statement, Object.assign(query, { callback })) as never;
+    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as Callback | undefined;
+    if ("submit" in query) return this.submit(tx, statement, Object.assign(query, { callback })) as never;
     const values: unknown[] | undefined = Array.isArray(second) ? second : query.values;
-    const options = {
-      types: this.parsers,
-      ...query,
-      ...(values && { values }),
-      callback: undefined,
-    };
+    const options = { types: this.parsers, ...query, ...(values && { values }), callback: undefined };
     if (tx === undefined)
       return deliver(
         this.borrow(statement, (client) => client.query(options)),
@@ -111,19 +99,14 @@ export class RoutedClient extends pg.Client {
         branch.query({ ...this.timeout, ...options, text: inner }).catch(async (error: unknown) => {
           // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
           // it would block the branch's only connection.
-          if (error instanceof Error && error.message === "Query read timeout")
-            await branch.cancel();
+          if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();
           throw error;
         }),
       );
     return deliver(session.run(tx, statement, send, values).then(resultOf), callback);
   }
 
-  private submit(
-    tx: Transaction | undefined,
-    statement: Statement,
-    query: Submittable,
-  ): Submittable {
+  private submit(tx: Transaction | undefined, statement: Statement, query: Submittable): Submittable {
     let isSubmitted = false;
     const send = (submit: () => void): Promise<void> => {
       const end = endOf(query);
@@ -144,10 +127,7 @@ export class RoutedClient extends pg.Client {
     return query;
   }
 
-  private borrow<Result>(
-    statement: Statement,
-    send: (client: pg.PoolClient) => Promise<Result>,
-  ): Promise<Result> {
+  private borrow<Result>(statement: Statement, send: (client: pg.PoolClient) => Promise<Result>): Promise<Result> {
     // The cast is safe, because only a client that borrows connections gets here. The other clients without a socket
     // send all their statements to the transaction that owns them.
     const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
@@ -198,11 +178,7 @@ function endOf(query: Submittable): Promise<void> {
 function loginSettings(config: pg.ClientConfig): readonly (readonly [string, string])[] {
   const flags = (config.options ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
   return [
-    ...LOGIN_SETTINGS.flatMap((name) =>
-      config[name] ? [[name, String(config[name])] as const] : [],
-    ),
-    ...[...flags].map(
-      ([, name, value]) => [name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")] as const,
-    ),
+    ...LOGIN_SETTINGS.flatMap((name) => (config[name] ? [[name, String(config[name])] as const] : [])),
+    ...[...flags].map(([, name, value]) => [name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")] as const),
   ];
 }

@@ -27,10 +27,7 @@ export interface PgDriver {
 /** An extension for `PrismaClient.$extends`. */
 export interface PrismaExtension {
   readonly query: {
-    $allOperations<Args, Result>(operation: {
-      args: Args;
-      query: (args: Args) => Promise<Result>;
-    }): Promise<Result>;
+    $allOperations<Args, Result>(operation: { args: Args; query: (args: Args) => Promise<Result> }): Promise<Result>;
   };
 }
 
@@ -47,11 +44,7 @@ const TWO_COPIES =
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
  */
-export function pgPool(
-  transactions: Transactions,
-  name: string,
-  options: pg.PoolConfig = {},
-): pg.Pool {
+export function pgPool(transactions: Transactions, name: string, options: pg.PoolConfig = {}): pg.Pool {
   return new RoutedPool(placeOf(databaseOf(transactions, name, "postgres"), options), options);
 }
 
@@ -64,11 +57,7 @@ export function pgPool(
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
  */
-export function pgDriver(
-  transactions: Transactions,
-  name: string,
-  options: pg.PoolConfig = {},
-): PgDriver {
+export function pgDriver(transactions: Transactions, name: string, options: pg.PoolConfig = {}): PgDriver {
   const database = databaseOf(transactions, name, "postgres");
   const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
@@ -80,9 +69,7 @@ export function pgDriver(
     constructor(given: string | pg.ClientConfig = {}) {
       const config = typeof given === "string" ? { connectionString: given } : given;
       const place = placeOf(database, { ...config, ...options });
-      const lender = shared.join(place.replica, () =>
-        lenderOf(place, { ...config, max: 10, ...options }),
-      );
+      const lender = shared.join(place.replica, () => lenderOf(place, { ...config, max: 10, ...options }));
       super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
     }
   }
@@ -139,8 +126,7 @@ class RoutedPool extends pg.Pool {
     if (tx === undefined || this.ending) {
       // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
       // in another caller's context.
-      const bound =
-        typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
+      const bound = typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
       return super.connect(bound as never) as never;
     }
     const withRelease = (error: unknown, client?: { release: () => void }): void =>
@@ -197,10 +183,7 @@ function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
   }
 }
 
-function withAddress(
-  { url, password, replica }: Database,
-  config: pg.ClientConfig,
-): pg.ClientConfig {
+function withAddress({ url, password, replica }: Database, config: pg.ClientConfig): pg.ClientConfig {
   if (replica !== undefined) return config;
   return { ...config, connectionString: withPassword(url, password()) };
 }

@@ -29,10 +29,7 @@ export function placeOf(database: Database, options: Address): Database {
   const [host, port] = [options.socketPath || given.host, Number(given.port || defaultPort)];
   // Sequelize and MikroORM fill in this address if the application has given none.
   const isPlaceholder =
-    !url &&
-    !options.password &&
-    port === defaultPort &&
-    /^(localhost|127\.0\.0\.1|)$/.test(host ?? "");
+    !url && !options.password && port === defaultPort && /^(localhost|127\.0\.0\.1|)$/.test(host ?? "");
   const isSame =
     host === own.host &&
     port === Number(own.port || defaultPort) &&

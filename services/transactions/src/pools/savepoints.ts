@@ -79,8 +79,7 @@ const DEFAULT_LEVEL: Readonly<Record<DatabaseType, string>> = {
   postgres: "SHOW default_transaction_isolation",
   // The variable's name differs, so each server skips the other's comment. `SHOW VARIABLES` would work in both, but MySQL
   // counts it as a write to a temporary table.
-  mariadb:
-    "SELECT /*!80000 @@global.transaction_isolation */ /*M! @@global.tx_isolation */ AS level",
+  mariadb: "SELECT /*!80000 @@global.transaction_isolation */ /*M! @@global.tx_isolation */ AS level",
 };
 const ROLLS_BACK = /^\s*ROLLBACK\b/i;
 const OVERLAP =
@@ -245,10 +244,7 @@ export class Savepoints {
    * the rollback fails, the whole attempt fails.
    */
   async rollback(savepoint: Savepoint): Promise<void> {
-    this.rollbacks = Promise.allSettled([
-      this.rollbacks,
-      this.inTurnOf(savepoint, () => this.undo(savepoint)),
-    ]);
+    this.rollbacks = Promise.allSettled([this.rollbacks, this.inTurnOf(savepoint, () => this.undo(savepoint))]);
     await this.rollbacks;
   }
 
@@ -263,8 +259,7 @@ export class Savepoints {
     if (this.turns.isRunning) await setImmediate();
     if (this.error !== undefined) throw (this.reported = this.error);
     if (this.turns.isEmpty && this.open === undefined) return;
-    const reason =
-      "the work has returned before its queries and transactions have ended: await each of them";
+    const reason = "the work has returned before its queries and transactions have ended: await each of them";
     throw new ParticipantError(this.name, reason);
   }
 
@@ -323,9 +318,7 @@ export class Savepoints {
   private async learnDefaultLevel(): Promise<Level> {
     const { database, direct, execute } = this.options;
     const { isolation, type } = this;
-    database.defaultLevel ??= levelIn(
-      Object.values((await execute(DEFAULT_LEVEL[type]))[0]!).join(),
-    )!;
+    database.defaultLevel ??= levelIn(Object.values((await execute(DEFAULT_LEVEL[type]))[0]!).join())!;
     const level = (this.defaultLevel = database.defaultLevel);
     for (const sql of direct) {
       const statement = classify(type, sql);
@@ -375,10 +368,7 @@ export class Savepoints {
   }
 
   /** Sends a single query that changes local settings, and undoes them as the end of its own transaction would. */
-  private async sendWithLocals<Result>(
-    names: readonly string[],
-    send: () => Promise<Result>,
-  ): Promise<Result> {
+  private async sendWithLocals<Result>(names: readonly string[], send: () => Promise<Result>): Promise<Result> {
     const locals = new LocalSettings();
     await locals.add(names, this.options.execute);
     const result = await send();
@@ -447,11 +437,7 @@ export class Savepoints {
   }
 
   /** Takes a turn for a statement that belongs to no savepoint. */
-  private inForeignTurn<Result>(
-    sql: string,
-    effects: Effects,
-    action: () => Promise<Result>,
-  ): Promise<Result> {
+  private inForeignTurn<Result>(sql: string, effects: Effects, action: () => Promise<Result>): Promise<Result> {
     const seesWritesOf = ({ written }: Savepoint): boolean =>
       effects.written === undefined &&
       written.size > 0 &&
@@ -473,10 +459,7 @@ export class Savepoints {
   }
 
   /** @param urgency - How soon the action may run while the given savepoint is open. */
-  private inTurn<Result>(
-    urgency: (open: Savepoint) => Urgency,
-    action: () => Promise<Result>,
-  ): Promise<Result> {
+  private inTurn<Result>(urgency: (open: Savepoint) => Urgency, action: () => Promise<Result>): Promise<Result> {
     return this.turns.take(
       () => (this.open === undefined || this.error !== undefined ? "now" : urgency(this.open)),
       async () => {

@@ -32,12 +32,8 @@ export interface Database extends PooledDatabase {
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
-const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
-  postgres: /^postgres(ql)?:/,
-  mariadb: /^(mysql|mariadb):/,
-};
-const LATE =
-  "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
+const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = { postgres: /^postgres(ql)?:/, mariadb: /^(mysql|mariadb):/ };
+const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
   "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
 
@@ -49,10 +45,7 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
   const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
-    throw new ParticipantError(
-      name,
-      `its pool needs an address: new Transactions({ participants: { ${example} } })`,
-    );
+    throw new ParticipantError(name, `its pool needs an address: new Transactions({ participants: { ${example} } })`);
   }
   return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
@@ -63,10 +56,7 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
  * @param parameter - The URL parameter that sets the option.
  */
 export function missingParameter({ name }: Database, parameter: string): ParticipantError {
-  return new ParticipantError(
-    name,
-    `branches need the same options as the pool: add ?${parameter} to the address`,
-  );
+  return new ParticipantError(name, `branches need the same options as the pool: add ?${parameter} to the address`);
 }
 
 export class Session {
@@ -117,10 +107,7 @@ export class Session {
     const { name, type } = this.database;
     const savepoint = this.open?.savepoint;
     if (statement.type === "setting" && statement.name === "ALL") {
-      throw new ParticipantError(
-        name,
-        "a branch cannot reset all settings: reset each by its name",
-      );
+      throw new ParticipantError(name, "a branch cannot reset all settings: reset each by its name");
     }
     // Report success now, and send the setting together with the next query. A pool's hooks do not await their `SET`
     // statements, so nobody would handle an error here.
@@ -144,8 +131,7 @@ export class Session {
       case "setting":
       case "query":
         this.refuseWriteToReplica(statement.sql);
-        if (savepoint !== undefined)
-          return savepoints.query(savepoint, statement.sql, send, values);
+        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send, values);
         return savepoints.alone(this.settings, statement.sql, send, values);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);

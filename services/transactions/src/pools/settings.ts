@@ -23,10 +23,7 @@ export class Settings {
    * Sends the settings that another connection lacks.
    * @param applied - What that connection has received; it is updated.
    */
-  async apply(
-    applied: Map<string, string>,
-    execute: (sql: string) => Promise<unknown>,
-  ): Promise<void> {
+  async apply(applied: Map<string, string>, execute: (sql: string) => Promise<unknown>): Promise<void> {
     for (const [name, sql] of this.statements) {
       if (applied.get(name) === sql) continue;
       try {

@@ -4,11 +4,7 @@ import { test } from "node:test";
 import { classify } from "./statements.ts";
 
 const TYPES = {
-  begin: [
-    "begin",
-    "/* a */ BEGIN TRANSACTION ;",
-    "START TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE",
-  ],
+  begin: ["begin", "/* a */ BEGIN TRANSACTION ;", "START TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE"],
   modes: ["set transaction isolation level read committed;"],
   commit: ["COMMIT;", "-- done\nend work"],
   rollback: ["ROLLBACK", "abort"],

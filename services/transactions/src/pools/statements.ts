@@ -5,12 +5,7 @@ import { mariaDbKeyword, postgresKeywords } from "../participants/keywords.ts";
 export type DatabaseType = "postgres" | "mariadb";
 
 /** The isolation levels, from the weakest to the strictest. */
-export const LEVELS = [
-  "READ UNCOMMITTED",
-  "READ COMMITTED",
-  "REPEATABLE READ",
-  "SERIALIZABLE",
-] as const;
+export const LEVELS = ["READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] as const;
 
 export type Level = (typeof LEVELS)[number];
 
@@ -52,8 +47,7 @@ export function classify(type: DatabaseType, sql: string): Statement {
     if (type === "mariadb" && /^ ?SET .*\bAUTOCOMMIT ?= ?(0|OFF|FALSE)\b/.test(words)) {
       return { type: "unsupported" };
     }
-    if (/^ ?START TRANSACTION .*WITH CONSISTENT SNAPSHOT/.test(words))
-      return { type: "unsupported" };
+    if (/^ ?START TRANSACTION .*WITH CONSISTENT SNAPSHOT/.test(words)) return { type: "unsupported" };
     const names = parts.map((part) => SETTING.exec(part)?.[1]);
     if (!names.includes(undefined)) return { type: "setting", name: names.join(), sql };
   }

@@ -51,15 +51,11 @@ export class Turns {
 
   private next(): void {
     if (this.isRunning || this.waiters.length === 0) return;
-    const first = (wanted: Urgency) =>
-      this.waiters.findIndex(({ urgency }) => urgency() === wanted);
+    const first = (wanted: Urgency) => this.waiters.findIndex(({ urgency }) => urgency() === wanted);
     const ready = first("now");
     if (ready >= 0) return this.start(ready);
     const soon = first("soon");
-    this.timer ??= setTimeout(
-      () => this.start(Math.max(0, first("soon"))),
-      soon >= 0 ? IDLE_MS : PATIENT_MS,
-    );
+    this.timer ??= setTimeout(() => this.start(Math.max(0, first("soon"))), soon >= 0 ? IDLE_MS : PATIENT_MS);
   }
 
   private start(index: number): void {

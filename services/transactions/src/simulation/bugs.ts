@@ -67,8 +67,7 @@ class RollsBackFirst extends Coordinator {
     works: ReadonlyMap<string, unknown>,
   ): Task<CommitAnswer | undefined> {
     const refusal = yield* super.prepare(tx, attempt, works);
-    if (refusal !== undefined)
-      for (const each of this.keyspaces.values()) each.settle(tx, "aborted", "");
+    if (refusal !== undefined) for (const each of this.keyspaces.values()) each.settle(tx, "aborted", "");
     return refusal;
   }
 }
@@ -162,9 +161,7 @@ class AddsTimeouts extends Commit {
 /** Trusts a visible commit decision without waiting until the standby has it (fixed in 479085e8). */
 function followsVisibleCommit(database: Resource): Resource {
   const decide = function* (tx: TxId): Task<Outcome> {
-    return (yield* wait(database.committed([tx]))).has(tx)
-      ? "committed"
-      : yield* wait(database.decide!(tx));
+    return (yield* wait(database.committed([tx]))).has(tx) ? "committed" : yield* wait(database.decide!(tx));
   };
   return { ...database, decide: (tx) => start(decide(tx)) };
 }
@@ -186,8 +183,7 @@ function trustsMissingClaim(database: Resource): Resource {
  * Ignores a transaction's age when it asks for the outcome, although an old decision may have been deleted (fixed in
  * 1e1c699f).
  */
-const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) =>
-  outcomeAt(participants, tx, { nowMs: 0 }, isOver);
+const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) => outcomeAt(participants, tx, { nowMs: 0 }, isOver);
 
 const SPLIT = ["atomic-commitment", "true-outcome"];
 
@@ -275,8 +271,7 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code>
   },
   {
     name: "trusts-missing-claim",
-    sentence:
-      "the end of a deciding session lets recovery ask for the outcome, but is not the outcome",
+    sentence: "the end of a deciding session lets recovery ask for the outcome, but is not the outcome",
     breaks: SPLIT,
     settings: { cluster: 0 },
     code: { resource: trustsMissingClaim },

@@ -9,14 +9,8 @@ import type { Guarantee } from "@quorate/simulation";
 import type { Run } from "./messages.ts";
 
 export const GUARANTEES: readonly Guarantee[] = [
-  {
-    name: "atomic-commitment",
-    sentence: "a transaction commits once at each of its participants, or at none",
-  },
-  {
-    name: "true-outcome",
-    sentence: "an outcome that a client or an operator receives is that of all branches",
-  },
+  { name: "atomic-commitment", sentence: "a transaction commits once at each of its participants, or at none" },
+  { name: "true-outcome", sentence: "an outcome that a client or an operator receives is that of all branches" },
   { name: "idempotency", sentence: "at most one transaction commits with an idempotency key" },
   { name: "time-limit", sentence: "a commit ends at most 5 s after its time limit" },
   { name: "no-errors", sentence: "clients and recovery fail only because of faults" },
@@ -58,8 +52,7 @@ export class Checker {
   committedDurably(tx: TxId, participant: string): void {
     this.ended(tx, "committed", participant);
     const { durable } = this.get(tx);
-    if (durable.has(participant))
-      this.run.violated("atomic-commitment", `${participant} has committed ${tx} twice`);
+    if (durable.has(participant)) this.run.violated("atomic-commitment", `${participant} has committed ${tx} twice`);
     durable.add(participant);
   }
 
@@ -72,8 +65,7 @@ export class Checker {
   *missingBranches(): Iterable<{ readonly tx: TxId; readonly participant: string }> {
     for (const { id: tx, first, participants, durable } of this.transactions.values()) {
       if (first?.outcome !== "committed") continue;
-      for (const participant of participants)
-        if (!durable.has(participant)) yield { tx, participant };
+      for (const participant of participants) if (!durable.has(participant)) yield { tx, participant };
     }
   }
 
@@ -83,16 +75,12 @@ export class Checker {
     checked.first = first;
     if (first.outcome !== next.outcome) {
       const text = `${id} is ${first.outcome} for ${first.source}, and ${next.outcome} for ${next.source}`;
-      this.run.violated(
-        first.isAnswer || next.isAnswer ? "true-outcome" : "atomic-commitment",
-        text,
-      );
+      this.run.violated(first.isAnswer || next.isAnswer ? "true-outcome" : "atomic-commitment", text);
     }
     if (key === "" || next.outcome !== "committed") return;
     const other = this.keys.get(key) ?? id;
     this.keys.set(key, other);
-    if (other !== id)
-      this.run.violated("idempotency", `${other} and ${id} have committed with the key ${key}`);
+    if (other !== id) this.run.violated("idempotency", `${other} and ${id} have committed with the key ${key}`);
   }
 }
 

@@ -79,8 +79,7 @@ export class SimulatedClient {
       const { type, tx } = yield* this.commit(plan);
       world.run.mark(type);
       if (type === "repeated") checker.answered(tx, "committed", "a client with its key");
-      if (type !== "unknown")
-        checker.answered(id, type === "committed" ? type : "aborted", "its client");
+      if (type !== "unknown") checker.answered(id, type === "committed" ? type : "aborted", "its client");
       return type === "committed";
     } catch (error) {
       checkError(world, error);
@@ -103,8 +102,7 @@ export class SimulatedClient {
           ? yield* resolveOutcome(this.driver, tx, timers.wallMs(), endMs)
           : (yield* this.request({ type: how === "show" ? how : "abort", tx }, endMs)).outcome;
       if (outcome === "forgotten") world.run.mark(outcome);
-      if (outcome === "committed" || outcome === "aborted")
-        this.checker.answered(tx, outcome, `a request (${how})`);
+      if (outcome === "committed" || outcome === "aborted") this.checker.answered(tx, outcome, `a request (${how})`);
     } catch (error) {
       checkError(world, error);
     }
@@ -126,8 +124,7 @@ export class SimulatedClient {
         ...this.driver,
         begin,
         ...(!this.models.hasCluster && { ledgerOf }),
-        commit: () =>
-          start(this.decision({ type: "commit", tx, key, participants, hasKeys }, deadlineMs)),
+        commit: () => start(this.decision({ type: "commit", tx, key, participants, hasKeys }, deadlineMs)),
         abort: (endMs) => start(this.decision({ type: "abort", tx }, endMs)),
       },
     );
@@ -145,12 +142,9 @@ export class SimulatedClient {
     const { timers } = this.driver;
     while (timers.now() < deadlineMs) {
       const endMs = Math.min(deadlineMs, timers.now() + NODE_MS);
-      const response: Response = yield* orElse(this.request(request, endMs), {
-        outcome: "unknown",
-      });
+      const response: Response = yield* orElse(this.request(request, endMs), { outcome: "unknown" });
       const { outcome, reason = "", by = "" } = response;
-      if (outcome === "committed" || outcome === "aborted" || outcome === "forgotten")
-        return { outcome, reason, by };
+      if (outcome === "committed" || outcome === "aborted" || outcome === "forgotten") return { outcome, reason, by };
       yield* sleep(timers, NODE_MS / 4);
     }
     throw LOST;
@@ -163,8 +157,7 @@ export class SimulatedClient {
   private request(request: Request, deadlineMs: number): Task<Response> {
     const { world } = this.models;
     const send = () => world.request(world.pick(world.run.nodes), request);
-    if (world.fault(5))
-      world.run.after(world.random.below(world.pick([50, 5000])), () => void send());
+    if (world.fault(5)) world.run.after(world.random.below(world.pick([50, 5000])), () => void send());
     const future = new Future<Response>();
     send().then(
       (response) => this.deliver("response", () => future.resolve(response)),

@@ -54,15 +54,13 @@ export class ModelDatabase {
   /** Returns the interface through which one process queries the database outside branches. */
   connect(deliver: Deliver): Resource {
     const { rows, world } = this;
-    const call = <T>(text: string, execute: () => Reply<T>) =>
-      this.call(deliver, this.crashes, text, execute);
+    const call = <T>(text: string, execute: () => Reply<T>) => this.call(deliver, this.crashes, text, execute);
     const read = <T>(text: string, query: () => T) => call(text, () => Future.of(query()));
     const older = (ageMs: number, ...states: readonly Row["state"][]) =>
       rows.select(({ state, atMs }) => atMs < world.timeMs - ageMs && states.includes(state));
     return {
       inDoubt: () => read("in doubt", () => this.prepared),
-      committed: (txs) =>
-        read("committed", () => new Set(txs.filter((tx) => isCommitted(rows.visible(tx))))),
+      committed: (txs) => read("committed", () => new Set(txs.filter((tx) => isCommitted(rows.visible(tx))))),
       isRefused: (tx) => read(`refused ${tx}`, () => rows.visible(tx)?.state === "refused"),
       isClaimed: (tx) =>
         read(`claimed ${tx}`, () => {
@@ -70,12 +68,9 @@ export class ModelDatabase {
           return this.claims.has(tx);
         }),
       markers: (_, ageMs) => read("markers", () => older(ageMs, "follows")),
-      forget: (txs, ageMs) =>
-        call("forget", () => this.remove([...txs, ...older(ageMs, "decides", "refused")])),
+      forget: (txs, ageMs) => call("forget", () => this.remove([...txs, ...older(ageMs, "decides", "refused")])),
       settle: (tx, outcome) =>
-        call(`${outcome} ${tx}`, () =>
-          tx === this.forbidden ? refusal(REFUSED) : this.settle(tx, outcome),
-        ),
+        call(`${outcome} ${tx}`, () => (tx === this.forbidden ? refusal(REFUSED) : this.settle(tx, outcome))),
       decide: (tx) => call(`decide ${tx}`, () => start(this.decide(tx))),
     };
   }
@@ -104,8 +99,7 @@ export class ModelDatabase {
     return {
       claim: () => call(() => Future.of(void (isOpen && this.claims.add(tx)))),
       prepare: () => end(tx, () => rows.write([tx], "prepared")),
-      commit: (markers, own) =>
-        start(answerToCommit(end(own, () => closing(decide(markers, own))))),
+      commit: (markers, own) => start(answerToCommit(end(own, () => closing(decide(markers, own))))),
       settle: (outcome) => call(() => closing(this.settle(tx, outcome))),
       abandon: close,
     };
@@ -133,12 +127,7 @@ export class ModelDatabase {
     return this.rows.write(markers, undefined);
   }
 
-  private call<T>(
-    deliver: Deliver,
-    crashes: number,
-    text: string,
-    execute: () => Reply<T>,
-  ): Reply<T> {
+  private call<T>(deliver: Deliver, crashes: number, text: string, execute: () => Reply<T>): Reply<T> {
     const { world } = this;
     return world.call(deliver, `${this.name}: ${text}`, () => {
       const isDown = world.hasFaults && world.run.now < this.downUntilMs;

@@ -1,14 +1,7 @@
 /** A model of a key space. It is a replicated group, so it loses requests and replies, but no data. */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  Future,
-  type KeyPrepared,
-  type KeyResource,
-  orElse,
-  start,
-  wait,
-} from "@quorate/commit/ledger";
+import { Future, type KeyPrepared, type KeyResource, orElse, start, wait } from "@quorate/commit/ledger";
 
 import type { Checker } from "./checker.ts";
 import { KEYS } from "./messages.ts";
@@ -35,10 +28,8 @@ export class ModelKeyspace {
       this.world.call(deliver, `${KEYS}: ${text}`, () => Future.of(execute()));
     return {
       inDoubt: () => call("in doubt", () => this.prepared),
-      prepare: (tx, attempt) =>
-        start(orElse(wait(call(`prepare ${tx}`, () => this.prepare(tx, attempt))), "unknown")),
-      settle: (tx, outcome, attempt) =>
-        call(`${outcome} ${tx}`, () => this.settle(tx, outcome, attempt)),
+      prepare: (tx, attempt) => start(orElse(wait(call(`prepare ${tx}`, () => this.prepare(tx, attempt))), "unknown")),
+      settle: (tx, outcome, attempt) => call(`${outcome} ${tx}`, () => this.settle(tx, outcome, attempt)),
     };
   }
 

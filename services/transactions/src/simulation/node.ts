@@ -28,15 +28,7 @@ import type { Code } from "./bugs.ts";
 import type { Checker } from "./checker.ts";
 import type { ModelDatabase } from "./database.ts";
 import type { ModelKeyspace } from "./keyspace.ts";
-import {
-  DATABASES,
-  type Down,
-  KEYS,
-  ledgerOf,
-  type Request,
-  type Response,
-  type Up,
-} from "./messages.ts";
+import { DATABASES, type Down, KEYS, ledgerOf, type Request, type Response, type Up } from "./messages.ts";
 import { type Deliver, Fault, LOST, type World } from "./world.ts";
 
 /** Recovery's intervals. They are shorter than in production because a simulated run lasts only seconds. */
@@ -122,13 +114,9 @@ export class SimulatedNode {
 
   private onEvent(event: RecoveryEvent): void {
     const { world, hasCluster } = this.models;
-    if (event.type === "settled")
-      world.run.mark(hasCluster ? `recovery-${event.outcome}` : "copy-recovered");
+    if (event.type === "settled") world.run.mark(hasCluster ? `recovery-${event.outcome}` : "copy-recovered");
     else if (event.type === "heuristic" || event.type === "undecidable") world.run.mark(event.type);
-    else if (
-      event.type === "unreachable" &&
-      !/(connection lost|refuses|does not answer)$/.test(event.reason)
-    ) {
+    else if (event.type === "unreachable" && !/(connection lost|refuses|does not answer)$/.test(event.reason)) {
       checkError(world, event.reason);
     }
   }
@@ -137,10 +125,7 @@ export class SimulatedNode {
     const { coordinator, participants } = this;
     if (request.type === "describe") return yield* this.describe();
     if (request.type === "commit") {
-      const answer = yield* coordinator.commit({
-        ...request,
-        keyspaces: new Map(request.hasKeys ? [[KEYS, {}]] : []),
-      });
+      const answer = yield* coordinator.commit({ ...request, keyspaces: new Map(request.hasKeys ? [[KEYS, {}]] : []) });
       const { outcome } = answer;
       // Report the outcome to the checker here, so that it also sees answers that never reach a client.
       if (outcome === "committed" || outcome === "aborted")
@@ -150,10 +135,7 @@ export class SimulatedNode {
     const { type, tx } = request;
     if (type === "show") return { outcome: yield* this.show(tx) };
     if (parseTxId(tx)!.decider === undefined) return yield* coordinator.abort(tx);
-    return {
-      outcome:
-        (yield* this.models.code.outcomeAt(participants, tx, this.clock, true)) ?? "forgotten",
-    };
+    return { outcome: (yield* this.models.code.outcomeAt(participants, tx, this.clock, true)) ?? "forgotten" };
   }
 
   private *show(tx: TxId): Task<Response["outcome"]> {
@@ -166,17 +148,13 @@ export class SimulatedNode {
   private *describe(): Task<Response> {
     const { coordinator } = this;
     const { ledger } = coordinator;
-    if (!this.models.hasCluster)
-      return { outcome: "unknown", cluster: { ledger: "", timeMs: this.clock.nowMs } };
+    if (!this.models.hasCluster) return { outcome: "unknown", cluster: { ledger: "", timeMs: this.clock.nowMs } };
     for (const name of DATABASES.filter((each) => !ledger.participants.has(each))) {
       const registration = { name, type: "postgres", url: "", secret: "", identity: name } as const;
       yield* coordinator.execute({ type: "register", registration });
     }
     const isReady = ledger.name !== "" && ledger.participants.size === DATABASES.length;
-    return {
-      outcome: "unknown",
-      ...(isReady && { cluster: { ledger: ledger.name, timeMs: coordinator.nowMs } }),
-    };
+    return { outcome: "unknown", ...(isReady && { cluster: { ledger: ledger.name, timeMs: coordinator.nowMs } }) };
   }
 }
 
@@ -197,6 +175,5 @@ export function connectAll({ databases, code, hasCluster }: Models, deliver: Del
  */
 export function checkError(world: World, error: unknown): void {
   const cause = error instanceof Error ? (error.cause ?? error) : error;
-  if (!(cause instanceof Fault || cause instanceof Timeout))
-    world.run.violated("no-errors", messageOf(error));
+  if (!(cause instanceof Fault || cause instanceof Timeout)) world.run.violated("no-errors", messageOf(error));
 }

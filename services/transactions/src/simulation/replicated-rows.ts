@@ -44,9 +44,7 @@ export class ReplicatedRows {
 
   /** The row as a query reads it. */
   visible(tx: TxId): Row | undefined {
-    return (
-      this.writes.findLast(({ rows, isVisible }) => isVisible && rows.has(tx))?.rows ?? this.standby
-    ).get(tx);
+    return (this.writes.findLast(({ rows, isVisible }) => isVisible && rows.has(tx))?.rows ?? this.standby).get(tx);
   }
 
   /**
@@ -71,11 +69,7 @@ export class ReplicatedRows {
   }
 
   /** Sets or removes rows atomically. */
-  write(
-    txs: readonly TxId[],
-    state: Row["state"] | undefined,
-    onReplicated?: () => void,
-  ): Reply<void> {
+  write(txs: readonly TxId[], state: Row["state"] | undefined, onReplicated?: () => void): Reply<void> {
     const rows = new Map(txs.map((tx) => [tx, state && { state, atMs: this.world.timeMs }]));
     const acknowledged = this.isSynchronous ? new Future<void>() : Future.of<void>(undefined);
     const isVisible = !this.isSynchronous || state === "prepared";

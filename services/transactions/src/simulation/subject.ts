@@ -25,8 +25,7 @@ export const subject: Subject = serviceSubject<Ledger, Up, Down>({
       swarm: [600, 2500, 2500, 2500],
     },
     asynchronous: {
-      summary:
-        "1: a fail-over loses acknowledged writes of a database, which the cluster must report",
+      summary: "1: a fail-over loses acknowledged writes of a database, which the cluster must report",
       fallback: 0,
       min: 0,
       max: 1,

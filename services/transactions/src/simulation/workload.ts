@@ -92,18 +92,12 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     if (world.fault(4) && this.names.length > 0) this.inquire(op);
     const nowMs = cluster.originMs + world.timeMs;
     const { hasCluster } = this.models;
-    start(
-      this.transact(
-        hasCluster ? this.plan(op, cluster.ledger, nowMs) : this.planWithoutCluster(op, nowMs),
-      ),
-    );
+    start(this.transact(hasCluster ? this.plan(op, cluster.ledger, nowMs) : this.planWithoutCluster(op, nowMs)));
   }
 
   missing(core: readonly NodeId[]): string | undefined {
     this.world.hasFaults = false;
-    const leader = core
-      .map((node) => this.run.host(node))
-      .find((host) => host?.group.isLeader === true);
+    const leader = core.map((node) => this.run.host(node)).find((host) => host?.group.isLeader === true);
     if (!this.hasServed || leader === undefined) return "no transaction has committed";
     if (!this.clients.every(({ hasEnded }) => hasEnded)) return "a client has not ended";
     return this.openBranch(leader.machine) ?? this.wrongReport(leader.machine);
@@ -123,27 +117,12 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     // A database decides only if replication is synchronous, because otherwise it could lose its own decision.
     const isAtDatabase = this.isSynchronous && world.fault(2);
     // Skew the deadline: a client may have got its time from a node with a wrong clock, or from before the suspension.
-    const errorMs = !world.fault(15)
-      ? 0
-      : isAtDatabase
-        ? -world.suspendedMs
-        : SUSPENSION_MS + 60_000;
+    const errorMs = !world.fault(15) ? 0 : isAtDatabase ? -world.suspendedMs : SUSPENSION_MS + 60_000;
     const id = txIdOf({ ledger, deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
-    const plan = {
-      id,
-      timeoutMs,
-      participants: DATABASES,
-      key: "",
-      hasKeys: false,
-      decidedBy: undefined,
-    };
+    const plan = { id, timeoutMs, participants: DATABASES, key: "", hasKeys: false, decidedBy: undefined };
     if (!isAtDatabase) {
       this.names.push(id);
-      return {
-        ...plan,
-        key: world.fault(3) ? `key${world.random.below(8)}` : "",
-        hasKeys: world.fault(2),
-      };
+      return { ...plan, key: world.fault(3) ? `key${world.random.below(8)}` : "", hasKeys: world.fault(2) };
     }
     const decidedBy = world.pick(DATABASES);
     this.names.push(branchId(id, decidedBy));
@@ -237,9 +216,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     const databases = [...this.models.databases.values()];
     if (!databases.every(({ rows }) => rows.isReplicated)) return "a standby is behind";
     const open: string[] = [];
-    const nowMs = this.models.hasCluster
-      ? ledger.timeMs
-      : this.cluster!.originMs + this.world.timeMs;
+    const nowMs = this.models.hasCluster ? ledger.timeMs : this.cluster!.originMs + this.world.timeMs;
     for (const participant of [...databases, this.models.keyspace]) {
       for (const tx of participant.prepared) {
         if (databases.some(({ forbidden }) => forbidden === tx)) continue;
@@ -256,8 +233,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
         if (isForgotten || isOfLedger(tx, FOREIGN)) participant.settle(tx, outcome);
         // The deadline is far ahead because it came from a wrong clock, so abort by hand. If a database decides,
         // recovery must not need this help, because the deciding session has ended.
-        else if (decider === undefined && deadlineMs > nowMs + 10_000)
-          start(this.newClient().inquire(tx, "abort"));
+        else if (decider === undefined && deadlineMs > nowMs + 10_000) start(this.newClient().inquire(tx, "abort"));
       }
     }
     if (open.length > 0) return open[0];
@@ -274,17 +250,12 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     for (const { tx, participant } of this.checker.missingBranches()) {
       const text = `${tx} has committed, but not at ${participant}`;
       if (this.isSynchronous) this.run.violated("atomic-commitment", text);
-      const branch = ledger.unfinished
-        .get(tx)
-        ?.branches.find((each) => each.participant === participant);
+      const branch = ledger.unfinished.get(tx)?.branches.find((each) => each.participant === participant);
       if (branch?.state !== "contrary") return `${text}, and the loss is not reported`;
     }
     for (const { tx, outcome, branches } of ledger.unfinished.values()) {
       for (const { participant, state } of branches) {
-        const isLost =
-          !this.isSynchronous &&
-          outcome === "committed" &&
-          !this.checker.get(tx).durable.has(participant);
+        const isLost = !this.isSynchronous && outcome === "committed" && !this.checker.get(tx).durable.has(participant);
         if (state === "pending" || (state === "contrary" && !isLost))
           return `${tx} is listed as ${state} at ${participant}`;
       }

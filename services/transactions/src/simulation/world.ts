@@ -62,11 +62,7 @@ export class World {
     if (this.fault(50)) {
       this.run.mark("lost-reply");
       if (!this.fault(4)) fail(LOST);
-      if (this.fault(2))
-        this.run.after(
-          this.random.below(this.fault(2) ? STALL_MS : LATENCY_MS),
-          () => void execute(),
-        );
+      if (this.fault(2)) this.run.after(this.random.below(this.fault(2) ? STALL_MS : LATENCY_MS), () => void execute());
     } else {
       this.later(() => execute().then((value) => reply(() => future.resolve(value)), fail));
     }

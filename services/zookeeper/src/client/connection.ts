@@ -35,9 +35,7 @@ export interface ConnectionOptions {
   /** The latest zxid that the client has seen. A server that is behind it does not accept the client. */
   readonly lastZxid: number;
   /** Certificates as PEM, if the port uses TLS. */
-  readonly tls?:
-    | { readonly ca?: string; readonly cert?: string; readonly key?: string }
-    | undefined;
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string } | undefined;
   /** `USER:PASSWORD` for access control lists. */
   readonly login?: string | undefined;
   /** Timeout for connecting and for the handshake. */
@@ -189,13 +187,8 @@ export class ClientConnection {
     });
   }
 
-  private post(
-    xid: number,
-    isBackground: boolean,
-    write: (out: JuteWriter) => void,
-  ): Promise<Reply> {
-    if (!this.isOpen)
-      return Promise.reject(new Error(`${this.endpoint}: the connection is closed`));
+  private post(xid: number, isBackground: boolean, write: (out: JuteWriter) => void): Promise<Reply> {
+    if (!this.isOpen) return Promise.reject(new Error(`${this.endpoint}: the connection is closed`));
     const out = new JuteWriter();
     const start = out.beginPacket();
     write(out);

@@ -5,12 +5,7 @@
 export { Code } from "../state/errors.ts";
 export type { Stat } from "../state/node-table.ts";
 export { childOf, isValidPath, parentOf, ROOT } from "../state/paths.ts";
-export {
-  ClientConnection,
-  type ConnectionOptions,
-  type Reply,
-  type SessionKey,
-} from "./connection.ts";
+export { ClientConnection, type ConnectionOptions, type Reply, type SessionKey } from "./connection.ts";
 export { type NodeData, readChildren, readFailure, readNode, readStat } from "./replies.ts";
 export {
   check,

@@ -41,9 +41,7 @@ export function readChildren(body: JuteReader): readonly string[] {
  * a failed `multi`, the operations before the culprit have error code 0, and those after it have "runtime
  * inconsistency".
  */
-export function readFailure(
-  body: JuteReader,
-): { readonly index: number; readonly code: number } | undefined {
+export function readFailure(body: JuteReader): { readonly index: number; readonly code: number } | undefined {
   for (let index = 0; ; index++) {
     const type = body.int();
     const isDone = body.boolean();

@@ -32,10 +32,7 @@ export function operation(op: number, write: (out: JuteWriter) => void): Operati
   return { op, record: Uint8Array.from(out.take()) };
 }
 
-export function create(
-  path: string,
-  { data = "", acl = OPEN_ACL, flags = 0, ttlMs }: CreateOptions = {},
-): Operation {
+export function create(path: string, { data = "", acl = OPEN_ACL, flags = 0, ttlMs }: CreateOptions = {}): Operation {
   const op = flags === CONTAINER ? Op.createContainer : Op.create2;
   return operation(ttlMs === undefined ? op : Op.createTtl, (out) => {
     out.text(path);

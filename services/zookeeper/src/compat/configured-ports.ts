@@ -30,12 +30,7 @@ export class ConfiguredPorts {
   /** The client port that was opened last, or undefined if the server accepts only TLS. */
   private clientPort: number | undefined;
 
-  constructor(
-    config: ZooConfig,
-    host: ServiceHost,
-    server: ZooKeeperServer,
-    tls: PortTls | undefined,
-  ) {
+  constructor(config: ZooConfig, host: ServiceHost, server: ZooKeeperServer, tls: PortTls | undefined) {
     this.tls = tls;
     this.config = config;
     this.host = host;
@@ -58,8 +53,7 @@ export class ConfiguredPorts {
       const routes = without(admin.disabled, adminRoutes(server, admin.root));
       await this.serveHttp("AdminServer", admin.listener, routes, admin.tls);
     }
-    if (metrics !== undefined)
-      await this.serveHttp("metrics", metrics, metricsRoutes(host.node.metrics.registry));
+    if (metrics !== undefined) await this.serveHttp("metrics", metrics, metricsRoutes(host.node.metrics.registry));
     return bound;
   }
 
@@ -72,9 +66,7 @@ export class ConfiguredPorts {
     if (flags.zookeeperReconfig !== true) return;
     // A failure to write only causes a warning. The directory may be read-only, and the list of members is also in the
     // replicated log.
-    this.change(`write the dynamic configuration of ${file}`, () =>
-      writeDynamicConfig(file, id, configuration),
-    );
+    this.change(`write the dynamic configuration of ${file}`, () => writeDynamicConfig(file, id, configuration));
     const wanted = serversIn(configuration).find((server) => server.id === id)?.client;
     if (wanted === undefined || client === undefined || wanted.port === this.clientPort) return;
     this.clientPort = wanted.port;
@@ -95,12 +87,7 @@ export class ConfiguredPorts {
     tls?: PortTls,
   ): Promise<void> {
     const handler = router({ routes: () => routes });
-    const port = new HttpPort({
-      handler,
-      tls,
-      requestMs: REQUEST_MS,
-      warnings: this.host.node.warnings,
-    });
+    const port = new HttpPort({ handler, tls, requestMs: REQUEST_MS, warnings: this.host.node.warnings });
     try {
       await port.listen(toBind(listener, this.config));
       this.http.push(port);
@@ -120,22 +107,11 @@ export class ConfiguredPorts {
 /**
  * Replaces the routes of `commands`, including their short names, with ones that answer that the command is disabled.
  */
-function without(
-  commands: readonly string[],
-  routes: ReadonlyMap<string, Route>,
-): ReadonlyMap<string, Route> {
+function without(commands: readonly string[], routes: ReadonlyMap<string, Route>): ReadonlyMap<string, Route> {
   const entries = Array.from(routes, ([path, route]): [string, Route] => {
-    const command = commands.find((name) =>
-      [name, name.slice(0, 4)].some((each) => path.endsWith(`/${each}`)),
-    );
+    const command = commands.find((name) => [name, name.slice(0, 4)].some((each) => path.endsWith(`/${each}`)));
     if (command === undefined) return [path, route];
-    return [
-      path,
-      {
-        ...route,
-        answer: () => json(503, { command, error: `admin.${command}.enabled is false` }),
-      },
-    ];
+    return [path, { ...route, answer: () => json(503, { command, error: `admin.${command}.enabled is false` }) }];
   });
   return new Map(entries);
 }

@@ -43,9 +43,7 @@ export function readJks(bytes: Buffer, password: string): JavaKeyStore {
     // Skip the entry's alias and timestamp.
     skipText();
     input.offset += 8;
-    return isKey
-      ? { sealed: block(), cert: input.vector(certificate).join("") }
-      : { cert: certificate() };
+    return isKey ? { sealed: block(), cert: input.vector(certificate).join("") } : { cert: certificate() };
   });
   const identity = () => {
     const { sealed, cert = "" } = entries.find((entry) => "sealed" in entry) ?? {};
@@ -63,8 +61,7 @@ export function readJks(bytes: Buffer, password: string): JavaKeyStore {
 function unseal(sealed: Buffer, secret: Buffer): string {
   // The outer DER structure is a sequence of the algorithm and an octet string with the encrypted data. `content` skips
   // one DER header.
-  const content = (at: number): number =>
-    at + 2 + (sealed[at + 1]! > 127 ? sealed[at + 1]! - 128 : 0);
+  const content = (at: number): number => at + 2 + (sealed[at + 1]! > 127 ? sealed[at + 1]! - 128 : 0);
   const algorithm = content(0);
   const data = sealed.subarray(content(content(algorithm) + sealed[algorithm + 1]!));
   const key = Buffer.from(data.subarray(SHA1_BYTES, -SHA1_BYTES));

@@ -51,24 +51,16 @@ export function jvmOptions(file: string, environment: Environment): readonly str
   });
 }
 
-function valuesOf(
-  names: readonly string[],
-  file: string,
-  environment: Environment,
-): readonly (string | undefined)[] {
+function valuesOf(names: readonly string[], file: string, environment: Environment): readonly (string | undefined)[] {
   const directory = path.resolve(path.dirname(file));
   const inDirectory = (name: string): string => path.resolve(directory, name);
   // Skip Debian's scripts if `JAVA_OPTS` is already set, because they would overwrite it.
   const isDebian = !environment["JAVA_OPTS"] && isFile(inDirectory(DEBIAN_SCRIPTS[0]));
-  const scripts = [...(isDebian ? DEBIAN_SCRIPTS : []), ...SCRIPTS]
-    .map(inDirectory)
-    .filter((script) => {
-      if (!isFile(script)) return false;
-      if ([0, process.getuid?.(), statSync(file).uid].includes(statSync(script).uid)) return true;
-      throw new ZooConfigError(
-        `${script} is not run, since its owner differs from that of ${file}`,
-      );
-    });
+  const scripts = [...(isDebian ? DEBIAN_SCRIPTS : []), ...SCRIPTS].map(inDirectory).filter((script) => {
+    if (!isFile(script)) return false;
+    if ([0, process.getuid?.(), statSync(file).uid].includes(statSync(script).uid)) return true;
+    throw new ZooConfigError(`${script} is not run, since its owner differs from that of ${file}`);
+  });
   if (scripts.length === 0) return names.map((name) => environment[name]);
   const variables = names.map((name) => `"$${name}"`).join(" ");
   const command = `for script; do . "$script" >&2; done; printf '%s\\0' ${variables}`;

@@ -50,9 +50,7 @@ export function readTrustStore(settings: Settings, prefix: TlsPrefix): string | 
 
 /** The files that {@link readKeyStore} and {@link readTrustStore} read. */
 export function storeFiles(settings: Settings, prefix: TlsPrefix): readonly string[] {
-  const files = ["keyStore", "trustStore"].map((store) =>
-    settings.text(`${prefix}.${store}.location`),
-  );
+  const files = ["keyStore", "trustStore"].map((store) => settings.text(`${prefix}.${store}.location`));
   return files.filter((file) => file !== "");
 }
 
@@ -62,12 +60,9 @@ function readStore<T>(
   store: string,
   parse: (bytes: Buffer, format: Format, password: string) => T,
 ): T | undefined {
-  const [file = "", type = "", inline = "", passwordFile = ""] = [
-    "location",
-    "type",
-    "password",
-    "passwordPath",
-  ].map((key) => settings.text(`${store}.${key}`));
+  const [file = "", type = "", inline = "", passwordFile = ""] = ["location", "type", "password", "passwordPath"].map(
+    (key) => settings.text(`${store}.${key}`),
+  );
   if (file === "") return undefined;
   // As in ZooKeeper, a trailing newline in the password file is not part of the password.
   const password =

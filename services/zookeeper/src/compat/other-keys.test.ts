@@ -96,9 +96,7 @@ function keyOf(entry: string): string {
 
 /** Splits a table into test cases. A JVM property is tested twice: as a property, and as a key in the file. */
 function casesOf(table: string): readonly string[] {
-  return table
-    .match(/\S+/g)!
-    .flatMap((entry) => Array.from(new Set([entry, entry.replace(/^-D(z\.)?/, "")])));
+  return table.match(/\S+/g)!.flatMap((entry) => Array.from(new Set([entry, entry.replace(/^-D(z\.)?/, "")])));
 }
 
 /**
@@ -107,8 +105,7 @@ function casesOf(table: string): readonly string[] {
  */
 function prepare(t: TestContext): (entries: string) => ZooConfig {
   const directory = temporaryDirectory(t);
-  const write = (name: string, text: string | Buffer) =>
-    writeFileSync(path.join(directory, name), text);
+  const write = (name: string, text: string | Buffer) => writeFileSync(path.join(directory, name), text);
   for (const name of ["store", "other"]) {
     const { key, cert } = new Authority(name).issue({ names: ["a"] });
     write(name, key + cert);
@@ -167,66 +164,46 @@ test("each key for a part that this server lacks is reported with a reason", (t)
 
 test("what ZooKeeper would not read has no effect, and is reported", (t) => {
   const read = prepare(t);
-  for (const entry of [
-    "zookeeper.skipACL=yes",
-    "-DskipACL=yes",
-    "-Dz.reconfigEnabled=true",
-    "skipAcl=yes",
-  ]) {
+  for (const entry of ["zookeeper.skipACL=yes", "-DskipACL=yes", "-Dz.reconfigEnabled=true", "skipAcl=yes"]) {
     const { flags, notes } = read(entry);
     assert.deepEqual([flags.zookeeperSkipAcl, flags.zookeeperReconfig], [false, false]);
-    assert.match(
-      notes.at(-1)!,
-      /(skipACL|reconfigEnabled): no effect: ZooKeeper 3.9 has no such key/i,
-    );
+    assert.match(notes.at(-1)!, /(skipACL|reconfigEnabled): no effect: ZooKeeper 3.9 has no such key/i);
   }
 });
 
-test(
-  "options of the JVM come from the variables and scripts of zkServer.sh, in its order",
-  NEEDS_SHELL,
-  (t) => {
-    const directory = temporaryDirectory(t);
-    const file = path.join(directory, "zoo.cfg");
-    writeFileSync(file, `dataDir=${inProperties(directory)}\nclientPort=1\nmaxCnxns=4`);
-    const script =
-      'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
-    writeFileSync(path.join(directory, "java.env"), script);
-    const options = jvmOptions(file, {
-      PATH: process.env["PATH"],
-      SERVER_JVMFLAGS: "-XX:+UseG1GC -Dzookeeper.maxCnxns=1",
-      JVMFLAGS: " -Djute.maxbuffer=3\n-javaagent:exporter.jar=7071:rules.yml",
-      ZK_SERVER_HEAP: "512",
-      JMXPORT: "9999",
-    });
-    const { flags, notes } = readZooConfig(file, options);
-    const { zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections } = flags;
-    assert.deepEqual(
-      [zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections],
-      [3, true, 4],
-    );
-    assert.match(
-      notes.join(),
-      /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
-    );
-  },
-);
+test("options of the JVM come from the variables and scripts of zkServer.sh, in its order", NEEDS_SHELL, (t) => {
+  const directory = temporaryDirectory(t);
+  const file = path.join(directory, "zoo.cfg");
+  writeFileSync(file, `dataDir=${inProperties(directory)}\nclientPort=1\nmaxCnxns=4`);
+  const script = 'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
+  writeFileSync(path.join(directory, "java.env"), script);
+  const options = jvmOptions(file, {
+    PATH: process.env["PATH"],
+    SERVER_JVMFLAGS: "-XX:+UseG1GC -Dzookeeper.maxCnxns=1",
+    JVMFLAGS: " -Djute.maxbuffer=3\n-javaagent:exporter.jar=7071:rules.yml",
+    ZK_SERVER_HEAP: "512",
+    JMXPORT: "9999",
+  });
+  const { flags, notes } = readZooConfig(file, options);
+  const { zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections } = flags;
+  assert.deepEqual([zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections], [3, true, 4]);
+  assert.match(
+    notes.join(),
+    /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
+  );
+});
 
-test(
-  "options also come from the variables of Kafka's script, of Debian's service and of Java",
-  NEEDS_SHELL,
-  (t) => {
-    const directory = temporaryDirectory(t);
-    const file = path.join(directory, "zoo.cfg");
-    writeFileSync(file, "");
-    for (const name of ["KAFKA_OPTS", "JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
-      assert.deepEqual(jvmOptions(file, { [name]: "-Da" }), ["-Da"], name);
-    writeFileSync(path.join(directory, "environment"), 'JAVA_OPTS="-Db"');
-    const { PATH } = process.env;
-    assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
-    assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
-  },
-);
+test("options also come from the variables of Kafka's script, of Debian's service and of Java", NEEDS_SHELL, (t) => {
+  const directory = temporaryDirectory(t);
+  const file = path.join(directory, "zoo.cfg");
+  writeFileSync(file, "");
+  for (const name of ["KAFKA_OPTS", "JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
+    assert.deepEqual(jvmOptions(file, { [name]: "-Da" }), ["-Da"], name);
+  writeFileSync(path.join(directory, "environment"), 'JAVA_OPTS="-Db"');
+  const { PATH } = process.env;
+  assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
+  assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
+});
 
 test("ZOO_LOG_DIR is named as having no effect", (t) => {
   const directory = temporaryDirectory(t);

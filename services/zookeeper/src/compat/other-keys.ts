@@ -58,8 +58,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   "observers connect to the leader": "observerMasterPort",
   "the role is taken from the server.N line": "peerType",
   "a server can have only one address": "multiAddress.*",
-  "servers accept only TLS with sslQuorum=true, and no TLS without it; stop all to change that":
-    "portUnification",
+  "servers accept only TLS with sslQuorum=true, and no TLS without it; stop all to change that": "portUnification",
   "always on": "digest.enabled tcpKeepAlive clientTcpKeepAlive",
   "requests pass no such queue, cache or thread; globalOutstandingLimit applies": `request_* largeRequest* throttled_op_wait_time
     maxResponseCacheSize maxGetChildrenResponseCacheSize enableEagerACLCheck commitProcessor.*
@@ -93,9 +92,7 @@ export function rejectUnsupported(settings: Settings, when: keyof typeof REJECTE
   for (const [keys, accepted, reason] of REJECTED[when]) {
     for (const [key, value] of settings.matching(patternOf(keys))) {
       if (!accepted.test(value)) {
-        throw new ZooConfigError(
-          `${accepted === NEVER ? key : `${key}=${value}`} is not supported: ${reason}`,
-        );
+        throw new ZooConfigError(`${accepted === NEVER ? key : `${key}=${value}`} is not supported: ${reason}`);
       }
     }
   }
@@ -105,15 +102,12 @@ export function rejectUnsupported(settings: Settings, when: keyof typeof REJECTE
 export function explainUnused(keys: readonly string[]): readonly string[] {
   const byReason = new Map<string, readonly string[]>();
   for (const key of keys) {
-    const [reason = UNKNOWN] =
-      Object.entries(WITHOUT_EFFECT).find(([, all]) => patternOf(all).test(key)) ?? [];
+    const [reason = UNKNOWN] = Object.entries(WITHOUT_EFFECT).find(([, all]) => patternOf(all).test(key)) ?? [];
     byReason.set(reason, [...(byReason.get(reason) ?? []), key]);
   }
   return Array.from(byReason, ([reason, all]) => `${all.join(", ")}: no effect: ${reason}`);
 }
 
 function patternOf(keys: string): RegExp {
-  return new RegExp(
-    `^(${keys.replaceAll(".", "\\.").replaceAll("*", ".*").replaceAll(/\s+/g, "|")})$`,
-  );
+  return new RegExp(`^(${keys.replaceAll(".", "\\.").replaceAll("*", ".*").replaceAll(/\s+/g, "|")})$`);
 }

@@ -12,16 +12,12 @@ import { type ServerPlacement, queryPlace, savedPlace } from "./place.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
 
 const HOST = "127.0.0.1";
-const listed = (...ids: number[]) =>
-  ids.map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
-const foundersOf = ({ founders }: ServerPlacement): string =>
-  founders.map(({ name }) => name).join();
+const listed = (...ids: number[]) => ids.map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
+const foundersOf = ({ founders }: ServerPlacement): string => founders.map(({ name }) => name).join();
 
 /** Opens an election port that answers with this status, and returns its number. */
 async function answering(t: TestContext, status: object): Promise<number> {
-  const port = new HttpPort({
-    handler: (_request, response) => void response.end(JSON.stringify(status)),
-  });
+  const port = new HttpPort({ handler: (_request, response) => void response.end(JSON.stringify(status)) });
   t.after(() => port.close());
   return (await port.listen({ host: HOST, port: 0 })).port;
 }
@@ -31,9 +27,7 @@ function configure(t: TestContext, electionPorts: readonly number[]): ZooConfig 
   const dataDir = mkdtempSync(path.join(tmpdir(), "quorate-membership-"));
   t.after(() => rmSync(dataDir, { recursive: true }));
   writeFileSync(path.join(dataDir, "myid"), "3");
-  const servers = [...electionPorts, 1].map(
-    (port, i) => `server.${i + 1}=${HOST}:${i + 10}:${port}`,
-  );
+  const servers = [...electionPorts, 1].map((port, i) => `server.${i + 1}=${HOST}:${i + 10}:${port}`);
   const file = path.join(dataDir, "zoo.cfg");
   writeFileSync(file, [`dataDir=${inProperties(dataDir)}`, "clientPort=1", ...servers].join("\n"));
   return readZooConfig(file);
@@ -58,11 +52,7 @@ async function placeFor(...given: Parameters<typeof queryPlace>): Promise<Server
   return "waitingFor" in found ? assert.fail(`waiting for ${found.waitingFor}`) : found;
 }
 
-async function placeAmong(
-  t: TestContext,
-  first: object,
-  second: object = {},
-): Promise<ServerPlacement> {
+async function placeAmong(t: TestContext, first: object, second: object = {}): Promise<ServerPlacement> {
   return placeFor(configure(t, [await answering(t, first), await answering(t, second)]));
 }
 
@@ -76,18 +66,12 @@ test("a server that joins takes its name from the member with the latest configu
 });
 
 test("a server that joins connects to the host that has answered, not to 0.0.0.0", async (t) => {
-  const { members } = await placeAmong(t, {
-    ...current,
-    members: [{ name: "1", peer: "0.0.0.0:10" }],
-  });
+  const { members } = await placeAmong(t, { ...current, members: [{ name: "1", peer: "0.0.0.0:10" }] });
   assert.deepEqual(members[0], { name: "1", host: HOST, port: 10 });
 });
 
 test("a removal makes a configuration the later one, although the number of names is the same", async (t) => {
-  assert.equal(
-    (await placeAmong(t, { ...outdated, members: listed(1, 2, 3) }, current)).name,
-    "3+2",
-  );
+  assert.equal((await placeAmong(t, { ...outdated, members: listed(1, 2, 3) }, current)).name, "3+2");
 });
 
 test("a server founds no ensemble if it, or a server that waits to be added, has found one", async (t) => {
@@ -100,12 +84,7 @@ test("a server founds no ensemble if it, or a server that waits to be added, has
 test("founders that another server only assumes do not count", async (t) => {
   const founding = await placeAmong(t, withoutLog, withoutLog);
   assert.deepEqual([foundersOf(founding), founding.source], ["1,2,3", undefined]);
-  const observer = {
-    ...withoutLog,
-    name: "9",
-    founders: listed(1, 2, 4),
-    members: listed(1, 2, 4),
-  };
+  const observer = { ...withoutLog, name: "9", founders: listed(1, 2, 4), members: listed(1, 2, 4) };
   assert.equal(foundersOf(await placeAmong(t, observer, outdated)), "1,2");
 });
 
@@ -127,10 +106,7 @@ test("a server refuses the data of another number, such as that of a single serv
   const config = configure(t, [1, 1]);
   const single = await placeFor({ ...config, id: 1, servers: [] });
   mkdirSync(single.dataDir);
-  assert.throws(
-    () => savedPlace(config, () => single),
-    /has the data of server 1, not of server 3/,
-  );
+  assert.throws(() => savedPlace(config, () => single), /has the data of server 1, not of server 3/);
 });
 
 test("a server that has lost its disk keeps its name, also with another address in its line", async (t) => {
@@ -155,10 +131,7 @@ test("a server that was recovered in the directory of its later name has the nam
 });
 
 test("a server founds no ensemble while another one starts, or may have the only converted tree", async (t) => {
-  await assert.rejects(
-    placeAmong(t, { ...outdated, reason: "the node is starting" }),
-    /the start of/,
-  );
+  await assert.rejects(placeAmong(t, { ...outdated, reason: "the node is starting" }), /the start of/);
   await assert.rejects(placeAmong(t, { ...outdated, clusterToken: "converted-1" }), /for a leader/);
 });
 
@@ -180,8 +153,5 @@ test("files of ZooKeeper that the ensemble has not converted are never passed ov
   markConverted(config);
   assert.equal(savedPlace(config, () => place)?.name, "3");
   writeFileSync(path.join(folder, "log.2"), "");
-  assert.throws(
-    () => savedPlace(config, () => place),
-    /version-2\/log\.2\) have data that the other lacks/,
-  );
+  assert.throws(() => savedPlace(config, () => place), /version-2\/log\.2\) have data that the other lacks/);
 });

@@ -21,12 +21,7 @@ import type { Member } from "@quorate/service";
 import { type ConfiguredServer, hasWildcards } from "../ensemble/configured-servers.ts";
 import { requestAt } from "../ensemble/election-port.ts";
 import { memberName, nextName, serverId } from "../ensemble/member-names.ts";
-import {
-  committedLimit,
-  CONVERTED,
-  convertedZxid,
-  unconvertedFiles,
-} from "../migration/conversion.ts";
+import { committedLimit, CONVERTED, convertedZxid, unconvertedFiles } from "../migration/conversion.ts";
 import { ZooConfigError } from "./config-error.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
@@ -130,9 +125,7 @@ export function savedPlace(
         `both Quorate (${dataDir}) and ZooKeeper (version-2/${newer}) have data that the other lacks: move one of the directories away`,
       );
     }
-    const listed = servers.map((server) =>
-      memberOf(server, memberName(server.id, namesOf(saved.members))),
-    );
+    const listed = servers.map((server) => memberOf(server, memberName(server.id, namesOf(saved.members))));
     return { ...saved, name, dataDir, isSaved: true, members: merged(saved.members, listed) };
   }
   return undefined;
@@ -143,10 +136,7 @@ export function savedPlace(
  * must still convert any data files that ZooKeeper has left.
  * @throws ZooConfigError if the server cannot join the ensemble that it has found.
  */
-export async function queryPlace(
-  config: ZooConfig,
-  retained?: Retained,
-): Promise<ServerPlacement | Waiting> {
+export async function queryPlace(config: ZooConfig, retained?: Retained): Promise<ServerPlacement | Waiting> {
   const { id, servers, dataDir, createsTree } = config;
   const others = [...servers, ...(retained?.servers ?? [])].filter((server) => server.id !== id);
   const answers = await Promise.all(others.map((server) => ask(config, server)));
@@ -158,8 +148,7 @@ export async function queryPlace(
     hasLeader || !(converts || clusterToken.startsWith(CONVERTED));
   const source = latestOf(reports.filter(isSettled));
   if (source !== undefined) {
-    if (!converts || source.clusterToken.startsWith(CONVERTED))
-      return placeIn(config, source, reports);
+    if (!converts || source.clusterToken.startsWith(CONVERTED)) return placeIn(config, source, reports);
     throw new ZooConfigError(
       `${dataDir} has data of ZooKeeper, but the other servers began without it: move version-2 away to join them, or stop them and replace their data by a copy of it`,
     );
@@ -170,9 +159,7 @@ export async function queryPlace(
     return { waitingFor: "a leader among the servers with the data of ZooKeeper" };
   }
   if (!converts && !createsTree && !existsSync(path.join(dataDir, INITIALIZE))) {
-    return {
-      waitingFor: `a server with data, or the file ${INITIALIZE}, since db.autocreate is false`,
-    };
+    return { waitingFor: `a server with data, or the file ${INITIALIZE}, since db.autocreate is false` };
   }
   return placeIn(config, undefined, []);
 }
@@ -181,10 +168,7 @@ export async function queryPlace(
  * Asks the other participants how far their ZooKeeper data goes. If this server has converted transactions that a
  * majority lacks, returns the last zxid that it should keep.
  */
-export async function queryLastZxid(
-  config: ZooConfig,
-  place: ServerPlacement,
-): Promise<number | undefined> {
+export async function queryLastZxid(config: ZooConfig, place: ServerPlacement): Promise<number | undefined> {
   const own = convertedZxid(place.clusterToken);
   // With groups and weights, ZooKeeper may have committed a transaction without a majority.
   if (own === undefined || config.groups !== undefined) return undefined;
@@ -198,11 +182,7 @@ export async function queryLastZxid(
   return limit < own ? limit : undefined;
 }
 
-function placeIn(
-  config: ZooConfig,
-  source: Found | undefined,
-  reports: readonly Found[],
-): ServerPlacement {
+function placeIn(config: ZooConfig, source: Found | undefined, reports: readonly Found[]): ServerPlacement {
   const { id, servers, groups, file } = config;
   const voters = servers.filter(({ isObserver }) => !isObserver).map((each) => memberOf(each));
   const alone = { name: `${id}`, host: "127.0.0.1", port: 0 };
@@ -222,17 +202,12 @@ function placeIn(
   const others = (source?.members ?? founders).filter((member) => serverId(member.name) !== id);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? names;
   if (grouped.toSorted().join() !== names.join()) {
-    throw new ZooConfigError(
-      `${file}: the ensemble was founded by the servers ${names.join(", ")}; ${FIXED_GROUPS}`,
-    );
+    throw new ZooConfigError(`${file}: the ensemble was founded by the servers ${names.join(", ")}; ${FIXED_GROUPS}`);
   }
   return {
     name,
     dataDir: directoryOf(name),
-    clusterToken:
-      source && hasSameGroups(config, source)
-        ? source.clusterToken
-        : `zookeeper${groupsTag(config)}`,
+    clusterToken: source && hasSameGroups(config, source) ? source.clusterToken : `zookeeper${groupsTag(config)}`,
     founders,
     members: merged(others, [self]),
     isSaved: false,
@@ -251,10 +226,7 @@ export function otherEnsemble(dataDir: string): ZooConfigError {
  * Fetches another server's view of the cluster. Returns undefined if that server does not answer, or merely assumes
  * that it is a founder.
  */
-async function ask(
-  config: ZooConfig,
-  server: ConfiguredServer,
-): Promise<Found | "starting" | undefined> {
+async function ask(config: ZooConfig, server: ConfiguredServer): Promise<Found | "starting" | undefined> {
   const parse = ({ name, peer }: Status["founders"][number]): Member => {
     const address = parseAddress(peer)!;
     // A server reports its own address as in its `zoo.cfg`, possibly with `0.0.0.0`.
@@ -262,9 +234,7 @@ async function ask(
   };
   try {
     // The cast is unchecked, but any other answer throws below and is treated as no answer.
-    const status = (await json(
-      await requestAt(server, "GET", "/status", config.quorumTls),
-    )) as Status;
+    const status = (await json(await requestAt(server, "GET", "/status", config.quorumTls))) as Status;
     const { name, reason, clusterToken, removed, met } = status;
     if (reason.endsWith("starting")) return "starting";
     const founders = status.founders.map(parse);
@@ -272,15 +242,7 @@ async function ask(
     if (!hasLog && namesOf(founders).includes(name)) return undefined;
     const hasLeader = status.groups[0]!.leader !== null;
     const members = status.members.filter((each) => hasLog || each.name !== name).map(parse);
-    return {
-      clusterToken,
-      founders,
-      members,
-      removed: [...removed],
-      met: [...met],
-      hasLeader,
-      hasLog,
-    };
+    return { clusterToken, founders, members, removed: [...removed], met: [...met], hasLeader, hasLog };
   } catch {
     return undefined;
   }
@@ -294,9 +256,7 @@ function latestOf(reports: readonly Found[]): Found | undefined {
   // Take the list of founders from a server that has the log. An observer without a log may only have guessed the
   // founders.
   const certain = sorted.find(({ hasLog }) => hasLog);
-  return sorted.find(
-    ({ founders }) => namesOf(founders).join() === namesOf(certain?.founders ?? founders).join(),
-  );
+  return sorted.find(({ founders }) => namesOf(founders).join() === namesOf(certain?.founders ?? founders).join());
 }
 
 /**

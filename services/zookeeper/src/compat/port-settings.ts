@@ -99,18 +99,11 @@ function readClientTls(settings: Settings, user: string): TlsOptions {
 
 /** Reads the AdminServer's settings. As in ZooKeeper, its TLS uses the quorum's certificates. */
 function readAdminServer(settings: Settings): AdminServer | undefined {
-  const address = {
-    host: hostOf(settings, "admin.serverAddress"),
-    port: settings.number("admin.serverPort", 8080),
-  };
+  const address = { host: hostOf(settings, "admin.serverAddress"), port: settings.number("admin.serverPort", 8080) };
   const root = settings.text("admin.commandURL", "/commands");
-  const disabled = ["snapshot", "restore"].filter(
-    (name) => !settings.isTrue(`admin.${name}.enabled`, true),
-  );
+  const disabled = ["snapshot", "restore"].filter((name) => !settings.isTrue(`admin.${name}.enabled`, true));
   // Read both settings even if the first is true, because a setting that is never read is reported as unknown.
-  const flags = ["admin.forceHttps", "admin.portUnification"].map(
-    (key) => settings.isTrue(key) && key,
-  );
+  const flags = ["admin.forceHttps", "admin.portUnification"].map((key) => settings.isTrue(key) && key);
   const secured = flags.find((key) => key !== false);
   if (!settings.isTrue("admin.enableServer", true)) return undefined;
   if (secured === undefined) return { listener: address, tls: undefined, root, disabled };

@@ -6,14 +6,10 @@ import { type QuorumGroups, readQuorumGroups } from "./quorum-groups.ts";
 import { Settings } from "./settings.ts";
 
 /** Three participants, and the observer 4. */
-const servers = [1, 2, 3, 4].map((id) =>
-  parseServer([`server.${id}`, `host${id}:1:2${id === 4 ? ":observer" : ""}`]),
-);
+const servers = [1, 2, 3, 4].map((id) => parseServer([`server.${id}`, `host${id}:1:2${id === 4 ? ":observer" : ""}`]));
 
 function read(lines: string): QuorumGroups | undefined {
-  const entries = lines
-    .split(" ")
-    .map((line) => [line.split("=")[0]!, line.split("=")[1]!] as const);
+  const entries = lines.split(" ").map((line) => [line.split("=")[0]!, line.split("=")[1]!] as const);
   return readQuorumGroups(new Settings("zoo.cfg", new Map(entries)), servers);
 }
 

@@ -19,16 +19,10 @@ export interface QuorumGroups {
  * Reads the hierarchical quorums. Returns undefined if the ensemble uses plain majorities.
  * @throws ZooConfigError
  */
-export function readQuorumGroups(
-  settings: Settings,
-  servers: readonly ConfiguredServer[],
-): QuorumGroups | undefined {
-  const listed = settings
-    .matching(/^group\.\d+$/)
-    .toSorted(([a], [b]) => numberIn(a) - numberIn(b));
+export function readQuorumGroups(settings: Settings, servers: readonly ConfiguredServer[]): QuorumGroups | undefined {
+  const listed = settings.matching(/^group\.\d+$/).toSorted(([a], [b]) => numberIn(a) - numberIn(b));
   const weights = new Map(settings.matching(/^weight\.\d+$/).map(parseWeight));
-  if (listed.length === 0 && [...weights.values()].every((weight) => weight === 1))
-    return undefined;
+  if (listed.length === 0 && [...weights.values()].every((weight) => weight === 1)) return undefined;
   const participants = servers.filter(({ isObserver }) => !isObserver).map(({ id }) => id);
   // ZooKeeper accepts an observer in a group if it has a weight. We accept only weight 0, because any other weight
   // would change the quorums.

@@ -64,15 +64,12 @@ export function readQuorumLogin(settings: Settings, certificates?: HostTls): Hos
 
 /** A signature is an HMAC of the message under the user's key, followed by the user's name. */
 function loginOf(user: string, own: Uint8Array, keys: ReadonlyMap<string, Uint8Array>): PeerLogin {
-  const hmac = (key: Uint8Array, message: Uint8Array): Buffer =>
-    createHmac("sha256", key).update(message).digest();
+  const hmac = (key: Uint8Array, message: Uint8Array): Buffer => createHmac("sha256", key).update(message).digest();
   return {
     sign: (message) => Buffer.concat([hmac(own, message), Buffer.from(user)]),
     verify(message, signature) {
       const key = keys.get(Buffer.from(signature.subarray(HMAC_BYTES)).toString());
-      return (
-        key !== undefined && timingSafeEqual(hmac(key, message), signature.subarray(0, HMAC_BYTES))
-      );
+      return key !== undefined && timingSafeEqual(hmac(key, message), signature.subarray(0, HMAC_BYTES));
     },
   };
 }

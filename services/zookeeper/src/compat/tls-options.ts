@@ -32,9 +32,7 @@ export function readTlsOptions(
   if (identity === undefined) throw new ZooConfigError(`${user} needs ${prefix}.keyStore.location`);
   const ca = readTrustStore(settings, prefix);
   if (checksPeers && ca === undefined) {
-    throw new ZooConfigError(
-      `${user} needs ${prefix}.trustStore.location to check the certificates of the other ends`,
-    );
+    throw new ZooConfigError(`${user} needs ${prefix}.trustStore.location to check the certificates of the other ends`);
   }
   const suites = readCipherSuites(settings, prefix);
   const versions = readVersions(settings, prefix).filter((version) => {

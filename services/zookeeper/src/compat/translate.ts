@@ -29,10 +29,7 @@ interface Translation {
  * own `server.N` line opens neither the election port nor the peer port.
  * @param lines - The servers by number. The map changes while the node runs.
  */
-export function translate(
-  config: ZooConfig,
-  lines: ReadonlyMap<number, ConfiguredServer>,
-): Translation {
+export function translate(config: ZooConfig, lines: ReadonlyMap<number, ConfiguredServer>): Translation {
   const { servers, flags } = config;
   const own = servers.find(({ id }) => id === config.id);
   const at = (port: "peerPort" | "electionPort"): readonly Address[] => {
@@ -52,10 +49,7 @@ export function translate(
       httpPort: own?.electionPort ?? 0,
       ...flags,
     },
-    presets: {
-      logLevel: config.logLevel,
-      hostNames: /^[\w.-]+$/.test(hostname()) ? hostname() : "localhost",
-    },
+    presets: { logLevel: config.logLevel, hostNames: /^[\w.-]+$/.test(hostname()) ? hostname() : "localhost" },
     listeners: { peer: at("peerPort"), http: at("electionPort") },
     compared: followsFile ? [listing] : [],
     addressOf: (member) => {
@@ -82,11 +76,7 @@ export function withZooConfig(settings: ServerSettings, config: ZooConfig): Serv
     described: {
       secureClientPort: secure?.port ?? -1,
       ...settings.described,
-      ...(own && {
-        electionPort: own.electionPort,
-        quorumPort: own.peerPort,
-        peerType: own.isObserver ? 1 : 0,
-      }),
+      ...(own && { electionPort: own.electionPort, quorumPort: own.peerPort, peerType: own.isObserver ? 1 : 0 }),
     },
   };
 }

@@ -82,8 +82,7 @@ quorumListenOnAllIPs=true
   assert.deepEqual(flags.zookeeperSuperUsers, ["sasl:ann", "sasl:bob", "x509:CN=carol"]);
   assert.deepEqual(flags.zookeeperRequiredSchemes, ["sasl"]);
   const schemes = "enforce.auth.enabled=true\nenforce.auth.schemes=sasl, x509";
-  const required = readZooConfig(configure(t, `${ENSEMBLE}${schemes}`)).flags
-    .zookeeperRequiredSchemes;
+  const required = readZooConfig(configure(t, `${ENSEMBLE}${schemes}`)).flags.zookeeperRequiredSchemes;
   assert.deepEqual(required, ["sasl", "x509"]);
 });
 
@@ -91,10 +90,7 @@ test("errors name the file and the key", (t) => {
   const attempt = (text: string, id?: string) => () => readZooConfig(configure(t, text, id));
   assert.throws(attempt("clientPort=1"), { name: "ZooConfigError", message: /dataDir is missing/ });
   assert.throws(attempt("dataDir=DIR\nclientPort=x"), /clientPort must be a whole number, not "x"/);
-  assert.throws(
-    attempt(`${ENSEMBLE}server.4=nowhere`),
-    /server\.4=nowhere: use server\.NUMBER=HOST:PEER_PORT/,
-  );
+  assert.throws(attempt(`${ENSEMBLE}server.4=nowhere`), /server\.4=nowhere: use server\.NUMBER=HOST:PEER_PORT/);
   assert.throws(attempt(`${ENSEMBLE}server.x=a:1:2`), /server\.x=a:1:2: use server\.NUMBER/);
   assert.throws(attempt("dataDir=DIR"), /there is no client port/);
   assert.throws(attempt(`${ENSEMBLE}clientPort=1`), /contradicts 10\.0\.0\.2:2182/);
@@ -142,8 +138,7 @@ test("a single line server.N gives only the port for clients, unless an ensemble
     readZooConfig(configure(t, `dataDir=DIR\nserver.2=localhost:2888:3888;2181\n${more}`));
   const { id, servers, client, notes } = read("");
   assert.deepEqual([id, servers, client?.port, notes], [2, [], 2181, []]);
-  for (const key of ["standaloneEnabled=false", "reconfigEnabled=true"])
-    assert.equal(read(key).servers.length, 1);
+  for (const key of ["standaloneEnabled=false", "reconfigEnabled=true"]) assert.equal(read(key).servers.length, 1);
 });
 
 test("an empty whitelist allows only srvr", (t) => {
@@ -165,10 +160,7 @@ test("a damaged key store is rejected", (t) => {
 
 test("a port with TLS replaces the one without, and checks the certificates of clients by default", (t) => {
   const lines = `dataDir=DIR\n${SECURE}`;
-  assert.throws(
-    () => readZooConfig(configure(t, lines)),
-    /ssl\.clientAuth=none needs ssl\.trustStore/,
-  );
+  assert.throws(() => readZooConfig(configure(t, lines)), /ssl\.clientAuth=none needs ssl\.trustStore/);
   const { client, secure } = readZooConfig(configure(t, `${lines}ssl.clientAuth=none`));
   assert.deepEqual([client, secure], [undefined, { host: "0.0.0.0", port: 2281 }]);
   const both = readZooConfig(configure(t, `${lines}ssl.clientAuth=none\nclientPort=2182`));
@@ -176,17 +168,12 @@ test("a port with TLS replaces the one without, and checks the certificates of c
 });
 
 test("cipher suites have Java's names, and select the versions of TLS", (t) => {
-  const suites =
-    "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,TLS_NONE";
+  const suites = "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,TLS_NONE";
   const text = `dataDir=DIR\n${SECURE}ssl.clientAuth=none\nssl.ciphersuites=${suites}`;
   const { clientTls, notes } = readZooConfig(configure(t, text));
   assert.deepEqual(
     [clientTls?.ciphers, clientTls?.maxVersion, notes],
-    [
-      "ECDHE-ECDSA-CHACHA20-POLY1305:AES256-SHA",
-      "TLSv1.2",
-      ["ssl.ciphersuites: OpenSSL does not offer TLS_NONE"],
-    ],
+    ["ECDHE-ECDSA-CHACHA20-POLY1305:AES256-SHA", "TLSv1.2", ["ssl.ciphersuites: OpenSSL does not offer TLS_NONE"]],
   );
 });
 
@@ -210,16 +197,11 @@ test("ssl.clientAuth is read in any case, and an unknown value is rejected", (t)
 test("true is read in any case", (t) => {
   const config = readZooConfig(configure(t, `${ENSEMBLE}sessionRequireClientSASLAuth=True`));
   assert.deepEqual(config.flags.zookeeperRequiredSchemes, ["sasl"]);
-  assert.throws(
-    () => readZooConfig(configure(t, `${ENSEMBLE}sslQuorum=TRUE`)),
-    /sslQuorum=true needs/,
-  );
+  assert.throws(() => readZooConfig(configure(t, `${ENSEMBLE}sslQuorum=TRUE`)), /sslQuorum=true needs/);
 });
 
 test("-1 selects the default limits of session timeouts", (t) => {
-  const config = readZooConfig(
-    configure(t, `${ENSEMBLE}minSessionTimeout=-1\nmaxSessionTimeout=-1`),
-  );
+  const config = readZooConfig(configure(t, `${ENSEMBLE}minSessionTimeout=-1\nmaxSessionTimeout=-1`));
   assert.deepEqual(sessionTimes(config), [4000, 40_000]);
 });
 

@@ -10,11 +10,7 @@ import { type EngineName, isEngineName } from "@quorate/consensus";
 import type { HostTls } from "@quorate/host";
 import type { LogLevel } from "@quorate/net/logging";
 
-import {
-  type ConfiguredServer,
-  hasValidAddresses,
-  parseServer,
-} from "../ensemble/configured-servers.ts";
+import { type ConfiguredServer, hasValidAddresses, parseServer } from "../ensemble/configured-servers.ts";
 import type { ServerSettings } from "../gateway/server-settings.ts";
 import { DIGESTS, MAX_PACKET_BYTES, type ZooKeeperSettings } from "../settings.ts";
 import { readFile, ZooConfigError } from "./config-error.ts";
@@ -96,11 +92,7 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
     servers,
     groups: readQuorumGroups(settings, listed),
     engine: readEngine(settings.text("quorate.engine", "zab")),
-    flags: {
-      ...readLimits(settings, servers.length),
-      ...readIdentities(settings),
-      ...readFeatures(settings),
-    },
+    flags: { ...readLimits(settings, servers.length), ...readIdentities(settings), ...readFeatures(settings) },
     superDigest: settings.text("DigestAuthenticationProvider.superDigest"),
     clientRules: readClientRules(settings),
     allowsStandalone,
@@ -117,17 +109,10 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
     ...(reloadsClients ? storeFiles(settings, "ssl") : []),
     ...(reloadsQuorum ? storeFiles(settings, "ssl.quorum") : []),
   ];
-  return {
-    ...config,
-    reloadedFiles,
-    notes: [...settings.notes, ...explainUnused(settings.unused)],
-  };
+  return { ...config, reloadedFiles, notes: [...settings.notes, ...explainUnused(settings.unused)] };
 }
 
-function readDirectories(
-  file: string,
-  settings: Settings,
-): Pick<ZooConfig, "dataDir" | "dataLogDir"> {
+function readDirectories(file: string, settings: Settings): Pick<ZooConfig, "dataDir" | "dataLogDir"> {
   const dataDir = settings.text("dataDir");
   if (dataDir === "") throw new ZooConfigError(`${file}: dataDir is missing`);
   const dataLogDir = settings.text("dataLogDir") || dataDir;
@@ -165,9 +150,7 @@ function readIdentities(settings: Settings): Flags {
   const jaas = settings.text("java.security.auth.login.config") || undefined;
   const subject = settings.text("X509AuthenticationProvider.superUser");
   const superUsers = settings.matching(/^superUser(\..+)?$/).map(([, user]) => `sasl:${user}`);
-  const enforced = settings.isTrue("enforce.auth.enabled")
-    ? settings.list("enforce.auth.schemes")
-    : [];
+  const enforced = settings.isTrue("enforce.auth.enabled") ? settings.list("enforce.auth.schemes") : [];
   const required = settings.isTrue("sessionRequireClientSASLAuth") ? ["sasl"] : enforced;
   if (required === undefined) {
     throw new ZooConfigError("enforce.auth.enabled=true needs enforce.auth.schemes");
@@ -220,18 +203,12 @@ function readFeatures(settings: Settings): Flags {
   const key = "4lw.commands.whitelist";
   const words = (settings.list(key) ?? []).filter((word) => /^([a-z]{4}|\*)$/.test(word));
   return {
-    zookeeperLocalSessions: settings.isTrue("localSessionsEnabled")
-      ? isUpgraded
-        ? "upgraded"
-        : "on"
-      : "off",
+    zookeeperLocalSessions: settings.isTrue("localSessionsEnabled") ? (isUpgraded ? "upgraded" : "on") : "off",
     zookeeperReadOnly: allowsReadOnly ? "on" : "off",
     zookeeperEnforceQuotas: settings.isTrue("enforceQuota"),
     zookeeperAudit: settings.isTrue("audit.enable"),
     zookeeperReconfig: settings.isTrue("reconfigEnabled"),
-    zookeeperWords: settings.has(key)
-      ? [...words, "srvr", ...(allowsReadOnly ? ["isro"] : [])]
-      : undefined,
+    zookeeperWords: settings.has(key) ? [...words, "srvr", ...(allowsReadOnly ? ["isro"] : [])] : undefined,
   };
 }
 
@@ -250,9 +227,7 @@ function readEngine(name: string): EngineName {
 function readLogLevel(rootLogger: string): LogLevel {
   const level = rootLogger.split(",", 1)[0]!.trim().toLowerCase();
   if (level === "off") return "silent";
-  return (
-    (["trace", "debug", "warn", "error", "fatal"] as const).find((each) => each === level) ?? "info"
-  );
+  return (["trace", "debug", "warn", "error", "fatal"] as const).find((each) => each === level) ?? "info";
 }
 
 function checkServers(file: string, servers: readonly ConfiguredServer[]): void {

@@ -24,9 +24,7 @@ export function parseServer([key, value]: [string, string]): ConfiguredServer {
   const found = /^\[?(.+?)\]?:(\d+):(\d+)(?::(participant|observer))?$/i.exec(peer);
   const at = parseAddress(client.includes(":") ? client : `0.0.0.0:${client}`);
   if (found === null || !/^server\.\d+$/.test(key) || (client !== "" && at === undefined)) {
-    throw new ZooConfigError(
-      `${key}=${value}: use server.NUMBER=HOST:PEER_PORT:ELECTION_PORT[:ROLE][;CLIENT_PORT]`,
-    );
+    throw new ZooConfigError(`${key}=${value}: use server.NUMBER=HOST:PEER_PORT:ELECTION_PORT[:ROLE][;CLIENT_PORT]`);
   }
   const [, host = "", peerPort, electionPort, role] = found;
   return {

@@ -15,10 +15,7 @@ import type { ConfiguredServer } from "./configured-servers.ts";
 const ANSWER_MS = 1000;
 
 /** Whether a server answers, as a member or while it waits to be added. */
-export async function isRunning(
-  server: ConfiguredServer,
-  tls: RequestOptions | undefined,
-): Promise<boolean> {
+export async function isRunning(server: ConfiguredServer, tls: RequestOptions | undefined): Promise<boolean> {
   // Try twice, because a server that has just been removed closes its ports for half a second.
   const ask = () => requestAt(server, "GET", "/status", tls);
   const response = await ask()
@@ -40,20 +37,8 @@ export function requestAt(
     // and would reject it. TLS still verifies `host`.
     const names = { headers: { Host: "localhost" }, servername: isIP(host) === 0 ? host : "" };
     const attempt = resolver.attempt({ host, port });
-    const options = {
-      host,
-      port,
-      method,
-      path,
-      agent: false,
-      timeout: ANSWER_MS,
-      ...names,
-      ...attempt.options,
-    };
-    const sent =
-      tls === undefined
-        ? request(options, resolve)
-        : requestSecurely({ ...tls, ...options }, resolve);
+    const options = { host, port, method, path, agent: false, timeout: ANSWER_MS, ...names, ...attempt.options };
+    const sent = tls === undefined ? request(options, resolve) : requestSecurely({ ...tls, ...options }, resolve);
     sent.on("error", reject).once("error", () => attempt.fail());
     sent.once("timeout", () => sent.destroy(new Error("no answer")));
     sent.end();

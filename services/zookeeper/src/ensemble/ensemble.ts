@@ -49,19 +49,13 @@ export class Ensemble {
   /** The data of `/zookeeper/config` at the last call of `onChange`. */
   private latest = "";
 
-  constructor(
-    host: ServiceHost,
-    group: Group<StoreResult>,
-    store: ZooKeeperStore,
-    options: EnsembleOptions,
-  ) {
+  constructor(host: ServiceHost, group: Group<StoreResult>, store: ZooKeeperStore, options: EnsembleOptions) {
     this.host = host;
     this.group = group;
     this.store = store;
     this.options = options;
     this.reconciler = new Reconciler(host.node.name, group, store);
-    this.isListing =
-      options.servers === undefined ? options.allowsReconfig : options.servers.length > 0;
+    this.isListing = options.servers === undefined ? options.allowsReconfig : options.servers.length > 0;
   }
 
   /** False until the cluster has added this node. */
@@ -102,9 +96,7 @@ export class Ensemble {
       if (!this.store.isConfigured) await this.configure();
       return await reconfigure(this.local, change, by);
     } catch (error) {
-      this.host.logger.warn(
-        `a reconfig has no reply, and its connection is closed: ${reasonOf(error)}`,
-      );
+      this.host.logger.warn(`a reconfig has no reply, and its connection is closed: ${reasonOf(error)}`);
       throw error;
     }
   }
@@ -127,8 +119,7 @@ export class Ensemble {
     const names = group.members.map(({ node }) => node);
     let servers = serversIn(store.configuration);
     for (const change of changes) servers = serversWith(servers, change, names);
-    if ((await writeServers(this.local, servers, store.configurationVersion, [])) !== Code.ok)
-      throw busy;
+    if ((await writeServers(this.local, servers, store.configurationVersion, [])) !== Code.ok) throw busy;
   }
 
   close(): void {
@@ -170,9 +161,7 @@ export class Ensemble {
     if (servers?.length === 0 && learners.length > 0)
       await group.reconfigure(learners.map((node) => ({ type: "remove", node })));
     if (store.isConfigured === isListing) return;
-    const listed = isListing
-      ? (servers ?? this.members.map((member) => this.serverOf(member)))
-      : [];
+    const listed = isListing ? (servers ?? this.members.map((member) => this.serverOf(member))) : [];
     const config = [...listed.map(lineOf), ...groupLines].join("\n");
     const version = store.configurationVersion;
     await group.execute(encodeServerCommand({ type: "reconfigure", config, version }));
@@ -184,13 +173,10 @@ export class Ensemble {
    */
   private serverOf(member: Member): ConfiguredServer {
     const { name, host } = member;
-    const portOf = (port: string): number =>
-      parseAddress(this.host.addressOf(member, port))?.port ?? 0;
+    const portOf = (port: string): number => parseAddress(this.host.addressOf(member, port))?.port ?? 0;
     const [peerPort, electionPort] = [portOf("peer"), portOf("http")];
     if (peerPort === 0 || electionPort === 0) throw new Error(`the ports of ${name} are unknown`);
-    const isObserver = this.group.members.some(
-      ({ node, part }) => node === name && part === "learner",
-    );
+    const isObserver = this.group.members.some(({ node, part }) => node === name && part === "learner");
     return { id: serverId(name)!, host, peerPort, electionPort, isObserver, client: undefined };
   }
 

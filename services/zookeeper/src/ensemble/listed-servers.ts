@@ -40,8 +40,7 @@ export function nextServers(
 ): readonly ConfiguredServer[] {
   const kept = present.flatMap((server) => {
     const line = listed.find(({ id }) => id === server.id);
-    if (line === undefined && isAgreed && isLeader && server.isObserver && isGone(server.id))
-      return [];
+    if (line === undefined && isAgreed && isLeader && server.isObserver && isGone(server.id)) return [];
     const located = isLeader && line !== undefined && !hasWildcards([line]) ? line : server;
     return { ...located, isObserver: isAgreed ? (line?.isObserver ?? true) : server.isObserver };
   });

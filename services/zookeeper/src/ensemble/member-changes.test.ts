@@ -42,9 +42,7 @@ test("no server loses its vote unless a majority of the listed participants answ
 test("an observer is promoted before a participant is demoted, unless it does not answer", () => {
   const servers = listed("1:observer", "2", "3", "4");
   const before = log({ learners: ["4"] });
-  assert.deepEqual(nextChanges(servers, before, ["1", "2", "3", "4"]), [
-    { type: "promote", node: "4" },
-  ]);
+  assert.deepEqual(nextChanges(servers, before, ["1", "2", "3", "4"]), [{ type: "promote", node: "4" }]);
   assert.deepEqual(nextChanges(servers, before, ["1", "2", "3"]), [{ type: "demote", node: "1" }]);
 });
 

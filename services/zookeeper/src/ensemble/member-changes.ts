@@ -71,10 +71,7 @@ export function addressesToLog(
 }
 
 /** Returns the changes that give a server the role and the address in its `server.N` line. */
-function changesOf(
-  server: ConfiguredServer,
-  configuration: Configuration,
-): readonly MembershipChange[] {
+function changesOf(server: ConfiguredServer, configuration: Configuration): readonly MembershipChange[] {
   const { voters, promotable, removed } = configuration;
   const { id, isObserver } = server;
   const address = peerAddressOf(server);

@@ -23,8 +23,7 @@ export function serversWith(
     throw new HostError({ code: "configuration", reason });
   }
   const { node, type } = change;
-  const refusal = (problem: ChangeProblem) =>
-    new HostError({ code: "changeRefused", problem, node });
+  const refusal = (problem: ChangeProblem) => new HostError({ code: "changeRefused", problem, node });
   const id = serverId(node)!;
   const present = servers.find((server) => server.id === id);
   const others = servers.filter((server) => server !== present);

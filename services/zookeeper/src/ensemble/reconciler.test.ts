@@ -24,11 +24,7 @@ test("a leader that cannot complete a change retries less and less often, and at
   const group = { isLeader: true, log, read: async () => void attempts.push(nowMs) };
   const store = { isConfigured: true, configuration: "server.1=a:1:2\nserver.2=b:1:2" };
   // The reconciler uses no other fields while it waits.
-  const reconciler = new Reconciler(
-    "1",
-    group as unknown as Group<StoreResult>,
-    store as ZooKeeperStore,
-  );
+  const reconciler = new Reconciler("1", group as unknown as Group<StoreResult>, store as ZooKeeperStore);
   t.after(() => reconciler.close());
   void reconciler.run();
   await advance(4000);

@@ -77,9 +77,7 @@ export async function writeServers(
 ): Promise<Code> {
   if (!(await logAddresses(local, servers))) return Code.reconfigInProgress;
   const config = servers.map(lineOf).join("\n");
-  const { code } = await local.group.execute(
-    encodeServerCommand({ type: "reconfigure", config, version }),
-  );
+  const { code } = await local.group.execute(encodeServerCommand({ type: "reconfigure", config, version }));
   if (code === Code.ok) await changed(local, running);
   return code;
 }
@@ -111,10 +109,7 @@ async function runningOf(
  * Before a founder moves, this records its current address in the replicated log, because the leader only updates
  * addresses that are in the log. Resolves to false if another membership change is in progress.
  */
-async function logAddresses(
-  { group, store }: LocalServer,
-  servers: readonly ConfiguredServer[],
-): Promise<boolean> {
+async function logAddresses({ group, store }: LocalServer, servers: readonly ConfiguredServer[]): Promise<boolean> {
   const changes = addressesToLog(serversIn(store.configuration), servers, group.log.configuration);
   try {
     if (changes.length > 0) await group.reconfigure(changes);
@@ -129,25 +124,18 @@ async function logAddresses(
  * Waits until the membership change has gone far enough that the removed servers can safely be stopped. While time
  * remains, it also waits until the `running` participants have become voters.
  */
-async function changed(
-  { id: self, group, store }: LocalServer,
-  running: readonly number[],
-): Promise<void> {
+async function changed({ id: self, group, store }: LocalServer, running: readonly number[]): Promise<void> {
   const deadlineMs = performance.now() + CHANGE_MS;
   for (;;) {
     const { configuration, configurationIndex } = group.log;
     const missing = missingChanges(serversIn(store.configuration), configuration);
-    const isCommitted =
-      configurationIndex <= group.appliedIndex && configuration.outgoing.length === 0;
+    const isCommitted = configurationIndex <= group.appliedIndex && configuration.outgoing.length === 0;
     // If this server is an observer that is being removed, do not wait for its own removal. It is safe to stop an
     // observer at any time, and with Zab it would never receive that change.
-    const observers = configuration.learners.filter(
-      (node) => !configuration.promotable.includes(node),
-    );
+    const observers = configuration.learners.filter((node) => !configuration.promotable.includes(node));
     const own = memberName(self, observers);
     const isDone =
-      isCommitted &&
-      missing.every((one) => one.type === "promote" || (one.type === "remove" && one.node === own));
+      isCommitted && missing.every((one) => one.type === "promote" || (one.type === "remove" && one.node === own));
     const vote = running.every((id) => memberName(id, configuration.voters) !== undefined);
     const isLate = performance.now() >= deadlineMs;
     if (isDone && (vote || isLate)) return;

@@ -1,11 +1,6 @@
 /** The new members that a client's `reconfig` requests, derived from the current configuration. */
 
-import {
-  type ConfiguredServer,
-  hasValidAddresses,
-  parseLines,
-  serversIn,
-} from "./configured-servers.ts";
+import { type ConfiguredServer, hasValidAddresses, parseLines, serversIn } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
 
 /**

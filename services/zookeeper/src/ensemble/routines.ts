@@ -80,12 +80,7 @@ export class Routines {
   private warning = "";
   private stop: (() => void) | undefined;
 
-  constructor(
-    host: ServiceHost,
-    group: Group<StoreResult>,
-    store: ZooKeeperStore,
-    options: RoutinesOptions,
-  ) {
+  constructor(host: ServiceHost, group: Group<StoreResult>, store: ZooKeeperStore, options: RoutinesOptions) {
     this.host = host;
     this.group = group;
     this.store = store;
@@ -138,9 +133,7 @@ export class Routines {
   /** Explains why there is no leader if the operator has deleted half of the voters or more from `zoo.cfg`. */
   private checkMajority(): void {
     const { voters } = this.group.log.configuration;
-    const listed = voters.filter(
-      (voter) => this.options.lines.get(serverId(voter)!)?.isObserver === false,
-    );
+    const listed = voters.filter((voter) => this.options.lines.get(serverId(voter)!)?.isObserver === false);
     if (listed.length === 0 || listed.length > voters.length / 2) return;
     this.host.logger.error(
       `there is no leader: the participants are ${voters.join(", ")}, and an edit of zoo.cfg takes effect only while a majority of them runs. ${recoveryAdvice(this.host)}`,
@@ -176,8 +169,7 @@ export class Routines {
     if (!options.allowsReconfig) await this.locate(line);
     if (group.status().leader === undefined) return;
     const present = serversIn(store.configuration);
-    if (options.allowsReconfig || !store.isConfigured || present.some(({ id }) => id === line.id))
-      return;
+    if (options.allowsReconfig || !store.isConfigured || present.some(({ id }) => id === line.id)) return;
     const guest = { ...line, isObserver: true, ...(hasWildcards([line]) && { host: from }) };
     await this.write(byNumber([...present, guest]));
   }
@@ -203,9 +195,7 @@ export class Routines {
     if (options.allowsReconfig || !store.isConfigured) return;
     const listing = listingOf(listed);
     const { voters } = group.log.configuration;
-    const agreeing = voters.filter(
-      (voter) => this.listingAt(voter) === this.listingAt(this.host.node.name),
-    );
+    const agreeing = voters.filter((voter) => this.listingAt(voter) === this.listingAt(this.host.node.name));
     const isAgreed = agreeing.length > voters.length / 2;
     const gone = this.findGone();
     const present = serversIn(store.configuration);

@@ -33,8 +33,7 @@ test("a server without a leader that serves nothing answers only commands about 
   assert.equal(run(server, "monitor")["error"], null);
 });
 
-const CONFIG =
-  "server.1=a:1:2:participant\nserver.2=[::2]:1:2:participant;b:3\nserver.3=c:1:2:observer";
+const CONFIG = "server.1=a:1:2:participant\nserver.2=[::2]:1:2:participant;b:3\nserver.3=c:1:2:observer";
 
 test("commands report the ensemble as /zookeeper/config names it", async (t) => {
   const { server, store, group } = await serve(t);
@@ -62,18 +61,8 @@ test("commands report the ensemble as /zookeeper/config names it", async (t) => 
     error: null,
     myid: 2,
     is_leader: true,
-    quorum_address: {
-      one: "[::2]:1",
-      all_addresses: ["[::2]:1"],
-      all_ports: [1],
-      all_host_strings: ["::2"],
-    },
-    election_address: {
-      one: "[::2]:2",
-      all_addresses: ["[::2]:2"],
-      all_ports: [2],
-      all_host_strings: ["::2"],
-    },
+    quorum_address: { one: "[::2]:1", all_addresses: ["[::2]:1"], all_ports: [1], all_host_strings: ["::2"] },
+    election_address: { one: "[::2]:2", all_addresses: ["[::2]:2"], all_ports: [2], all_host_strings: ["::2"] },
     client_address: "b:3",
     voting: true,
     last_zxid: `0x${zxid.toString(16)}`,

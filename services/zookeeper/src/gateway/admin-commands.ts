@@ -116,17 +116,11 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [
     ["watches", "wchc"],
     ({ watches }) => {
-      const entries = Array.from(
-        bySession(watches),
-        ([id, paths]) => [sessionKey(id), paths] as const,
-      );
+      const entries = Array.from(bySession(watches), ([id, paths]) => [sessionKey(id), paths] as const);
       return { session_id_to_watched_paths: Object.fromEntries(entries) };
     },
   ],
-  [
-    ["watches_by_path", "wchp"],
-    ({ watches }) => ({ path_to_session_ids: Object.fromEntries(byPath(watches)) }),
-  ],
+  [["watches_by_path", "wchp"], ({ watches }) => ({ path_to_session_ids: Object.fromEntries(byPath(watches)) })],
   [
     ["watch_summary", "wchs"],
     ({ watches }) => {
@@ -220,10 +214,7 @@ function isLeader({ role }: ServerView): boolean {
   return role.mode === "leader" || role.mode === "standalone";
 }
 
-function setTraceMask(
-  { trace }: ServerView,
-  parameters: URLSearchParams,
-): Readonly<Record<string, unknown>> {
+function setTraceMask({ trace }: ServerView, parameters: URLSearchParams): Readonly<Record<string, unknown>> {
   const text = parameters.get("traceMask") ?? "";
   const mask = Number(text);
   if (text === "" || !Number.isSafeInteger(mask)) {
@@ -320,12 +311,7 @@ function connections(
   };
 }
 
-function connectionOf({
-  from,
-  queued,
-  traffic,
-  isReading,
-}: Connection): Readonly<Record<string, unknown>> {
+function connectionOf({ from, queued, traffic, isReading }: Connection): Readonly<Record<string, unknown>> {
   return {
     remote_socket_address: from,
     interest_ops: Number(isReading),

@@ -43,9 +43,7 @@ export function adminRoutes(
       method: "GET",
       answer: (request) => {
         const { socket, headers } = request;
-        const error = FOR_OPERATORS.has(names[0]!)
-          ? denialOf(socket, (name) => headers[name])
-          : undefined;
+        const error = FOR_OPERATORS.has(names[0]!) ? denialOf(socket, (name) => headers[name]) : undefined;
         if (error !== undefined) return json(403, { error, code: "forbidden" });
         const body = formatReply(answer(server.view, parametersOf(request)));
         return { status: 200, type: "application/json; charset=utf-8", body };
@@ -107,9 +105,7 @@ async function restore(server: ZooKeeperServer, request: IncomingMessage): Promi
   }
 }
 
-const REFUSED = json(401, {
-  error: "only the administrator may do this: Authorization: digest super:PASSWORD",
-});
+const REFUSED = json(401, { error: "only the administrator may do this: Authorization: digest super:PASSWORD" });
 
 const NO_MEMBER = json(503, {
   error: "this server waits to be added to its ensemble: use the AdminServer of a member",

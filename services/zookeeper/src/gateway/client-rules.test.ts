@@ -6,15 +6,7 @@ import { test } from "node:test";
 import { type Operation, operation, read } from "../client/requests.ts";
 import { Permission } from "../state/acl.ts";
 import { Code } from "../state/errors.ts";
-import {
-  check,
-  create,
-  multi,
-  remove,
-  setAcl,
-  setData,
-  TestClient,
-} from "../state/requests.fixture.ts";
+import { check, create, multi, remove, setAcl, setData, TestClient } from "../state/requests.fixture.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { Reaper } from "./reaper.ts";
@@ -40,9 +32,7 @@ test("the audit log has each change and each failed attempt, with its user but w
     read("getData", "/a"),
     multi(check("/a"), setData("/a", "x"), create("/b"), remove("/b")),
     multi(create("/c"), remove("/missing")),
-    setAcl("/a", [
-      { permissions: Permission.read | Permission.create, scheme: "world", id: "anyone" },
-    ]),
+    setAcl("/a", [{ permissions: Permission.read | Permission.create, scheme: "world", id: "anyone" }]),
     setData("/a", "forbidden"),
     operation(CLOSE, () => {}),
   ]) {

@@ -1,10 +1,6 @@
 import { suite, test, type TestContext } from "node:test";
 
-import {
-  type GatewayClient,
-  gatewayConformance,
-  type Reported,
-} from "@quorate/service/conformance";
+import { type GatewayClient, gatewayConformance, type Reported } from "@quorate/service/conformance";
 
 import { Code } from "../state/errors.ts";
 import { create, setData } from "../state/requests.fixture.ts";

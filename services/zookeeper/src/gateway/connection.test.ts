@@ -10,13 +10,7 @@ import type { JuteWriter } from "../wire/writer.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import { create } from "../state/requests.fixture.ts";
 import { Read } from "./opcodes.ts";
-import {
-  ConnectionClosed,
-  RawClient,
-  type Served,
-  serve,
-  writeHandshake,
-} from "./server.fixture.ts";
+import { ConnectionClosed, RawClient, type Served, serve, writeHandshake } from "./server.fixture.ts";
 
 const watched = (out: JuteWriter): void => {
   out.text("/");
@@ -132,8 +126,7 @@ test("a write is not executed if an overloaded replica has rejected an earlier o
   group.group.submit = (command, onResponse) => {
     if (Buffer.from(command).includes("/ready")) queueMicrotask(reject!);
     if (!Buffer.from(command).includes("/part")) return submit(command, onResponse);
-    reject = () =>
-      onResponse({ type: "rejected", reason: "overloaded", leader: "n1", definite: true });
+    reject = () => onResponse({ type: "rejected", reason: "overloaded", leader: "n1", definite: true });
     return 0;
   };
   for (const { op, record } of [create("/part"), create("/ready")]) client.begin(op, record);
@@ -147,9 +140,7 @@ test("a handshake is refused if its result arrives with a state in which the ses
   const submit = group.group.submit.bind(group.group);
   group.group.submit = (command, onResponse) =>
     submit(command, (response) => {
-      submit(encodeServerCommand({ type: "expire", sessions: store.sessions.all() }), () =>
-        onResponse(response),
-      );
+      submit(encodeServerCommand({ type: "expire", sessions: store.sessions.all() }), () => onResponse(response));
     });
   await assert.rejects(RawClient.connect(t, port), ConnectionClosed);
 });

@@ -11,12 +11,7 @@ import { MalformedInput } from "@quorate/kernel";
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { Identity } from "../state/acl.ts";
-import {
-  encodeOrigin,
-  encodeServerCommand,
-  LOCAL_SESSION,
-  requestCommand,
-} from "../state/commands.ts";
+import { encodeOrigin, encodeServerCommand, LOCAL_SESSION, requestCommand } from "../state/commands.ts";
 import type { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import { contentOf, createsTtlNode, Op } from "../state/requests.ts";
@@ -24,13 +19,7 @@ import type { StoreResult } from "../state/results.ts";
 import { type SessionId, writeSessionId } from "../state/session-id.ts";
 import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
 import { withCorrectIds } from "./acl-ids.ts";
-import {
-  NO_PASSWORD,
-  type Opened,
-  openSession,
-  readHandshake,
-  type SessionSettings,
-} from "./handshake.ts";
+import { NO_PASSWORD, type Opened, openSession, readHandshake, type SessionSettings } from "./handshake.ts";
 import type { Identification } from "./identification.ts";
 import { AUTH_XID, CLOSE, NOTIFICATION_XID, OPEN, PING_XID, Read, RECONFIG } from "./opcodes.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
@@ -267,13 +256,7 @@ export class Connection {
    */
   answer({ xid, type, result, record, since }: PendingRequest): void {
     if (result === undefined) this.read(xid, type, record);
-    else
-      this.reply(
-        xid,
-        this.tree.store.zxid,
-        result.parts === undefined ? result.code : Code.ok,
-        result,
-      );
+    else this.reply(xid, this.tree.store.zxid, result.parts === undefined ? result.code : Code.ok, result);
     const isRead = result === undefined || type === Read.sync;
     this.measure(type, xid, since, isRead ? "reads" : "updates");
     if (type === CLOSE) this.outlet.close();

@@ -57,10 +57,7 @@ export function connectionIdentities(socket: Socket): readonly Identity[] {
   const forms = new Set([address, inFull(address)]);
   const identities = Array.from(forms, (form) => ({ scheme: "ip", id: form }));
   if (!(socket instanceof TLSSocket) || !socket.authorized) return identities;
-  return [
-    ...identities,
-    { scheme: "x509", id: javaName(socket.getPeerX509Certificate()?.subject) },
-  ];
+  return [...identities, { scheme: "x509", id: javaName(socket.getPeerX509Certificate()?.subject) }];
 }
 
 /**

@@ -19,15 +19,7 @@ import { serversAfter } from "../ensemble/requested-servers.ts";
 import { Permission } from "../state/acl.ts";
 import { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import {
-  create,
-  multi,
-  type Operation,
-  remove,
-  setAcl,
-  setData,
-  TestClient,
-} from "../state/requests.fixture.ts";
+import { create, multi, type Operation, remove, setAcl, setData, TestClient } from "../state/requests.fixture.ts";
 import { CONFIG_NODE } from "../state/store.ts";
 import { adminRoutes } from "./admin-routes.ts";
 import { stats } from "./stats.ts";
@@ -234,10 +226,7 @@ decision("four-letter words without a whitelist", async (t) => {
 decision("a four-letter word arrives while the server does not serve yet", async (t) => {
   const { port, group } = await serve(t, { allowsReadOnly: false });
   group.report({ leader: undefined });
-  assert.match(
-    await answerTo(port, "srvr"),
-    /^This ZooKeeper instance is not currently serving req/,
-  );
+  assert.match(await answerTo(port, "srvr"), /^This ZooKeeper instance is not currently serving req/);
   assert.deepEqual([await answerTo(port, "isro"), await answerTo(port, "ruok")], ["null", "imok"]);
 });
 
@@ -256,33 +245,21 @@ decision("a user of the AdminServer downloads or replaces the tree", async (t) =
   }
 });
 
-decision(
-  "a session has moved to another server, and its old connection is still open",
-  async (t) => {
-    const { port, store, group } = await serve(t);
-    const { session, password, closed } = await RawClient.connect(t, port);
-    new TestClient(store).serve({
-      type: "resume",
-      session,
-      password,
-      timeoutMs: 9000,
-      server: "n2",
-    });
-    group.group.emit({ type: "applied" } as never);
-    await closed;
-  },
-);
+decision("a session has moved to another server, and its old connection is still open", async (t) => {
+  const { port, store, group } = await serve(t);
+  const { session, password, closed } = await RawClient.connect(t, port);
+  new TestClient(store).serve({ type: "resume", session, password, timeoutMs: 9000, server: "n2" });
+  group.group.emit({ type: "applied" } as never);
+  await closed;
+});
 
-decision(
-  "an access control list names `sasl` or `x509`, and no `authProvider.N` is set",
-  async (t) => {
-    const client = await RawClient.connect(t, (await serve(t)).port);
-    for (const scheme of ["sasl", "x509"]) {
-      const acl = [{ permissions: Permission.all, scheme, id: "CN=a" }];
-      assert.equal((await ask(client, create(`/${scheme}`, { acl }))).code, Code.ok);
-    }
-  },
-);
+decision("an access control list names `sasl` or `x509`, and no `authProvider.N` is set", async (t) => {
+  const client = await RawClient.connect(t, (await serve(t)).port);
+  for (const scheme of ["sasl", "x509"]) {
+    const acl = [{ permissions: Permission.all, scheme, id: "CN=a" }];
+    assert.equal((await ask(client, create(`/${scheme}`, { acl }))).code, Code.ok);
+  }
+});
 
 const NO_CHANGE = { joining: "", leaving: "", members: "", version: -1 };
 
@@ -301,9 +278,7 @@ decision("`reconfig` leaves a single server", async (t) => {
 decision("the lines `server.N` differ between servers", () => {
   const present = [1, 2].map((id) => parseServer([`server.${id}`, "a:1:2"]));
   const after = (isAgreed: boolean): string =>
-    listingOf(
-      nextServers(present, [present[0]!], { isAgreed, isLeader: true, isGone: () => false }),
-    );
+    listingOf(nextServers(present, [present[0]!], { isAgreed, isLeader: true, isGone: () => false }));
   assert.deepEqual([after(false), after(true)], ["1, 2", "1, 2 (observer)"]);
 });
 
@@ -330,14 +305,11 @@ decision("a string has a character beyond U+FFFF", async (t) => {
   assert.equal((await ask(client, sync("/😀"))).body.text(), "/😀");
 });
 
-decision(
-  "monitoring asks for stats of ZooKeeper's queues, caches, handshakes or JVM",
-  async (t) => {
-    const { port } = await serve(t);
-    assert.doesNotMatch(await answerTo(port, "mntr"), /processor|cache|jvm/);
-    assert.doesNotMatch(await answerTo(port, "envi"), /^java/m);
-  },
-);
+decision("monitoring asks for stats of ZooKeeper's queues, caches, handshakes or JVM", async (t) => {
+  const { port } = await serve(t);
+  assert.doesNotMatch(await answerTo(port, "mntr"), /processor|cache|jvm/);
+  assert.doesNotMatch(await answerTo(port, "envi"), /^java/m);
+});
 
 decision("the settings in `conf` and `icfg`", async (t) => {
   const { port } = await serve(t, { dataDir: "/missing" });
@@ -381,21 +353,18 @@ decision("a node changes while a client with a persistent watch is disconnected"
   assert.equal((await client.reply()).body.int(), EventType.dataChanged);
 });
 
-decision(
-  "a client without the permission to read calls `exists`, or watches the node",
-  async (t) => {
-    const { port } = await serve(t);
-    const [owner, other] = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
-    await ask(owner, create("/a"));
-    assert.equal((await ask(other, read("exists", "/a", true))).code, Code.ok);
-    const writable = { permissions: Permission.write, scheme: "world", id: "anyone" };
-    await ask(owner, setAcl("/a", [writable]));
-    await ask(owner, setData("/a", "secret"));
-    // The next packet is the reply, so no event was sent.
-    const { xid, code } = await ask(other, read("exists", "/a"));
-    assert.deepEqual([xid, code], [2, Code.noAuth]);
-  },
-);
+decision("a client without the permission to read calls `exists`, or watches the node", async (t) => {
+  const { port } = await serve(t);
+  const [owner, other] = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
+  await ask(owner, create("/a"));
+  assert.equal((await ask(other, read("exists", "/a", true))).code, Code.ok);
+  const writable = { permissions: Permission.write, scheme: "world", id: "anyone" };
+  await ask(owner, setAcl("/a", [writable]));
+  await ask(owner, setData("/a", "secret"));
+  // The next packet is the reply, so no event was sent.
+  const { xid, code } = await ask(other, read("exists", "/a"));
+  assert.deepEqual([xid, code], [2, Code.noAuth]);
+});
 
 decision("`srvr` while no client is connected", async (t) => {
   const { port } = await serve(t);
@@ -412,8 +381,6 @@ test("each row of the tables in the documentation has its test here", () => {
   const [, tables = ""] = readFileSync(PAGE, "utf8").split("## Differences\n");
   const [section = ""] = tables.split("\n## ");
   const titles = [...section.matchAll(/^\| (.+?) *\|/gm)].map(([, title]) => title!);
-  const rows = titles.filter(
-    (title) => !["case", "situation"].includes(title) && !title.startsWith("---"),
-  );
+  const rows = titles.filter((title) => !["case", "situation"].includes(title) && !title.startsWith("---"));
   assert.deepEqual(rows, decisions);
 });

@@ -14,10 +14,7 @@ const EXAMPLE =
 test("the example of the specification logs in, and the server authenticates itself", () => {
   const login = new DigestMd5Login(passwords);
   Object.assign(login, { nonce: "OA6MG9tEQGm2hh" });
-  assert.deepEqual(login.next(EXAMPLE), {
-    token: "rspauth=ea40f60335c427b5527b84dbabcdfffd",
-    user: "chris",
-  });
+  assert.deepEqual(login.next(EXAMPLE), { token: "rspauth=ea40f60335c427b5527b84dbabcdfffd", user: "chris" });
 });
 
 test("a wrong password, an unknown user and an earlier login's nonce are rejected", () => {

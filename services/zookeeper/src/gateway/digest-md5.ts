@@ -52,15 +52,9 @@ export class DigestMd5Login {
 }
 
 /** Whether a user has this password, for a client that sends the password itself. */
-export function hasPassword(
-  passwords: ReadonlyMap<string, string>,
-  user: string,
-  given: string,
-): boolean {
+export function hasPassword(passwords: ReadonlyMap<string, string>, user: string, given: string): boolean {
   const password = passwords.get(user);
-  return (
-    timingSafeEqual(md5(given).digest(), md5(password ?? "").digest()) && password !== undefined
-  );
+  return timingSafeEqual(md5(given).digest(), md5(password ?? "").digest()) && password !== undefined;
 }
 
 /**

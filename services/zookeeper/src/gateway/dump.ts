@@ -23,10 +23,7 @@ export function dump({ store: { sessions, tree }, clients, role }: ServerView): 
           "Session",
           all.map(({ id, renewedMs, timeoutMs }) => [hex(id), renewedMs + timeoutMs]),
         )
-      : [
-          `Global Sessions(${all.length}):`,
-          ...all.map(({ id, timeoutMs }) => `${hex(id)}\t${timeoutMs}ms`),
-        ];
+      : [`Global Sessions(${all.length}):`, ...all.map(({ id, timeoutMs }) => `${hex(id)}\t${timeoutMs}ms`)];
   return [
     "SessionTracker dump:",
     ...tracked,
@@ -46,9 +43,7 @@ function byExpiry(title: string, items: readonly Expiring[]): readonly string[] 
     if (!sets.has(date)) sets.set(date, []);
     sets.get(date)!.push(text);
   }
-  const listed = Array.from(sets, ([date, texts]) =>
-    [`${texts.length} expire at ${date}:`, ...texts].join("\n\t"),
-  );
+  const listed = Array.from(sets, ([date, texts]) => [`${texts.length} expire at ${date}:`, ...texts].join("\n\t"));
   return [`${title} Sets (${sets.size})/(${items.length}):`, ...listed];
 }
 

@@ -60,10 +60,7 @@ export class Gateway {
     // it has no timeout and waits as long as necessary.
     this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
     this.tree.audit?.server("serverStart");
-    this.timers = [
-      clock.every(RENEW_MS, () => this.renew()),
-      clock.every(REAP_MS, () => this.reap()),
-    ];
+    this.timers = [clock.every(RENEW_MS, () => this.renew()), clock.every(REAP_MS, () => this.reap())];
   }
 
   /**
@@ -98,11 +95,7 @@ export class Gateway {
    * deletion.
    */
   private reap(): void {
-    const paths = this.reaper.due(
-      this.tree.store.tree,
-      this.settings.clock.now(),
-      this.group.nowMs,
-    );
+    const paths = this.reaper.due(this.tree.store.tree, this.settings.clock.now(), this.group.nowMs);
     if (paths.length === 0 || !this.group.isLeader) return;
     this.tree.execute(encodeServerCommand({ type: "reap", paths }), () => {});
   }
@@ -121,10 +114,7 @@ export class Gateway {
     }
     this.tree.expireLocal(now);
     if (sessions.length === 0) return;
-    this.tree.execute(
-      encodeServerCommand({ type: "renew", server: this.settings.server, sessions }),
-      () => {},
-    );
+    this.tree.execute(encodeServerCommand({ type: "renew", server: this.settings.server, sessions }), () => {});
   }
 }
 

@@ -11,25 +11,7 @@ import { Read } from "./opcodes.ts";
 import { RawClient, serve } from "./server.fixture.ts";
 
 const PACKETS = 3000;
-const TYPES = [
-  ...Object.values(Read),
-  1,
-  2,
-  5,
-  7,
-  13,
-  14,
-  15,
-  16,
-  19,
-  20,
-  21,
-  23,
-  -10,
-  -11,
-  0,
-  999,
-];
+const TYPES = [...Object.values(Read), 1, 2, 5, 7, 13, 14, 15, 16, 19, 20, 21, 23, -10, -11, 0, 999];
 
 test("randomly altered requests do not affect the server or its other clients", async (t) => {
   const { port, store } = await serve(t);
@@ -42,10 +24,7 @@ test("randomly altered requests do not affect the server or its other clients", 
     for (let change = random.below(4); change > 0; change--) {
       record[random.below(record.length)] = random.below(256);
     }
-    client.begin(
-      TYPES[random.below(TYPES.length)]!,
-      record.subarray(0, random.below(record.length + 1)),
-    );
+    client.begin(TYPES[random.below(TYPES.length)]!, record.subarray(0, random.below(record.length + 1)));
     if (number % 100 === 99) await new Promise((resolve) => setImmediate(resolve));
     if (client.isClosed) client = await RawClient.connect(t, port);
   }

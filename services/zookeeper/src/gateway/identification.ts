@@ -72,9 +72,7 @@ export class Identification {
       if (superUsers.has(name)) unique.set(`${SUPER}:`, ADMINISTRATOR);
     }
     this.identities = [...unique.values()];
-    this.isSufficient =
-      requiredSchemes.size === 0 ||
-      this.identities.some(({ scheme }) => requiredSchemes.has(scheme));
+    this.isSufficient = requiredSchemes.size === 0 || this.identities.some(({ scheme }) => requiredSchemes.has(scheme));
   }
 }
 

@@ -26,11 +26,7 @@ const FIRST_LETTER = 97;
  * Reads the next packet, or returns undefined while it is incomplete. If `isFirst` is set, the bytes may also be a
  * four-letter word.
  */
-export function readPacket(
-  reader: FrameReader,
-  isFirst: boolean,
-  maxBytes: number,
-): Packet | undefined {
+export function readPacket(reader: FrameReader, isFirst: boolean, maxBytes: number): Packet | undefined {
   const { bytes, offset, left } = reader;
   if (left < LENGTH_BYTES) return undefined;
   if (isFirst && bytes[offset]! >= FIRST_LETTER) {
@@ -41,13 +37,8 @@ export function readPacket(
     const mask = maskBytes === 0 ? 0 : new JuteReader(argument, LENGTH_BYTES).long();
     return { type: "word", word, mask };
   }
-  const length =
-    (bytes[offset]! << 24) |
-    (bytes[offset + 1]! << 16) |
-    (bytes[offset + 2]! << 8) |
-    bytes[offset + 3]!;
-  if (length < 0 || length > maxBytes)
-    throw new MalformedInput(`a packet has the invalid length of ${length} bytes`);
+  const length = (bytes[offset]! << 24) | (bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!;
+  if (length < 0 || length > maxBytes) throw new MalformedInput(`a packet has the invalid length of ${length} bytes`);
   if (left < LENGTH_BYTES + length) {
     reader.expected = LENGTH_BYTES + length;
     return undefined;

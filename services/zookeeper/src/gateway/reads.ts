@@ -57,8 +57,7 @@ export class Reads {
    */
   prefetch(type: number, record: JuteReader): Promise<void> | undefined {
     const { tree } = this;
-    if (tree.storedBytes === 0 || (type !== Read.getData && type !== Read.multiRead))
-      return undefined;
+    if (tree.storedBytes === 0 || (type !== Read.getData && type !== Read.multiRead)) return undefined;
     const refs = pathsOf(type, record.slice(record.offset, record.end)).flatMap((path) => {
       const row = tree.find(path || ROOT);
       const data = row === undefined ? undefined : tree.nodes.dataAt(row);
@@ -125,12 +124,7 @@ export class Reads {
     return Code.ok;
   }
 
-  private getChildren(
-    type: number,
-    { path, watch }: PathRequest,
-    out: JuteWriter,
-    reader: Watcher,
-  ): Code {
+  private getChildren(type: number, { path, watch }: PathRequest, out: JuteWriter, reader: Watcher): Code {
     const row = this.find(path);
     if (row === undefined) return Code.noNode;
     if (!this.allowed(row, reader)) return Code.noAuth;
@@ -183,9 +177,7 @@ export class Reads {
       // As in ZooKeeper, these reads set no watch.
       const request = { ...readPath(record), watch: false };
       const code =
-        type === Read.getData
-          ? this.getData(request, out, reader)
-          : this.getChildren(type, request, out, reader);
+        type === Read.getData ? this.getData(request, out, reader) : this.getChildren(type, request, out, reader);
       if (code === Code.ok) continue;
       out.length = start;
       writeError(out, code);

@@ -119,10 +119,7 @@ export class ReplicatedTree {
       limits.warnings?.warn("zookeeper", text);
       this.holders.get(watcher.session)?.abort();
     });
-    this.quota = new Quota(store, group, {
-      quotaBytes: limits.treeBytes,
-      memoryQuotaBytes: limits.treeMemoryBytes,
-    });
+    this.quota = new Quota(store, group, { quotaBytes: limits.treeBytes, memoryQuotaBytes: limits.treeMemoryBytes });
     store.observe();
     // Also fire watches for commands that other servers submitted, and handle snapshots installed from them.
     group.listen((output) => {

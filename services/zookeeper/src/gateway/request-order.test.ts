@@ -19,11 +19,7 @@ function read(type: number, path: string, watch: boolean = false): Operation {
 }
 
 /** Sends all requests before the group executes any. Resolves when the server has them. */
-async function pipeline(
-  t: TestContext,
-  requests: readonly Operation[],
-  settings: Partial<ServerSettings> = {},
-) {
+async function pipeline(t: TestContext, requests: readonly Operation[], settings: Partial<ServerSettings> = {}) {
   const served = await serve(t, settings);
   const client = await RawClient.connect(t, served.port);
   served.group.hold();
@@ -39,14 +35,7 @@ async function pipeline(
   return { ...served, replies };
 }
 
-for (const name of [
-  "exists",
-  "getData",
-  "getAcl",
-  "getChildren",
-  "getChildren2",
-  "getAllChildrenNumber",
-] as const) {
+for (const name of ["exists", "getData", "getAcl", "getChildren", "getChildren2", "getAllChildrenNumber"] as const) {
   test(`${name} between two writes of its session sees the first and not the second`, async (t) => {
     const { replies } = await pipeline(t, [create("/a"), read(Read[name], "/a"), remove("/a")]);
     assert.equal((await replies())[1]!.code, Code.ok);
@@ -66,11 +55,7 @@ test("getEphemerals does not see a later write of its session", async (t) => {
 });
 
 test("a watch between two writes fires for the second, before its reply", async (t) => {
-  const { replies } = await pipeline(t, [
-    create("/a"),
-    read(Read.getData, "/a", true),
-    setData("/a", "x"),
-  ]);
+  const { replies } = await pipeline(t, [create("/a"), read(Read.getData, "/a", true), setData("/a", "x")]);
   assert.deepEqual(
     (await replies()).map(({ xid }) => xid),
     [1, 2, NOTIFICATION_XID, 3],
@@ -95,14 +80,12 @@ test("a write does not overtake a read that waits for a slow sync", async (t) =>
   const client = await RawClient.connect(t, port);
   const whenReadable = group.group.whenReadable.bind(group.group);
   const delayed = t.mock.method(group.group, "whenReadable", () => {});
-  for (const { op, record } of [read(Read.sync, "/"), read(Read.exists, "/a"), create("/a")])
-    client.begin(op, record);
+  for (const { op, record } of [read(Read.sync, "/"), read(Read.exists, "/a"), create("/a")]) client.begin(op, record);
   while (server.view.traffic.received < 3) await nextTurn();
   group.settle();
   const [level, onResponse] = delayed.mock.calls[0]!.arguments;
   whenReadable(level!, onResponse!);
-  for (const code of [Code.ok, Code.noNode, Code.ok])
-    assert.equal((await client.reply()).code, code);
+  for (const code of [Code.ok, Code.noNode, Code.ok]) assert.equal((await client.reply()).code, code);
 });
 
 test("a reconfig runs after the writes before it, and before those after it", async (t) => {
@@ -113,11 +96,7 @@ test("a reconfig runs after the writes before it, and before those after it", as
     existing.push(store.tree.find("/after") !== undefined);
     return Code.ok;
   };
-  const requests = [
-    create("/before"),
-    { op: RECONFIG, record: new Uint8Array(20) },
-    create("/after"),
-  ];
+  const requests = [create("/before"), { op: RECONFIG, record: new Uint8Array(20) }, create("/after")];
   const { replies, store } = await pipeline(t, requests, { reconfigure });
   await replies();
   assert.deepEqual(existing, [true, false]);

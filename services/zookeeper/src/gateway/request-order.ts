@@ -92,8 +92,7 @@ export class RequestOrder {
    */
   finish(request: PendingRequest): void {
     if (this.tree.store.isUnfinished) {
-      const retry = (isOver: boolean): void =>
-        isOver ? this.finish(request) : this.replier.abort();
+      const retry = (isOver: boolean): void => (isOver ? this.finish(request) : this.replier.abort());
       // Wait until the half-applied command has finished. The `stale` level does just that, and also works in read-only
       // mode, where there is no leader to ask. No more is needed, because the handshake has checked that the tree is
       // new enough for this client.

@@ -57,10 +57,7 @@ export interface ServerSettings extends GatewaySettings {
  * @param server - The server's name in the group.
  * @throws ServerError if settings contradict each other, or a file is unusable
  */
-export function serverSettings(
-  server: string,
-  given: ZooKeeperSettings = defaultsOf(table),
-): ServerSettings {
+export function serverSettings(server: string, given: ZooKeeperSettings = defaultsOf(table)): ServerSettings {
   return {
     server,
     ...sessionTimes(given),

@@ -20,10 +20,7 @@ export interface Served {
   readonly port: number;
 }
 
-export async function serve(
-  t: TestContext,
-  settings: Partial<ServerSettings> = {},
-): Promise<Served> {
+export async function serve(t: TestContext, settings: Partial<ServerSettings> = {}): Promise<Served> {
   const store = new ZooKeeperStore();
   const group = await TestGroup.start(t, store);
   const server = new ZooKeeperServer(group.group, store, { ...serverSettings("n1"), ...settings });
@@ -75,12 +72,7 @@ export class RawClient {
   private readonly waiting: (() => void)[] = [];
   private xid = 0;
 
-  constructor(
-    t: Scope,
-    port: number,
-    host: string = "127.0.0.1",
-    socket: net.Socket = net.connect(port, host),
-  ) {
+  constructor(t: Scope, port: number, host: string = "127.0.0.1", socket: net.Socket = net.connect(port, host)) {
     this.socket = socket;
     this.socket.on("error", () => {});
     this.closed = new Promise((resolve) => {

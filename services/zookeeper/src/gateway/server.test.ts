@@ -48,12 +48,7 @@ test("replies are sent in the order of requests, and reads see earlier writes", 
   client.begin(Read.getData, unwatched("/a"));
   client.begin(setData("/a", "2").op, setData("/a", "2").record);
   client.begin(Read.getData, unwatched("/a"));
-  const replies = [
-    await client.reply(),
-    await client.reply(),
-    await client.reply(),
-    await client.reply(),
-  ];
+  const replies = [await client.reply(), await client.reply(), await client.reply(), await client.reply()];
   assert.deepEqual(
     replies.map(({ xid }) => xid),
     [1, 2, 3, 4],
@@ -93,12 +88,7 @@ test("a recursive watch reports nodes below its path, and stays", async (t) => {
     out.int(1);
   };
   await watcher.request(Read.addWatch, recursive);
-  for (const { op, record } of [
-    create("/r"),
-    create("/r/a"),
-    setData("/r/a", "x"),
-    remove("/r/a"),
-  ]) {
+  for (const { op, record } of [create("/r"), create("/r/a"), setData("/r/a", "x"), remove("/r/a")]) {
     await writer.request(op, record);
   }
   const events = [];
@@ -132,11 +122,7 @@ test("watches that a client registers again fire for changes that it missed", as
   assert.deepEqual(eventOf(await client.reply()), [EventType.created, "/later"]);
 });
 
-async function resume(
-  t: TestContext,
-  port: number,
-  { session, password }: RawClient,
-): Promise<RawClient> {
+async function resume(t: TestContext, port: number, { session, password }: RawClient): Promise<RawClient> {
   return RawClient.connect(t, port, { session, password });
 }
 
@@ -191,10 +177,7 @@ test("four-letter words get ZooKeeper's answers if they are allowed", async (t) 
   assert.match(srvr, /^Zookeeper version: 3\.9\.\d+-\w+, built on/);
   assert.match(srvr, /\nMode: standalone\nNode count: 5\n$/);
   assert.match(await word(port, "mntr"), /^zk_version\t3.*\nzk_server_state\tstandalone\n/s);
-  assert.equal(
-    await word(port, "dump"),
-    "dump is not executed because it is not in the whitelist.\n",
-  );
+  assert.equal(await word(port, "dump"), "dump is not executed because it is not in the whitelist.\n");
   assert.equal(await word(port, "what"), "");
   const open = await serve(t, { words: new Set(["*"]), described: { serverId: 7 } });
   const client = await RawClient.connect(t, open.port);
@@ -300,10 +283,7 @@ test("a local session is upgraded by its first ephemeral node, if the settings a
     const [created, found] = [await resumed.reply(), await resumed.reply()];
     assert.equal(created.code, isUpgraded ? Code.ok : Code.ephemeralOnLocalSession);
     assert.equal(found.code, isUpgraded ? Code.ok : Code.noNode);
-    assert.deepEqual(
-      [store.sessions.size, server.view.localSessions],
-      isUpgraded ? [1, 0] : [0, 1],
-    );
+    assert.deepEqual([store.sessions.size, server.view.localSessions], isUpgraded ? [1, 0] : [0, 1]);
     assert.equal((await resumed.request(CLOSE, new Uint8Array(0))).code, Code.ok);
     await resumed.closed;
     assert.equal(store.tree.find("/e"), undefined);

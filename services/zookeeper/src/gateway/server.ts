@@ -77,12 +77,7 @@ export class ZooKeeperServer {
   async listen(address: Listener, tls?: PortTls): Promise<Address> {
     if (this.ports.length === 0) this.start();
     const { limits, warnings } = this.settings;
-    const port = new Port({
-      onConnection: (incoming) => this.serve(incoming),
-      tls,
-      limits,
-      warnings,
-    });
+    const port = new Port({ onConnection: (incoming) => this.serve(incoming), tls, limits, warnings });
     this.ports.push(port);
     const bound = await port.listen(address);
     if (this.ports.length === 1) this.address = bound;
@@ -164,8 +159,7 @@ export class ZooKeeperServer {
     const { traffic, connections: clients } = this.gateway;
     const { tree, settings, elections, observers } = this;
     const role = roleOf(settings, this.group);
-    const mayShowTree =
-      role.mode === "read-only" ? settings.allowsReadOnly && !tree.isReplaying : tree.hasCaughtUp;
+    const mayShowTree = role.mode === "read-only" ? settings.allowsReadOnly && !tree.isReplaying : tree.hasCaughtUp;
     const describe = (): Configuration => this.describe();
     return {
       name: settings.server,
@@ -251,8 +245,7 @@ function roleOf({ server: name, allowsStandalone }: ServerSettings, group: TreeG
   const [followers, joining] = [active.length - others.length, others.length - observers.length];
   const shown = { leader, voters: voters.length, followers, joining, observers };
   if (leader === undefined) return { mode: "read-only", ...shown };
-  if (allowsStandalone && voters.length + learners.length === 1)
-    return { mode: "standalone", ...shown };
+  if (allowsStandalone && voters.length + learners.length === 1) return { mode: "standalone", ...shown };
   const other = voters.includes(name) ? "follower" : "observer";
   return { mode: role === "leader" ? "leader" : other, ...shown };
 }

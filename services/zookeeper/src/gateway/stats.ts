@@ -17,22 +17,11 @@ type Read<T> = (view: ServerView) => T | undefined;
  */
 export type Stat =
   | { readonly type: "text"; readonly name: string; readonly read: Read<string> }
-  | {
-      readonly type: "gauge" | "counter";
-      readonly name: string;
-      readonly help: string;
-      readonly read: Read<number>;
-    }
-  | {
-      readonly type: "summary";
-      readonly name: string;
-      readonly help: string;
-      readonly read: Read<Summary>;
-    };
+  | { readonly type: "gauge" | "counter"; readonly name: string; readonly help: string; readonly read: Read<number> }
+  | { readonly type: "summary"; readonly name: string; readonly help: string; readonly read: Read<Summary> };
 
 /** A summary of observations. */
-type Summary = Pick<Range, "count" | "sum" | "average"> &
-  Partial<Pick<Distribution, "min" | "max" | "quantiles">>;
+type Summary = Pick<Range, "count" | "sum" | "average"> & Partial<Pick<Distribution, "min" | "max" | "quantiles">>;
 
 const gauge = (name: string, help: string, read: Read<number>): Stat => {
   return { type: "gauge", name, help, read };
@@ -61,13 +50,9 @@ const SERVER: readonly Stat[] = [
   { type: "text", name: "peer_state", read: ({ role }) => PEER_STATES[role.mode] },
   gauge("uptime", "Milliseconds since the server started.", ({ uptimeMs }) => Math.round(uptimeMs)),
   gauge("open_file_descriptor_count", "Open files and sockets.", () => openFiles()),
-  gauge(
-    "max_file_descriptor_count",
-    "The limit of open files and sockets.",
-    ({ openFilesLimit }) => {
-      return openFilesLimit;
-    },
-  ),
+  gauge("max_file_descriptor_count", "The limit of open files and sockets.", ({ openFilesLimit }) => {
+    return openFilesLimit;
+  }),
 ];
 
 const CLIENTS: readonly Stat[] = [
@@ -96,24 +81,12 @@ const CLIENTS: readonly Stat[] = [
   }),
   gauge("num_alive_connections", "Connections of clients.", ({ clients }) => clients.size),
   gauge("outstanding_requests", "Requests without a reply yet.", outstanding),
-  counter(
-    "connection_request_count",
-    "Handshakes of clients.",
-    ({ traffic }) => traffic.handshakes,
-  ),
-  counter(
-    "connection_revalidate_count",
-    "Handshakes that requested an existing session.",
-    (view) => {
-      return view.traffic.resumptions;
-    },
-  ),
+  counter("connection_request_count", "Handshakes of clients.", ({ traffic }) => traffic.handshakes),
+  counter("connection_revalidate_count", "Handshakes that requested an existing session.", (view) => {
+    return view.traffic.resumptions;
+  }),
   counter("connection_rejected", "Connections refused because of a limit.", (view) => view.refused),
-  counter(
-    "sessionless_connections_expired",
-    "Connections without a handshake in time.",
-    (view) => view.expired,
-  ),
+  counter("sessionless_connections_expired", "Connections without a handshake in time.", (view) => view.expired),
   gauge("auth_failed_count", "Connections that failed to authenticate.", ({ traffic }) => {
     return traffic.authenticationFailures;
   }),
@@ -150,11 +123,7 @@ const TREE: readonly Stat[] = [
 const ENSEMBLE: readonly Stat[] = [
   counter("commit_count", "Changes applied.", ({ store }) => store.applied.count),
   counter("looking_count", "Elections begun.", ({ elections }) => elections.begun),
-  summary(
-    "election_time",
-    "Milliseconds without a leader.",
-    ({ elections }) => elections.durations,
-  ),
+  summary("election_time", "Milliseconds without a leader.", ({ elections }) => elections.durations),
   summary("fsynctime", "Milliseconds of each sync of the log.", ({ log }) => {
     return log === undefined ? undefined : summed(log.syncs, log.syncMs);
   }),
@@ -253,8 +222,7 @@ export function stats(view: ServerView): ReadonlyMap<string, string | number> {
 
 /** Resets the counters and summaries, except those of the node's log. */
 export function resetStats({ traffic, watches, elections, store }: ServerView): void {
-  for (const each of [traffic, elections.durations, store.applied, ...Object.values(watches.fired)])
-    each.reset();
+  for (const each of [traffic, elections.durations, store.applied, ...Object.values(watches.fired)]) each.reset();
   elections.begun = 0;
   store.expired = 0;
 }

@@ -19,19 +19,12 @@ test("the totals of wchs equal those of the lists that wchc and wchp print, with
     if (action < 5) watches.add(kind, path, watcher);
     else if (action < 8) watches.remove(kind, path, watcher);
     else if (action < 9) watches.removeAll(watcher);
-    else
-      watches.fire({ type: EventType.deleted, path, zxid: 1, acl: OPEN_ACL, parentAcl: OPEN_ACL });
+    else watches.fire({ type: EventType.deleted, path, zxid: 1, acl: OPEN_ACL, parentAcl: OPEN_ACL });
     const listed = [...bySession(watches).values()];
-    const expected = {
-      connections: listed.length,
-      paths: byPath(watches).size,
-      total: listed.flat().length,
-    };
+    const expected = { connections: listed.length, paths: byPath(watches).size, total: listed.flat().length };
     assert.deepEqual(watches.summary(), expected);
   }
   watches.add("data", "/a", watchers[0]!);
-  t.mock.method(watches.lists.data.byWatcher.get(watchers[0]!)!, Symbol.iterator, () =>
-    assert.fail("a path was read"),
-  );
+  t.mock.method(watches.lists.data.byWatcher.get(watchers[0]!)!, Symbol.iterator, () => assert.fail("a path was read"));
   watches.summary();
 });

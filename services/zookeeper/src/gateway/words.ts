@@ -35,17 +35,13 @@ export const WORDS: Readonly<Record<string, Word>> = {
   dirs: ({ configuration: { dataDirSize, dataLogSize } }) =>
     lines([`datadir_size: ${dataDirSize}`, `logdir_size: ${dataLogSize}`]),
   dump: (view) => lines(dump(view)),
-  envi: () =>
-    lines(["Environment:", ...Object.entries(environment()).map((pair) => pair.join("="))]),
+  envi: () => lines(["Environment:", ...Object.entries(environment()).map((pair) => pair.join("="))]),
   gtmk: ({ trace }) => `${trace.mask}`,
-  hash: ({ store }) =>
-    lines(store.digests.all.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}`)),
+  hash: ({ store }) => lines(store.digests.all.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}`)),
   isro: ({ role }) => (role.mode === "read-only" ? "ro" : "rw"),
   mntr: (view) =>
     lines(
-      [...stats(view)].map(
-        ([key, value]) => `zk_${key}\t${key.startsWith("avg_") ? decimal(Number(value)) : value}`,
-      ),
+      [...stats(view)].map(([key, value]) => `zk_${key}\t${key.startsWith("avg_") ? decimal(Number(value)) : value}`),
     ),
   ruok: () => "imok",
   srst: (view) => {
@@ -61,10 +57,8 @@ export const WORDS: Readonly<Record<string, Word>> = {
     trace.mask = mask;
     return `${mask}`;
   },
-  wchc: ({ watches }) =>
-    groups([...bySession(watches)].map(([session, paths]) => [hex(session), paths])),
-  wchp: ({ watches }) =>
-    groups([...byPath(watches)].map(([path, sessions]) => [path, sessions.map(hex)])),
+  wchc: ({ watches }) => groups([...bySession(watches)].map(([session, paths]) => [hex(session), paths])),
+  wchp: ({ watches }) => groups([...byPath(watches)].map(([path, sessions]) => [path, sessions.map(hex)])),
   wchs: ({ watches }) => {
     const { connections, paths, total } = watches.summary();
     return `${connections} connections watching ${paths} paths\nTotal watches:${total}\n`;
@@ -152,11 +146,7 @@ function heading({ role }: ServerView): string {
 function summary(view: ServerView): string {
   const { traffic, clients, store, role } = view;
   const { last, min, max } = store.applied;
-  const latency = [
-    Math.round(traffic.latency.min),
-    decimal(traffic.latency.average),
-    Math.round(traffic.latency.max),
-  ];
+  const latency = [Math.round(traffic.latency.min), decimal(traffic.latency.average), Math.round(traffic.latency.max)];
   return lines([
     `Latency min/avg/max: ${latency.join("/")}`,
     `Received: ${traffic.received}`,
@@ -209,11 +199,7 @@ function grouped<K, V>(
   entryOf: (session: SessionId, path: string) => readonly [K, V],
 ): ReadonlyMap<K, readonly V[]> {
   const found = new Map<K, Set<V>>();
-  for (const [{ session }, paths] of [
-    ...data.byWatcher,
-    ...persistent.byWatcher,
-    ...recursive.byWatcher,
-  ]) {
+  for (const [{ session }, paths] of [...data.byWatcher, ...persistent.byWatcher, ...recursive.byWatcher]) {
     for (const path of paths) {
       const [key, value] = entryOf(session, path);
       found.set(key, (found.get(key) ?? new Set<V>()).add(value));

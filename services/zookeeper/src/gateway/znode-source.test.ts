@@ -32,13 +32,10 @@ async function open(t: TestContext, settings: Partial<ServerSettings> = {}) {
   const source = server.znodes;
   // A fake socket is enough, because without TLS only its address is read.
   const socket = { remoteAddress: "10.0.0.1" } as Socket;
-  const readerOf = (authorization?: string) =>
-    source.readerOf({ socket, headers: { authorization } });
+  const readerOf = (authorization?: string) => source.readerOf({ socket, headers: { authorization } });
   const locks = (authorization?: string): readonly string[] =>
     source.locks(granted(readerOf(authorization)), { filter: "", from: 0 }).locks.map((lock) => {
-      const lists = [lock.holders, lock.waiters].map((all) =>
-        all.map((each) => each.name || each.owner).join(" "),
-      );
+      const lists = [lock.holders, lock.waiters].map((all) => all.map((each) => each.name || each.owner).join(" "));
       return [lock.name, lock.mode, ...lists].join(", ");
     });
   const client = new TestClient(store);
@@ -49,8 +46,7 @@ async function open(t: TestContext, settings: Partial<ServerSettings> = {}) {
 test("the locks of our client, Curator, kazoo and ZooKeeper's recipes have holders and waiters", async (t) => {
   const { locks, client } = await open(t);
   client.do(create("/job"));
-  const exclusive =
-    "quorate-lock-4f-lock- _c_4f-lock- _c_4f-latch- _c_4f-__WRIT__ 4f__lock__ lock- write- 4f-n_";
+  const exclusive = "quorate-lock-4f-lock- _c_4f-lock- _c_4f-latch- _c_4f-__WRIT__ 4f__lock__ lock- write- 4f-n_";
   const shared = "quorate-lock-shared-4f-lock- _c_4f-__READ__ 4f__rlock__ read-";
   for (const name of `${exclusive} ${shared}`.split(" ")) {
     const [first, second] = [new TestClient(client.store), new TestClient(client.store)];
@@ -60,9 +56,7 @@ test("the locks of our client, Curator, kazoo and ZooKeeper's recipes have holde
     first.do(multi(remove(path!), remove("/missing")));
     const other = `session ${hex(second.session)}`;
     const isShared = shared.split(" ").includes(name);
-    assert.deepEqual(locks(), [
-      isShared ? `/job, shared, web-1 ${other}, ` : `/job, exclusive, web-1, ${other}`,
-    ]);
+    assert.deepEqual(locks(), [isShared ? `/job, shared, web-1 ${other}, ` : `/job, exclusive, web-1, ${other}`]);
     first.close();
     assert.deepEqual(locks(), [`/job, ${isShared ? "shared" : "exclusive"}, ${other}, `]);
     second.close();
@@ -86,11 +80,7 @@ test("a client sees the names of children by the ACL of the parent, and all else
   for (const login of [undefined, "digest ann:wrong"]) {
     const reader = granted(readerOf(login));
     assert.deepEqual(granted(source.list(reader, "/open", "")).entries, [{ path }]);
-    const results = [
-      source.list(reader, "/closed", ""),
-      source.details(reader, path),
-      source.value(reader, path),
-    ];
+    const results = [source.list(reader, "/closed", ""), source.details(reader, path), source.value(reader, path)];
     assert.deepEqual(results.map(codeOf), ["permission", "permission", "permission"]);
     assert.deepEqual(locks(login), ["/open, exclusive, lock-0000000000, "]);
   }
@@ -114,10 +104,7 @@ test("a client has the identities of its address and its login, and needs a requ
     return codeOf(source.value(reader, `/${at}`));
   });
   assert.deepEqual(codes, ["granted", "permission", "granted", "permission"]);
-  assert.equal(
-    granted(source.details(reader, "/0")).fields["ACL"],
-    "sasl:bob:r\ndigest:ann:x:cdrwa",
-  );
+  assert.equal(granted(source.details(reader, "/0")).fields["ACL"], "sasl:bob:r\ndigest:ann:x:cdrwa");
 });
 
 test("a watch has the changes of the nodes that its client may read, and leaves nothing behind", async (t) => {
@@ -127,10 +114,7 @@ test("a watch has the changes of the nodes that its client may read, and leaves 
   const taken = async () => {
     await server.whenFinished();
     const { changes, isIncomplete } = watch.take(reader);
-    return [
-      isIncomplete,
-      ...changes.map(({ type, path, value }) => `${type} ${path} ${value?.text}`),
-    ];
+    return [isIncomplete, ...changes.map(({ type, path, value }) => `${type} ${path} ${value?.text}`)];
   };
   client.do(create("/app", { data: "old" }));
   client.do(setData("/app", "new"));
@@ -169,6 +153,5 @@ test("the pages contain each child once, and the work of one does not grow beyon
   client.do(remove("/1001/500"));
   client.do(create("/1001/a"));
   client.do(create("/1001/a/b"));
-  for (const from of ["500", "a/b"])
-    assert.equal(codeOf(source.list(reader, "/1001", from)), "pageGone");
+  for (const from of ["500", "a/b"]) assert.equal(codeOf(source.list(reader, "/1001", from)), "pageGone");
 });

@@ -114,8 +114,7 @@ export class ZnodeSource implements StoreSource<Reader> {
     const stat = this.tree.stat(row);
     const lifetime = this.tree.lifetimeAt(row);
     const fields = {
-      Type:
-        lifetime?.type === "ttl" ? `TTL ${lifetime.ttlMs} ms` : (lifetime?.type ?? "persistent"),
+      Type: lifetime?.type === "ttl" ? `TTL ${lifetime.ttlMs} ms` : (lifetime?.type ?? "persistent"),
       ...(stat.ephemeralOwner !== 0 && { Session: hex(stat.ephemeralOwner) }),
       Created: momentOf(stat.czxid, stat.ctime),
       Modified: momentOf(stat.mzxid, stat.mtime),
@@ -143,8 +142,7 @@ export class ZnodeSource implements StoreSource<Reader> {
       session: 0,
       identities,
       notify: (type, at, zxid) => {
-        if (events.length <= PAGE)
-          events.push({ type: CHANGES[type]!, path: at, revision: hex(zxid) });
+        if (events.length <= PAGE) events.push({ type: CHANGES[type]!, path: at, revision: hex(zxid) });
       },
     };
     watches.add("recursive", path, watcher);

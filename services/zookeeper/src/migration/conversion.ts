@@ -70,11 +70,9 @@ export async function convert<ServerPlacement extends Founder>(
   place: ServerPlacement,
   lastZxid: number = Infinity,
 ): Promise<ServerPlacement> {
-  const tree = await readDataDirectory(config.dataDir, config.dataLogDir, lastZxid).catch(
-    (error: unknown) => {
-      throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
-    },
-  );
+  const tree = await readDataDirectory(config.dataDir, config.dataLogDir, lastZxid).catch((error: unknown) => {
+    throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
+  });
   // Even if the current epoch has no transactions, clients may have seen its first zxid. We must continue above that
   // zxid, because a server refuses clients that are ahead of it.
   const zxid = Math.min(Math.max(tree.zxid, currentEpoch(config) * EPOCH), lastZxid);

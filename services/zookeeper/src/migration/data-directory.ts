@@ -22,11 +22,7 @@ interface NumberedFile {
  * @param last - Transactions with higher zxids are left out.
  * @throws MalformedInput for damaged or missing files, and errors of the file system.
  */
-export async function readDataDirectory(
-  dataDir: string,
-  logDir?: string,
-  last?: number,
-): Promise<ImportedTree> {
+export async function readDataDirectory(dataDir: string, logDir?: string, last?: number): Promise<ImportedTree> {
   const snapshots = numbered(dataDir, "snapshot");
   const logs = numbered(logDir ?? dataDir, "log");
   // Insist on both snapshots and logs, because either kind alone would give a valid tree that silently lacks data.

@@ -60,8 +60,7 @@ test("ephemeral nodes are imported only together with their sessions", () => {
     tree.create(path, { data: "", acl: OPEN_ACL, lifetime: { type: "ephemeral", session } }, 1, at);
   }
   tree.sessions.set(ID, 9000);
-  const paths = (keepsSessions: boolean) =>
-    Array.from(tree.records(keepsSessions), ({ path }) => path);
+  const paths = (keepsSessions: boolean) => Array.from(tree.records(keepsSessions), ({ path }) => path);
   assert.deepEqual([paths(true), paths(false)], [["/", "/open"], ["/"]]);
 });
 

@@ -92,9 +92,7 @@ export class ImportedTree {
    * Computes the usage of each quota, by the path that it limits. The usage in ZooKeeper's files cannot be reused: the
    * transaction log does not update it, and it includes the ephemeral nodes that are left out.
    */
-  private measureQuotas(
-    isKept: (lifetime: Lifetime | undefined) => boolean,
-  ): ReadonlyMap<string, Usage> {
+  private measureQuotas(isKept: (lifetime: Lifetime | undefined) => boolean): ReadonlyMap<string, Usage> {
     const usages = new Map<string, Usage>();
     for (const path of this.nodes.keys()) {
       if (isCounts(path)) usages.set(limitedBy(path), { count: 0, bytes: 0 });

@@ -61,11 +61,7 @@ export async function readSnapshotFile(
   }
   const lists = new Map<number, Acl>([[OPEN_LIST, OPEN_ACL]]);
   for (let left = await int(); left > 0; left--) lists.set(await long(), await input.read(readAcl));
-  for (
-    let next = await input.read(readNode);
-    next !== undefined;
-    next = await input.read(readNode)
-  ) {
+  for (let next = await input.read(readNode); next !== undefined; next = await input.read(readNode)) {
     const { path, data, list, fields } = next;
     const acl = lists.get(list);
     if (acl === undefined) throw new MalformedInput(`${path} has an unknown access control list`);
@@ -155,8 +151,7 @@ export function* writeSnapshotFile(
     writeLifetime(out, lifetime);
     out.long(pzxid);
     // Also yield after several disk reads, even if the output is still small, because those reads may be slow.
-    if (out.length >= PIECE_BYTES || (typeof data === "object" && ++reads % PIECE_READS === 0))
-      yield take();
+    if (out.length >= PIECE_BYTES || (typeof data === "object" && ++reads % PIECE_READS === 0)) yield take();
   }
   out.text(ROOT);
   yield* seal();

@@ -27,7 +27,5 @@ test("an export has large data that is deleted meanwhile, and its import keeps t
   assert.deepEqual(fs.readdirSync(directory), []);
   const isIntact = ({ path, data }: FullRecord): boolean => data === dataOf(Number(path.slice(1)));
   assert.equal([...tree.records()].filter(isIntact).length, COUNT);
-  assert.ok(
-    [...tree.nodes.values()].every(({ data }) => typeof data !== "string" || data.length < 100),
-  );
+  assert.ok([...tree.nodes.values()].every(({ data }) => typeof data !== "string" || data.length < 100));
 });

@@ -91,17 +91,12 @@ export async function importTree(
 }
 
 /** The commands that replace a tree. Their parameters are those of {@link importTree}. */
-export function* loadCommands(
-  records: Iterable<FullRecord>,
-  lastZxid: number,
-): Iterable<Uint8Array> {
+export function* loadCommands(records: Iterable<FullRecord>, lastZxid: number): Iterable<Uint8Array> {
   let part: "first" | "next" = "first";
   // Send a placeholder root that carries `lastZxid` first. After an import, the store continues from the highest zxid
   // in any record, so this makes it continue above `lastZxid`. The real root replaces the placeholder later.
   const longs = [lastZxid, 0, 0, 0, 0];
-  let batch: FullRecord[] = [
-    { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },
-  ];
+  let batch: FullRecord[] = [{ path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] }];
   let bytes = 0;
   const take = (as: "first" | "next" | "last"): Uint8Array => {
     const command = encodeServerCommand({ type: "load", part: as, records: batch });

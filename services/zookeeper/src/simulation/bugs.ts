@@ -27,8 +27,7 @@ export const BUGS: readonly PlantedBug[] = [
     inHost({ group }) {
       const submit = group.submit.bind(group);
       const answers: (() => void)[] = [];
-      group.submit = (command, onResponse) =>
-        submit(command, (response) => answers.push(() => onResponse(response)));
+      group.submit = (command, onResponse) => submit(command, (response) => answers.push(() => onResponse(response)));
       group.listen(() => {
         for (const answer of answers.splice(0)) answer();
       });
@@ -52,8 +51,7 @@ export const BUGS: readonly PlantedBug[] = [
     scenarios: ["partitions"],
     inHost({ group }) {
       const listen = group.listen.bind(group);
-      group.listen = (listener) =>
-        listen((output) => output.type === "restored" || listener(output));
+      group.listen = (listener) => listen((output) => output.type === "restored" || listener(output));
     },
   },
   {
@@ -79,14 +77,12 @@ export const BUGS: readonly PlantedBug[] = [
     inConnection(connection, { tree }) {
       const connect = connection.connect.bind(connection);
       // Zero bytes 4 to 12 of the handshake, which hold the client's last zxid.
-      connection.connect = (packet, done) =>
-        connect(tree.isCutOff ? packet.slice().fill(0, 4, 12) : packet, done);
+      connection.connect = (packet, done) => connect(tree.isCutOff ? packet.slice().fill(0, 4, 12) : packet, done);
     },
   },
   {
     name: "event-means-lock",
-    sentence:
-      "a client lists the children again after its watch has fired (Hunt et al. 2010, §2.4)",
+    sentence: "a client lists the children again after its watch has fired (Hunt et al. 2010, §2.4)",
     breaks: ["lock"],
     settings: { recipes: 1, clients: 4 },
     scenarios: ["calm"],

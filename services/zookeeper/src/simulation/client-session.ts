@@ -10,14 +10,7 @@ import type { Operation } from "../client/requests.ts";
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { NOTIFICATION_XID, PING_XID } from "../gateway/opcodes.ts";
 import type { Run } from "./history.ts";
-import {
-  handshakePacket,
-  pingPacket,
-  readAdmission,
-  readReply,
-  type Reply,
-  requestPacket,
-} from "./packets.ts";
+import { handshakePacket, pingPacket, readAdmission, readReply, type Reply, requestPacket } from "./packets.ts";
 
 /**
  * What a session reports to its owner. After `disconnected` or `expired`, the connection's watches are gone and its

@@ -7,16 +7,7 @@
 import type { NodeId, Random } from "@quorate/kernel";
 import type { Link } from "@quorate/simulation";
 
-import {
-  create,
-  EPHEMERAL,
-  type Operation,
-  operation,
-  read,
-  remove,
-  setData,
-  sync,
-} from "../client/requests.ts";
+import { create, EPHEMERAL, type Operation, operation, read, remove, setData, sync } from "../client/requests.ts";
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
 import { dataOf, type History, PATHS, type Run, type Write } from "./history.ts";
@@ -68,12 +59,10 @@ export class Client {
     if (!this.isReady(node, random.chance(1, 2))) return;
     const choice = random.below(200);
     if (choice === 0) this.crash();
-    else if (choice === 1)
-      this.request({ xid: this.nextXid(), type: "close" }, { op: CLOSE, record: NO_RECORD });
+    else if (choice === 1) this.request({ xid: this.nextXid(), type: "close" }, { op: CLOSE, record: NO_RECORD });
     else if (choice < 8) this.disconnect();
     else if (choice < 30) this.ping();
-    else if (choice < 110)
-      for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
+    else if (choice < 110) for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
   }
 
   /** Makes the client catch up once the faults have ended, so that all events that are due must arrive. */
@@ -93,8 +82,7 @@ export class Client {
   private isReady(node: NodeId, mayReadOnly: boolean): boolean {
     const { timeoutMs } = this;
     if (this.run.now - this.receivedAt > (2 * timeoutMs) / 3) this.disconnect();
-    if (this.link !== undefined)
-      return this.mode !== "connecting" && this.pending.length < MAX_PENDING;
+    if (this.link !== undefined) return this.mode !== "connecting" && this.pending.length < MAX_PENDING;
     this.receivedAt = this.run.now;
     this.link = this.run.connect(node, {
       onMessage: (packet) => this.onPacket(packet),
@@ -164,10 +152,7 @@ export class Client {
       // A server without a leader did not know the session and made up a temporary one, so try another server.
       if (isReadOnly) return this.disconnect();
       if (!this.history.hasEnded(this.session))
-        this.run.violated(
-          "ephemerals",
-          `session ${this.session} exists, but is reported as expired`,
-        );
+        this.run.violated("ephemerals", `session ${this.session} exists, but is reported as expired`);
       return this.crash();
     }
     if (this.session !== 0) this.run.mark(isReadOnly ? "read-only" : "resumed");

@@ -117,23 +117,16 @@ export class History {
     const { run } = this;
     const write = this.writes.get(new JuteReader(command, command.length - 4).int())!;
     const { xid, previous } = write;
-    if (write.outcome !== undefined)
-      run.violated("linearizable-writes", `write ${xid} is executed twice`);
+    if (write.outcome !== undefined) run.violated("linearizable-writes", `write ${xid} is executed twice`);
     write.outcome = { zxid, code };
     if (code === Code.sessionMoved) return run.mark("moved");
     const expected = this.hasEnded(id) ? Code.sessionExpired : this.execute(write, id);
     if (code !== expected)
-      run.violated(
-        "linearizable-writes",
-        `write ${xid} has the code ${code} instead of ${expected}`,
-      );
+      run.violated("linearizable-writes", `write ${xid} has the code ${code} instead of ${expected}`);
     if (code === Code.sessionExpired) return;
     const session = this.sessions.get(id)!;
     if (previous !== undefined && previous.outcome === undefined) {
-      run.violated(
-        "fifo-order",
-        `write ${xid} is executed without write ${previous.xid} before it`,
-      );
+      run.violated("fifo-order", `write ${xid} is executed without write ${previous.xid} before it`);
     }
     if (xid < session.latestXid)
       run.violated("fifo-order", `write ${xid} is executed after request ${session.latestXid}`);
@@ -155,17 +148,11 @@ export class History {
     return Code.ok;
   }
 
-  private onServerCommand(
-    store: ZooKeeperStore,
-    bytes: Uint8Array,
-    { session }: StoreResult,
-  ): void {
+  private onServerCommand(store: ZooKeeperStore, bytes: Uint8Array, { session }: StoreResult): void {
     const command = decodeServerCommand(bytes);
-    if (command.type === "open")
-      this.sessions.set(session!.id, { latestXid: 0, endZxid: Infinity });
+    if (command.type === "open") this.sessions.set(session!.id, { latestXid: 0, endZxid: Infinity });
     // Each session that ends takes one zxid, in this order.
-    const candidates =
-      command.type === "expire" ? command.sessions.map(({ id }) => id) : this.sessions.keys();
+    const candidates = command.type === "expire" ? command.sessions.map(({ id }) => id) : this.sessions.keys();
     for (const id of candidates) {
       if (this.hasEnded(id) || store.sessions.get(id) !== undefined) continue;
       this.run.mark("expired");

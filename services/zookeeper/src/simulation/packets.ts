@@ -38,11 +38,7 @@ export function handshakePacket(handshake: Omit<Handshake, "isModern">): Uint8Ar
  * Encodes a request.
  * @param trailer - A number to append after the record, where servers ignore it.
  */
-export function requestPacket(
-  xid: number,
-  { op, record }: Operation,
-  trailer?: number,
-): Uint8Array {
+export function requestPacket(xid: number, { op, record }: Operation, trailer?: number): Uint8Array {
   out.int(xid);
   out.int(op);
   out.raw(record);

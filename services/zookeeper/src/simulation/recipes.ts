@@ -23,10 +23,7 @@ export type Clients = Omit<ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Arra
 const COMMAND_ODDS = 10;
 
 export function recipeClients(run: Run): Clients {
-  const clients = Array.from(
-    { length: run.settings["clients"]! },
-    (_, i) => new LockClient(run, i),
-  );
+  const clients = Array.from({ length: run.settings["clients"]! }, (_, i) => new LockClient(run, i));
   /** The store with the latest zxid on any node. It is kept even if its node crashes. */
   let latest = new ZooKeeperStore();
   /** The clients that have not held the lock since the faults ended. */

@@ -51,13 +51,9 @@ export class SessionChecker {
   onReply(request: Request, reply: Reply, later: readonly Request[], isReadOnly: boolean): void {
     const { run } = this;
     const { xid, zxid, code } = reply;
-    if (xid !== request.xid)
-      return run.violated("fifo-order", `reply ${xid} precedes reply ${request.xid}`);
+    if (xid !== request.xid) return run.violated("fifo-order", `reply ${xid} precedes reply ${request.xid}`);
     if (zxid < this.lastZxid)
-      return run.violated(
-        "monotonic-reads",
-        `reply ${xid} has zxid ${zxid}, after ${this.lastZxid}`,
-      );
+      return run.violated("monotonic-reads", `reply ${xid} has zxid ${zxid}, after ${this.lastZxid}`);
     this.lastZxid = zxid;
     if (request.type === "setWatches") return this.onWatchesSet(zxid);
     this.checkWatches("event-before-data", zxid);
@@ -67,20 +63,14 @@ export class SessionChecker {
     if ("isWatched" in request) this.onRead(request, reply, later);
     else if ("previous" in request) this.onWritten(request, reply);
     else if (request.type === "sync" && zxid < request.committed) {
-      run.violated(
-        "sync",
-        `sync ${xid} ends at zxid ${zxid}, but ${request.committed} was committed before it`,
-      );
+      run.violated("sync", `sync ${xid} ends at zxid ${zxid}, but ${request.committed} was committed before it`);
     }
   }
 
   onPing(zxid: number): void {
     this.checkWatches("no-lost-watch", zxid);
     if (this.history.hasEnded(this.session, zxid)) {
-      this.run.violated(
-        "ephemerals",
-        `a server that has ended session ${this.session} still answers its pings`,
-      );
+      this.run.violated("ephemerals", `a server that has ended session ${this.session} still answers its pings`);
     }
   }
 
@@ -89,18 +79,12 @@ export class SessionChecker {
     this.watches.delete(path);
     this.run.mark("event");
     if (watch !== undefined && this.changes(path, watch, this.history.zxid).includes(type)) return;
-    this.run.violated(
-      "no-false-event",
-      `an event of type ${type} for ${path} has no watch or no change`,
-    );
+    this.run.violated("no-false-event", `an event of type ${type} for ${path} has no watch or no change`);
   }
 
   private onWritten({ xid, outcome }: Write, { zxid, code }: Reply): void {
     if (outcome?.code === code && outcome.zxid <= zxid) return this.run.served();
-    this.run.violated(
-      "linearizable-writes",
-      `write ${xid} is answered with ${code}, but the log has ${outcome?.code}`,
-    );
+    this.run.violated("linearizable-writes", `write ${xid} is answered with ${code}, but the log has ${outcome?.code}`);
   }
 
   private onRead(request: ReadRequest, reply: Reply, later: readonly Request[]): void {
@@ -109,17 +93,11 @@ export class SessionChecker {
     const next = later.find((each) => "previous" in each);
     if (next !== undefined) this.run.mark("pipelined");
     if (next?.outcome !== undefined && next.outcome.zxid <= zxid) {
-      return this.run.violated(
-        "fifo-order",
-        `read ${xid} sees the later write ${next.xid} of its session`,
-      );
+      return this.run.violated("fifo-order", `read ${xid} sees the later write ${next.xid} of its session`);
     }
     const [actual, expected] = [shown(request, reply), modelled(request, this.history.at(zxid))];
     if (actual !== expected) {
-      this.run.violated(
-        "monotonic-reads",
-        `read ${xid} of ${path} returns "${actual}" instead of "${expected}"`,
-      );
+      this.run.violated("monotonic-reads", `read ${xid} of ${path} returns "${actual}" instead of "${expected}"`);
     }
     if (!isWatched || (code !== Code.ok && type !== "exists")) return;
     const kind = type === "getChildren2" ? "children" : code === Code.ok ? "data" : "exist";
@@ -173,10 +151,7 @@ function shown({ type }: ReadRequest, { code, body }: Reply): string {
 
 function modelled({ type, path }: ReadRequest, state: State): string {
   if (type === "getChildren2") {
-    return [
-      ...PATHS.filter((each) => state.has(each)).map((each) => each.slice(1)),
-      "zookeeper",
-    ].join();
+    return [...PATHS.filter((each) => state.has(each)).map((each) => each.slice(1)), "zookeeper"].join();
   }
   const node = state.get(path);
   if (node === undefined) return `error ${Code.noNode}`;

@@ -28,26 +28,14 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
   summary: "ZooKeeper's tree, sessions and watches, with clients that pipeline and reconnect",
   engine: "zab",
   parameters: {
-    clients: {
-      summary: "number of sessions at a time",
-      fallback: 3,
-      min: 1,
-      max: 20,
-      swarm: [2, 4],
-    },
+    clients: { summary: "number of sessions at a time", fallback: 3, min: 1, max: 20, swarm: [2, 4] },
     recipes: {
       summary: "1: clients join a group and take turns at a lock, instead of sending any requests",
       fallback: 0,
       min: 0,
       max: 1,
     },
-    sessionMs: {
-      summary: "timeout of sessions",
-      fallback: 2000,
-      min: 1000,
-      max: 10_000,
-      swarm: [1000, 3000],
-    },
+    sessionMs: { summary: "timeout of sessions", fallback: 2000, min: 1000, max: 10_000, swarm: [1000, 3000] },
     tickMs: {
       summary: "time without a leader after which a server is read-only",
       fallback: 2000,
@@ -66,35 +54,23 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
   guarantees: [
     {
       name: "linearizable-writes",
-      sentence:
-        "a write is executed at most once, before its reply, in the same order on all replicas",
+      sentence: "a write is executed at most once, before its reply, in the same order on all replicas",
     },
     {
       name: "fifo-order",
-      sentence:
-        "the requests of a session take effect and are answered in the order in which they were sent",
+      sentence: "the requests of a session take effect and are answered in the order in which they were sent",
     },
     {
       name: "monotonic-reads",
       sentence: "a read returns the tree at a zxid that is not below any that its session has seen",
     },
-    {
-      name: "sync",
-      sentence: "a read after a sync sees all writes that were committed before the sync",
-    },
-    {
-      name: "event-before-data",
-      sentence: "a watch fires before any reply that could show the change",
-    },
-    {
-      name: "no-lost-watch",
-      sentence: "a watch fires for the next change, also after a move to another server",
-    },
+    { name: "sync", sentence: "a read after a sync sees all writes that were committed before the sync" },
+    { name: "event-before-data", sentence: "a watch fires before any reply that could show the change" },
+    { name: "no-lost-watch", sentence: "a watch fires for the next change, also after a move to another server" },
     { name: "no-false-event", sentence: "a watch fires at most once, and only for a change" },
     {
       name: "ephemerals",
-      sentence:
-        "ephemeral nodes and connections end with their session, which is not reported as expired before",
+      sentence: "ephemeral nodes and connections end with their session, which is not reported as expired before",
     },
     { name: "lock", sentence: "at most one client with a session holds the lock of the recipe" },
   ],
@@ -148,9 +124,7 @@ function randomClients(run: Run): Clients {
       const zxid = (healedZxid ??= history.zxid);
       if (clients.some(({ syncedZxid }) => syncedZxid < zxid)) return "a client has not caught up";
       const abandoned = [...history.sessions.keys()].find((id) => {
-        return (
-          id <= zxid && !history.hasEnded(id) && !clients.some(({ session }) => session === id)
-        );
+        return id <= zxid && !history.hasEnded(id) && !clients.some(({ session }) => session === id);
       });
       return abandoned === undefined ? undefined : `session ${abandoned} has not expired`;
     },
@@ -200,10 +174,7 @@ function startGateway(
       link.send(new Uint8Array(packet));
       return true;
     };
-    const connection = gateway.accept(
-      { from: "client", send, offer: send, close, destroy: close },
-      [],
-    );
+    const connection = gateway.accept({ from: "client", send, offer: send, close, destroy: close }, []);
     bug?.inConnection?.(connection, gateway);
     return {
       onMessage(packet) {

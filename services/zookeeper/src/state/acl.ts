@@ -39,8 +39,7 @@ export function isAllowed(
   const own = holder.identities;
   if (own.some(({ scheme }) => scheme === SUPER)) return true;
   return acl.some(
-    (entry) =>
-      (entry.permissions & permissions) !== 0 && own.some((identity) => matches(entry, identity)),
+    (entry) => (entry.permissions & permissions) !== 0 && own.some((identity) => matches(entry, identity)),
   );
 }
 
@@ -48,10 +47,7 @@ export function isAllowed(
  * Converts a client's list for storage. An `auth` entry is replaced by the connection's authenticated identities.
  * Returns undefined if an entry is invalid or the list is empty.
  */
-export function resolveAcl(
-  asked: Acl,
-  holder: { readonly identities: readonly Identity[] },
-): Acl | undefined {
+export function resolveAcl(asked: Acl, holder: { readonly identities: readonly Identity[] }): Acl | undefined {
   if (asked === OPEN_ACL || isOpen(asked)) return OPEN_ACL;
   const resolved: AclEntry[] = [];
   // Remove duplicates only among the entries that the client has sent. As in ZooKeeper, expanding an `auth` entry may

@@ -5,19 +5,7 @@
 
 import { Buffer } from "node:buffer";
 
-import {
-  type Codec,
-  decodes,
-  encode,
-  list,
-  oneOf,
-  Reader,
-  struct,
-  text,
-  uint,
-  union,
-  Writer,
-} from "@quorate/kernel";
+import { type Codec, decodes, encode, list, oneOf, Reader, struct, text, uint, union, Writer } from "@quorate/kernel";
 
 import type { Identity } from "./acl.ts";
 import type { FullRecord } from "./data-tree.ts";
@@ -70,21 +58,14 @@ export type ServerCommand =
    */
   | { readonly type: "lead" }
   /** Ends sessions that have timed out, except those that were renewed after this command was proposed. */
-  | {
-      readonly type: "expire";
-      readonly sessions: readonly { readonly id: SessionId; readonly renewals: number }[];
-    }
+  | { readonly type: "expire"; readonly sessions: readonly { readonly id: SessionId; readonly renewals: number }[] }
   /** Deletes these container and TTL nodes, provided that they are still empty and expired. */
   | { readonly type: "reap"; readonly paths: readonly string[] }
   /**
    * One part of an imported tree. When the last part arrives, the import replaces the current tree, and all sessions
    * end because their clients have seen the old one.
    */
-  | {
-      readonly type: "load";
-      readonly part: "first" | "next" | "last";
-      readonly records: readonly FullRecord[];
-    }
+  | { readonly type: "load"; readonly part: "first" | "next" | "last"; readonly records: readonly FullRecord[] }
   /** Replaces the text of `/zookeeper/config`, provided that `version` is still the zxid of its last change. */
   | { readonly type: "reconfigure"; readonly config: string; readonly version: number }
   /** Replaces the text of `/zookeeper/config` unconditionally. */

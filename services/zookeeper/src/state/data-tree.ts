@@ -148,9 +148,7 @@ export class DataTree {
     const path = id.slice(id.indexOf("/"));
     const row = this.find(path);
     const data = row === undefined ? undefined : this.nodes.dataAt(row);
-    return typeof data === "object" && idOf(path, data) === id
-      ? this.values.read(data.ref)
-      : undefined;
+    return typeof data === "object" && idOf(path, data) === id ? this.values.read(data.ref) : undefined;
   }
 
   aclAt(row: number): Acl {
@@ -215,10 +213,7 @@ export class DataTree {
    * Lists the rows of a node's children.
    * @param first - The child to begin with.
    */
-  *childRows(
-    row: number,
-    first: number = this.nodes.int(row, Int.first),
-  ): IterableIterator<number> {
+  *childRows(row: number, first: number = this.nodes.int(row, Int.first)): IterableIterator<number> {
     for (let child = first; child !== NONE; child = this.nodes.int(child, Int.next)) yield child;
   }
 
@@ -338,10 +333,7 @@ export class DataTree {
    * Inserts a node from its record, and links it to its parent if that exists already. A record for the root replaces
    * the current root.
    */
-  load(
-    record: FullRecord,
-    parent: number | undefined = this.rows.get(parentOf(record.path) ?? ""),
-  ): number {
+  load(record: FullRecord, parent: number | undefined = this.rows.get(parentOf(record.path) ?? "")): number {
     const { nodes } = this;
     const { path, data, acl, lifetime } = record;
     if (path === ROOT && this.rows.has(ROOT)) this.unload(this.rows.get(ROOT)!);

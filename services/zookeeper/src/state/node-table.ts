@@ -127,8 +127,7 @@ export class NodeTable {
     this.paths[row] = path;
     this.data[row] = data;
     // These loops are faster than `set` and `fill`, which call into the runtime.
-    for (let column = 0; column < LONGS; column++)
-      this.longs[row * LONGS + column] = longs[column] ?? 0;
+    for (let column = 0; column < LONGS; column++) this.longs[row * LONGS + column] = longs[column] ?? 0;
     const at = row * INTS;
     for (let column = 0; column < INTS; column++) {
       this.ints[at + column] = column < ints.length ? ints[column]! : 0;

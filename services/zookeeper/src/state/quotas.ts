@@ -32,10 +32,7 @@ export class Quotas {
     if (limited === undefined) return true;
     const limits = this.read(limited, LIMITS);
     const used = this.usage(limited);
-    const most = {
-      count: limits.get("countHardLimit") ?? -1,
-      bytes: limits.get("byteHardLimit") ?? -1,
-    };
+    const most = { count: limits.get("countHardLimit") ?? -1, bytes: limits.get("byteHardLimit") ?? -1 };
     if (count > 0 && most.count >= 0 && used.count + count > most.count) return false;
     // As in ZooKeeper, even a write that shrinks the data is refused if the total would still be above the limit.
     return bytes === 0 || most.bytes < 0 || used.bytes + bytes <= most.bytes;

@@ -2,12 +2,7 @@
 
 import { type Operation, operation, writeAcl } from "../client/requests.ts";
 import type { Acl, Identity } from "./acl.ts";
-import {
-  encodeOrigin,
-  encodeServerCommand,
-  requestCommand,
-  type ServerCommand,
-} from "./commands.ts";
+import { encodeOrigin, encodeServerCommand, requestCommand, type ServerCommand } from "./commands.ts";
 import { Op } from "./requests.ts";
 import type { StoreResult } from "./results.ts";
 import type { SessionId } from "./session-id.ts";
@@ -34,12 +29,7 @@ export class TestClient {
 
   constructor(store: ZooKeeperStore = new ZooKeeperStore()) {
     this.store = store;
-    const { session } = this.serve({
-      type: "open",
-      timeoutMs: 10_000,
-      password: "p".repeat(16),
-      server: "n1",
-    });
+    const { session } = this.serve({ type: "open", timeoutMs: 10_000, password: "p".repeat(16), server: "n1" });
     this.session = session!.id;
     this.connection = session!.connection;
   }

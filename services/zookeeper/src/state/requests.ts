@@ -21,12 +21,7 @@ export const Op = {
 } as const;
 
 export const WRITE_OPS: ReadonlySet<number> = new Set(Object.values(Op));
-export const CREATIONS: ReadonlySet<number> = new Set([
-  Op.create,
-  Op.create2,
-  Op.createContainer,
-  Op.createTtl,
-]);
+export const CREATIONS: ReadonlySet<number> = new Set([Op.create, Op.create2, Op.createContainer, Op.createTtl]);
 /** Operations that are allowed in a `multi`. */
 const PARTS: ReadonlySet<number> = new Set([...CREATIONS, Op.delete, Op.setData, Op.check]);
 
@@ -56,9 +51,7 @@ const MODES: readonly { readonly type?: Lifetime["type"]; readonly sequential: b
 const LONGEST_TTL_MS = 0xff_ffff_ffff;
 
 /** {@link OPEN_ACL} as clients encode it. Most nodes have it, and comparing its bytes is much faster than decoding them. */
-const OPEN_ACL_BYTES = new TextEncoder().encode(
-  "\0\0\0\x01\0\0\0\x1f\0\0\0\x05world\0\0\0\x06anyone",
-);
+const OPEN_ACL_BYTES = new TextEncoder().encode("\0\0\0\x01\0\0\0\x1f\0\0\0\x05world\0\0\0\x06anyone");
 
 export function readCreation(op: number, record: JuteReader): Creation {
   const path = record.text();
@@ -158,11 +151,7 @@ function partOf(op: number, flags: number): Content {
 }
 
 /** Skips the record of an operation. Returns the flags of a creation, 0 otherwise. */
-export function skipRecord(
-  op: number,
-  record: JuteReader,
-  onEntry: OnAclEntry = skipAclEntry,
-): number {
+export function skipRecord(op: number, record: JuteReader, onEntry: OnAclEntry = skipAclEntry): number {
   record.skip();
   const isCreation = CREATIONS.has(op);
   if (op === Op.setData || isCreation) record.skip();

@@ -62,9 +62,7 @@ export class Sessions {
     }
     // Sort the result, so that its order is the same on replicas that were restored from a snapshot.
     return this.all()
-      .filter(
-        ({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs,
-      )
+      .filter(({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs)
       .toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
 

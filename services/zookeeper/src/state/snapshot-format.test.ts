@@ -84,9 +84,7 @@ test("a restored store continues like the original", () => {
   const pieces: Uint8Array[] = [];
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
   const copy = restored(pieces);
-  const twin = Object.assign(Object.create(TestClient.prototype) as TestClient, client, {
-    store: copy,
-  });
+  const twin = Object.assign(Object.create(TestClient.prototype) as TestClient, client, { store: copy });
   for (const each of [client, twin]) {
     assert.equal(each.do(create("/n1/seq-", { flags: 2 })).path, "/n1/seq-0000000001");
     assert.equal(each.close().code, Code.ok);

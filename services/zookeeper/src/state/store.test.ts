@@ -48,9 +48,7 @@ test("requests with several errors get the one that ZooKeeper checks first", () 
   client.do(create("/e", { flags: EPHEMERAL }));
   client.do(create("/open"));
   client.do(create("/open/child"));
-  client.do(
-    create("/read", { acl: [{ permissions: Permission.read, scheme: "world", id: "anyone" }] }),
-  );
+  client.do(create("/read", { acl: [{ permissions: Permission.read, scheme: "world", id: "anyone" }] }));
   const codes = [
     client.do(create("/missing//x")),
     client.do(create("/open/..")),
@@ -87,12 +85,7 @@ test("a multi that fails has no effect, and reports which operation failed", () 
   const client = new TestClient();
   client.do(create("/a", { data: "old" }));
   client.do(create("/a/b", { flags: EPHEMERAL }));
-  const before = [
-    client.stat("/"),
-    client.stat("/a"),
-    client.stat("/a/b"),
-    client.store.tree.bytes,
-  ];
+  const before = [client.stat("/"), client.stat("/a"), client.stat("/a/b"), client.store.tree.bytes];
   client.store.tree.recordsEvents = true;
   const result = client.do(
     multi(

@@ -149,8 +149,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     if (this.term !== undefined && at.term !== this.term) this.beginEpoch(at);
     const before = this.zxid;
     this.applied.observe(command.length);
-    const result =
-      command[0] === REQUEST ? this.request(command, at.timeMs) : this.serve(command, at);
+    const result = command[0] === REQUEST ? this.request(command, at.timeMs) : this.serve(command, at);
     if (this.ended.length === 0) return this.conclude(before, result);
     const begun = Slices.begin(this.deleteEphemerals(before, result));
     if (begun instanceof Slices) this.unfinishedAfter = before;
@@ -237,12 +236,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     }
     const record = new JuteReader(command, request.offset);
     try {
-      const { code, op, path, stat, parts } = this.operations.apply(
-        request.op,
-        record,
-        request,
-        moment,
-      );
+      const { code, op, path, stat, parts } = this.operations.apply(request.op, record, request, moment);
       return { zxid, code, op, path, stat, parts };
     } catch (error) {
       // The server checks each request before it proposes it, so this is a bug.
@@ -297,21 +291,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     }
   }
 
-  private open(
-    { timeoutMs, password, server }: Extract<ServerCommand, { type: "open" }>,
-    timeMs: number,
-  ) {
+  private open({ timeoutMs, password, server }: Extract<ServerCommand, { type: "open" }>, timeMs: number) {
     // The zxid serves as the session's id, which makes the id unique.
     const zxid = ++this.zxid;
-    const session = {
-      id: zxid,
-      timeoutMs,
-      password,
-      connection: zxid,
-      renewals: 0,
-      renewedMs: timeMs,
-      server,
-    };
+    const session = { id: zxid, timeoutMs, password, connection: zxid, renewals: 0, renewedMs: timeMs, server };
     this.sessions.put(session);
     return { zxid, code: Code.ok, session };
   }
@@ -333,9 +316,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     if (this.sessions.get(id)?.password !== password) return { zxid, code: Code.sessionExpired };
     const session = this.sessions.renew(id, timeMs, { timeoutMs, server, connection: zxid });
     this.release(id);
-    return session === undefined
-      ? { zxid, code: Code.sessionExpired }
-      : { zxid, code: Code.ok, session };
+    return session === undefined ? { zxid, code: Code.sessionExpired } : { zxid, code: Code.ok, session };
   }
 
   /** Ends a session. Its ephemeral nodes are deleted at the end of the command. */
@@ -371,8 +352,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     if (row === undefined || tree.nodes.int(row, Int.children) > 0) return;
     const lifetime = tree.lifetimeAt(row);
     const due =
-      lifetime?.type === "container" ||
-      (lifetime?.type === "ttl" && tree.stat(row).mtime + lifetime.ttlMs <= timeMs);
+      lifetime?.type === "container" || (lifetime?.type === "ttl" && tree.stat(row).mtime + lifetime.ttlMs <= timeMs);
     if (due) this.operations.remove(row, ++this.zxid);
   }
 
@@ -422,9 +402,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   snapshot(): SnapshotSource {
     const { tree, loading, sessions, zxid, term } = this;
     this.lastImage = { zxid, timeMs: Date.now() };
-    return new RowSnapshotSource(
-      new StoreRows({ tree, loading, sessions, zxid, term, history: this.history >>> 0 }),
-    );
+    return new RowSnapshotSource(new StoreRows({ tree, loading, sessions, zxid, term, history: this.history >>> 0 }));
   }
 
   receive(): SnapshotSink {

@@ -53,9 +53,7 @@ export class JuteWriter {
     const start = this.length;
     this.int(value.length);
     this.reserve(value.length * 3);
-    const written = this.ascii(value)
-      ? value.length
-      : this.buffer.write(value, this.length, "utf8");
+    const written = this.ascii(value) ? value.length : this.buffer.write(value, this.length, "utf8");
     this.length += written;
     if (written !== value.length) this.replaceInt(start, written);
   }

@@ -42,12 +42,7 @@ export function raceSuccess(share: number, confirmations: number): number {
 const MAX_BEHIND = 50;
 
 /** Simulates `trials` attacks, and returns the fraction that succeeded. */
-export function measuredSuccess(
-  share: number,
-  confirmations: number,
-  trials: number,
-  seed: number,
-): number {
+export function measuredSuccess(share: number, confirmations: number, trials: number, seed: number): number {
   const random = new Random(seed);
   const million = 1_000_000;
   const attackerFinds = (): boolean => random.chance(Math.round(share * million), million);

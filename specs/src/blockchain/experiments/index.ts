@@ -1,6 +1,1 @@
-export {
-  doubleSpendReport,
-  oneThirdReport,
-  reorganisationsReport,
-  selfishMiningReport,
-} from "./report.ts";
+export { doubleSpendReport, oneThirdReport, reorganisationsReport, selfishMiningReport } from "./report.ts";

@@ -21,12 +21,7 @@ export interface FaultyRuns {
  * Simulates `runs` runs in which `faulty` of the validators are Byzantine, and counts the forks and halts.
  * @param attack - What the faulty validators do. It is the value of the `attack` parameter of `proofOfStake`.
  */
-export function runsWithFaulty(
-  nodes: number,
-  faulty: number,
-  attack: number,
-  runs: number,
-): FaultyRuns {
+export function runsWithFaulty(nodes: number, faulty: number, attack: number, runs: number): FaultyRuns {
   let forks = 0;
   let halts = 0;
   for (let seed = 1; seed <= runs; seed++) {

@@ -31,11 +31,7 @@ const DEPTHS = 6;
  * Mines `blocks` blocks, and measures the stale blocks and reorganisations.
  * @param delay - Message delay as a fraction of the mean time between blocks.
  */
-export function measureReorganisations(
-  delay: number,
-  blocks: number,
-  seed: number,
-): Reorganisations {
+export function measureReorganisations(delay: number, blocks: number, seed: number): Reorganisations {
   const genesis = workGenesis(fakeCrypto, BITS, FIRST);
   const latencyMs = Math.round(delay * BLOCK_MS);
   const byDepth = Array.from({ length: DEPTHS }, () => 0);

@@ -22,15 +22,9 @@ export function selfishThreshold(followers: number): number {
 }
 
 /** Simulates algorithm 1 of the paper. Returns the pool's share of the blocks in the final chain. */
-export function measuredRevenue(
-  share: number,
-  followers: number,
-  blocks: number,
-  seed: number,
-): number {
+export function measuredRevenue(share: number, followers: number, blocks: number, seed: number): number {
   const random = new Random(seed);
-  const chance = (probability: number): boolean =>
-    random.chance(Math.round(probability * 1_000_000), 1_000_000);
+  const chance = (probability: number): boolean => random.chance(Math.round(probability * 1_000_000), 1_000_000);
   let pool = 0;
   let others = 0;
   /** Number of withheld blocks. */

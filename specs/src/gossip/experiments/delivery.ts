@@ -6,15 +6,7 @@
  * probability of about e^-L until a push/pull delivers it.
  */
 
-import {
-  type SerfVocabulary,
-  type SwimVocabulary,
-  Serf,
-  Swim,
-  lan,
-  plainWire,
-  serfDefaults,
-} from "@quorate/gossip";
+import { type SerfVocabulary, type SwimVocabulary, Serf, Swim, lan, plainWire, serfDefaults } from "@quorate/gossip";
 import { Simulation } from "@quorate/lab";
 
 export interface DeliveryRun {

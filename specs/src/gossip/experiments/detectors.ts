@@ -18,11 +18,7 @@ import type { Process, Vocabulary } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
 import { mean } from "./scale.ts";
-import {
-  type SlowPhases,
-  InstrumentedNode,
-  type InstrumentedVocabulary,
-} from "./instrumented-node.ts";
+import { type SlowPhases, InstrumentedNode, type InstrumentedVocabulary } from "./instrumented-node.ts";
 import { instrumentedSwim } from "./instrumented-swim.ts";
 
 export interface DetectorRun {
@@ -50,11 +46,7 @@ const CRASH_MS = 60_000;
 
 interface Candidate<V extends Vocabulary, P extends Process<V>> {
   readonly name: string;
-  create(
-    name: string,
-    names: readonly string[],
-    phases: SlowPhases | undefined,
-  ): InstrumentedNode<V, P>;
+  create(name: string, names: readonly string[], phases: SlowPhases | undefined): InstrumentedNode<V, P>;
   /** Returns the node that `output` declares failed, if any. */
   gone(output: V["Output"]): string | undefined;
 }
@@ -62,13 +54,9 @@ interface Candidate<V extends Vocabulary, P extends Process<V>> {
 const SWIM: Candidate<SwimVocabulary, Swim> = {
   name: "SWIM with Lifeguard (lan)",
   create(name, names, phases) {
-    return instrumentedSwim(
-      lan({ name, wire: plainWire, initialMembers: aliveMembers(names) }),
-      phases,
-    );
+    return instrumentedSwim(lan({ name, wire: plainWire, initialMembers: aliveMembers(names) }), phases);
   },
-  gone: (output) =>
-    output.type === "member" && output.change === "leave" ? output.member.name : undefined,
+  gone: (output) => (output.type === "member" && output.change === "leave" ? output.member.name : undefined),
 };
 
 /** Length of a heartbeat in bytes: two numbers and a name of about eight letters. */
@@ -103,19 +91,11 @@ function examine<V extends Vocabulary, P extends Process<V>>(
   for (let seed = 1; seed <= run.seeds; seed++) {
     const victim = names[(seed * 7) % run.nodes]!;
     const slow = new Set(names.filter((name) => name !== victim).slice(0, run.slow));
-    const phases = {
-      fromMs: SETTLE_MS,
-      untilMs: SETTLE_MS + CALM_MS,
-      slowMs: 5000,
-      fastMs: 1000,
-    };
+    const phases = { fromMs: SETTLE_MS, untilMs: SETTLE_MS + CALM_MS, slowMs: 5000, fastMs: 1000 };
     const times: number[] = [];
     let crashed = false;
     let now = () => 0;
-    const simulation: Simulation<
-      InstrumentedVocabulary<V>,
-      InstrumentedNode<V, P>
-    > = new Simulation({
+    const simulation: Simulation<InstrumentedVocabulary<V>, InstrumentedNode<V, P>> = new Simulation({
       seed,
       nodes: names,
       latencyMs: [1, 3],

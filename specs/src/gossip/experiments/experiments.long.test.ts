@@ -7,9 +7,7 @@ import { detectionReport, scaleReport } from "./report.ts";
 import { measureScale } from "./scale.ts";
 
 test("broadcasts reach all nodes within the bound of push gossip, at constant load and without false positives", () => {
-  const [small, large] = [20, 200].map((nodes) =>
-    measureScale({ nodes, seed: 1, lossPermille: 0 }),
-  );
+  const [small, large] = [20, 200].map((nodes) => measureScale({ nodes, seed: 1, lossPermille: 0 }));
   for (const result of [small!, large!]) {
     assert.ok(result.roundsAll <= result.roundsBound + 1, `${result.roundsAll} rounds`);
     assert.equal(result.missed, 0);
@@ -59,8 +57,7 @@ test("reports are tables in Markdown, and the chart is SVG with a line for each 
   assert.equal(rows.length, 4);
   assert.equal(new Set(rows.map((row) => row.length)).size, 1, "columns line up");
   assert.ok(svg!.startsWith("<svg ") && svg!.endsWith("</svg>\n"));
-  for (const name of ["half of the nodes", "first suspicion", "idle"])
-    assert.ok(svg!.includes(`>${name}<`));
+  for (const name of ["half of the nodes", "first suspicion", "idle"]) assert.ok(svg!.includes(`>${name}<`));
   assert.ok(!/NaN|Infinity/.test(svg!));
   assert.match(detectionReport([5], 2).table, /^\| nodes/);
 });

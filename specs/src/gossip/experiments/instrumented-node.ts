@@ -84,10 +84,7 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
     this.node.onRequest?.(new InstrumentedContext(ctx, this), id, request);
   }
 
-  onTimer(
-    ctx: Context<InstrumentedVocabulary<V>>,
-    timer: InstrumentedVocabulary<V>["Timer"],
-  ): void {
+  onTimer(ctx: Context<InstrumentedVocabulary<V>>, timer: InstrumentedVocabulary<V>["Timer"]): void {
     if (timer === "slow") return this.beginSlowPhase(ctx);
     if (timer === "fast") return this.endSlowPhase(ctx);
     const loop = this.loopOf(timer);
@@ -184,10 +181,7 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
   }
 }
 
-class InstrumentedContext<V extends Vocabulary, P extends Process<V>> extends Embedded<
-  InstrumentedVocabulary<V>,
-  V
-> {
+class InstrumentedContext<V extends Vocabulary, P extends Process<V>> extends Embedded<InstrumentedVocabulary<V>, V> {
   private readonly outer: Context<InstrumentedVocabulary<V>>;
   private readonly sender: InstrumentedNode<V, P>;
 

@@ -1,18 +1,7 @@
 /** Wraps SWIM in an `InstrumentedNode`, which counts its packets and can make it slow. */
 
-import {
-  type SwimVocabulary,
-  type Message,
-  Swim,
-  type SwimConfig,
-  plainWire,
-} from "@quorate/gossip";
-import {
-  type Loops,
-  type SlowPhases,
-  InstrumentedNode,
-  type InstrumentedVocabulary,
-} from "./instrumented-node.ts";
+import { type SwimVocabulary, type Message, Swim, type SwimConfig, plainWire } from "@quorate/gossip";
+import { type Loops, type SlowPhases, InstrumentedNode, type InstrumentedVocabulary } from "./instrumented-node.ts";
 
 export type InstrumentedSwimVocabulary = InstrumentedVocabulary<SwimVocabulary>;
 export type InstrumentedSwim = InstrumentedNode<SwimVocabulary, Swim>;

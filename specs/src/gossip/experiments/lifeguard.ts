@@ -8,22 +8,14 @@ import { type SwimConfig, lan, plainWire } from "@quorate/gossip";
 import { Simulation } from "@quorate/lab";
 
 import { mean } from "./scale.ts";
-import {
-  type InstrumentedSwim,
-  instrumentedSwim,
-  type InstrumentedSwimVocabulary,
-} from "./instrumented-swim.ts";
+import { type InstrumentedSwim, instrumentedSwim, type InstrumentedSwimVocabulary } from "./instrumented-swim.ts";
 
 export interface Variant {
   readonly name: string;
   readonly settings: Partial<SwimConfig>;
 }
 
-const WITHOUT = {
-  awarenessMax: 1,
-  suspicionMaxMult: 1,
-  buddySystem: false,
-} as const;
+const WITHOUT = { awarenessMax: 1, suspicionMaxMult: 1, buddySystem: false } as const;
 
 /** Settings that turn off our own additions to HashiCorp's memberlist. */
 const MEMBERLIST = { repairByPing: false, noticesStalls: false } as const;
@@ -42,14 +34,8 @@ export const VARIANTS: readonly Variant[] = [
   { name: "Lifeguard, alpha 3", settings: { suspicionMult: 3 } },
   { name: "Lifeguard, alpha 2", settings: { suspicionMult: 2 } },
   // These variants also use our own addition, the detection of stalls.
-  {
-    name: "SWIM, stalls detected",
-    settings: { ...WITHOUT, suspicionMult: 5, noticesStalls: true },
-  },
-  {
-    name: "Lifeguard, alpha 2, stalls detected",
-    settings: { suspicionMult: 2, noticesStalls: true },
-  },
+  { name: "SWIM, stalls detected", settings: { ...WITHOUT, suspicionMult: 5, noticesStalls: true } },
+  { name: "Lifeguard, alpha 2, stalls detected", settings: { suspicionMult: 2, noticesStalls: true } },
 ];
 
 export interface LifeguardRun {
@@ -85,12 +71,7 @@ export function measureLifeguard(variant: Variant, run: LifeguardRun): Lifeguard
   let falsePositives = 0;
   let falsePositivesAtHealthy = 0;
   let slowFailed = 0;
-  const phases = {
-    fromMs: SETTLE_MS,
-    untilMs: SETTLE_MS + RUN_MS,
-    slowMs: run.slowMs,
-    fastMs: run.fastMs,
-  };
+  const phases = { fromMs: SETTLE_MS, untilMs: SETTLE_MS + RUN_MS, slowMs: run.slowMs, fastMs: run.fastMs };
   const simulation: Simulation<InstrumentedSwimVocabulary, InstrumentedSwim> = new Simulation({
     seed: run.seed,
     nodes: names,
@@ -157,8 +138,7 @@ export function lifeguardTable(plan: LifeguardPlan): readonly LifeguardRow[] {
   const rows: LifeguardRow[] = [];
   for (const variant of VARIANTS) {
     const results = combinations(plan).map((run) => measureLifeguard(variant, run));
-    const sum = (field: keyof LifeguardResult) =>
-      results.reduce((total, result) => total + result[field], 0);
+    const sum = (field: keyof LifeguardResult) => results.reduce((total, result) => total + result[field], 0);
     const falsePositives = sum("falsePositives");
     const falsePositivesAtHealthy = sum("falsePositivesAtHealthy");
     const crash = measureDetection(variant.settings, plan.nodes, 4 * plan.seeds);
@@ -167,10 +147,7 @@ export function lifeguardTable(plan: LifeguardPlan): readonly LifeguardRow[] {
       falsePositives,
       falsePositivesAtHealthy,
       share: percent(falsePositives, rows[0]?.falsePositives ?? falsePositives),
-      shareAtHealthy: percent(
-        falsePositivesAtHealthy,
-        rows[0]?.falsePositivesAtHealthy ?? falsePositivesAtHealthy,
-      ),
+      shareAtHealthy: percent(falsePositivesAtHealthy, rows[0]?.falsePositivesAtHealthy ?? falsePositivesAtHealthy),
       slowFailed: sum("slowFailed"),
       packetsPerRun: sum("packets") / results.length,
       detectFirstMs: crash.first,

@@ -161,15 +161,7 @@ export function detectorsReport({ nodes, seeds }: DetectorsPlan): Report {
       result.bytes.toFixed(0),
     ]),
   );
-  const heading = [
-    "fault",
-    "detector",
-    "crash: first s",
-    "last s",
-    "false positives/run",
-    "packets/s",
-    "bytes/s",
-  ];
+  const heading = ["fault", "detector", "crash: first s", "last s", "false positives/run", "packets/s", "bytes/s"];
   return { table: markdownTable(heading, rows) };
 }
 
@@ -219,9 +211,7 @@ export function stormReport(nodes: readonly number[], seed: number): Report {
       return [`${count}`, repairByPing ? "yes" : "no", cells.join(", ")];
     }),
   );
-  return {
-    table: markdownTable(["nodes", "repair by pings", "pairs that do not know each other"], rows),
-  };
+  return { table: markdownTable(["nodes", "repair by pings", "pairs that do not know each other"], rows) };
 }
 
 function seconds(ms: number): string {

@@ -6,11 +6,7 @@
 import { aliveMembers, lan, ln, plainWire } from "@quorate/gossip";
 import { Simulation } from "@quorate/lab";
 
-import {
-  type InstrumentedSwim,
-  instrumentedSwim,
-  type InstrumentedSwimVocabulary,
-} from "./instrumented-swim.ts";
+import { type InstrumentedSwim, instrumentedSwim, type InstrumentedSwimVocabulary } from "./instrumented-swim.ts";
 
 export interface ScaleRun {
   readonly nodes: number;
@@ -62,8 +58,7 @@ export function measureScale(run: ScaleRun): ScaleResult {
   probe.simulation.runFor(5000);
   const idle = probe.load(QUIET_MS);
   const broadcasts = Array.from({ length: BROADCASTS }, (_, i) => probe.broadcast(i));
-  const rounds = (share: number) =>
-    mean(broadcasts.map((times) => at(times, share) / probe.gossipIntervalMs));
+  const rounds = (share: number) => mean(broadcasts.map((times) => at(times, share) / probe.gossipIntervalMs));
   const missed = broadcasts.reduce((sum, times) => sum + run.nodes - 1 - times.length, 0);
   const crashes = probe.crashSome();
   return {
@@ -118,10 +113,7 @@ class Measurement {
     this.simulation.runFor(durationMs);
     const after = this.total();
     const seconds = (durationMs / 1000) * this.nodes.length;
-    return {
-      packets: (after.packets - before.packets) / seconds,
-      bytes: (after.bytes - before.bytes) / seconds,
-    };
+    return { packets: (after.packets - before.packets) / seconds, bytes: (after.bytes - before.bytes) / seconds };
   }
 
   private total(): { packets: number; bytes: number } {

@@ -16,9 +16,7 @@ import { DIFFERENCES } from "../../differential/differences.ts";
 import { type Outcome, runTest, suiteFile, testNames } from "./suite.ts";
 
 const listed = new Map(
-  DIFFERENCES["etcd"]!.flatMap(
-    ({ e2e }) => e2e?.tests.map((name) => [name, e2e.output] as const) ?? [],
-  ),
+  DIFFERENCES["etcd"]!.flatMap(({ e2e }) => e2e?.tests.map((name) => [name, e2e.output] as const) ?? []),
 );
 const all = await testNames();
 const unknown = [...listed.keys()].filter((name) => !all.includes(name));
@@ -47,8 +45,7 @@ if (logs !== undefined) console.log(`the output of the tests that are not ok is 
 async function faultOf(name: string, { result, output }: Outcome): Promise<string | undefined> {
   const expected = listed.get(name);
   if (result !== "failed") return expected === undefined ? undefined : `${result}, but is listed`;
-  if (expected !== undefined)
-    return new RegExp(expected).test(output) ? undefined : "failed, but not as listed";
+  if (expected !== undefined) return new RegExp(expected).test(output) ? undefined : "failed, but not as listed";
   // Run the test against the real etcd too, because a port in use or a busy machine would make that fail as well.
   const original = await runTest(name, [suiteFile("bin/etcd")]);
   return `failed, and is not listed (etcd ${original.result})`;

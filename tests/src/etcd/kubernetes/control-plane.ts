@@ -53,11 +53,7 @@ export class ControlPlane {
    * Starts the API server, and resolves when it is ready.
    * @param signingKey - The file with the private key for the tokens of service accounts.
    */
-  async startApiServer(
-    etcdFlags: readonly string[],
-    signingKey: string,
-    withinMs: number = LONG_MS,
-  ): Promise<void> {
+  async startApiServer(etcdFlags: readonly string[], signingKey: string, withinMs: number = LONG_MS): Promise<void> {
     const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
       ...etcdFlags,
       // Keep the compaction interval longer than the time between a watch's last progress notification and its
@@ -114,10 +110,7 @@ export class ControlPlane {
 
   /** Starts a command that keeps running. */
   talk(args: readonly string[]): Program {
-    const kubectl = new Program(peerFile("kubernetes", "env/bin/kubectl"), [
-      ...this.flags,
-      ...args,
-    ]);
+    const kubectl = new Program(peerFile("kubernetes", "env/bin/kubectl"), [...this.flags, ...args]);
     this.processes.push(kubectl);
     return kubectl;
   }

@@ -46,10 +46,7 @@ test("the controller manager and the scheduler keep their leases while the leade
       // Writes succeed at the first attempt, although the API server sends a third of them to the isolated member.
       for (let i = 0; i < 12; i++) {
         const map = { metadata: { name: `map-${i}` } };
-        assert.equal(
-          await plane.request("POST", "/api/v1/namespaces/default/configmaps", map),
-          201,
-        );
+        assert.equal(await plane.request("POST", "/api/v1/namespaces/default/configmaps", map), 201);
       }
       cluster.network.repair("lost");
       await cluster.serving(...cluster.names);

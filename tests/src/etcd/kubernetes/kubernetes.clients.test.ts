@@ -51,11 +51,7 @@ void describe("Kubernetes", () => {
 
   test("the chart's pods pass the restricted policy, and the chart refuses to shrink", async () => {
     await plane.start(members);
-    await plane.kubectl([
-      "label",
-      "namespace/default",
-      "pod-security.kubernetes.io/enforce=restricted",
-    ]);
+    await plane.kubectl(["label", "namespace/default", "pod-security.kubernetes.io/enforce=restricted"]);
     const install = (count: number): Promise<string> => {
       return upgrade(plane, `members=${count},tls.enabled=true,backup.enabled=true`);
     };
@@ -93,8 +89,7 @@ void describe("Kubernetes", () => {
     restartsWithSecrets(plane, members));
 
   test("a member is removed with kubeadm's certificates", async () => {
-    const [, id = ""] =
-      /^(\w+), started, cp3/m.exec(await first.etcdctl.do(["member", "list"])) ?? [];
+    const [, id = ""] = /^(\w+), started, cp3/m.exec(await first.etcdctl.do(["member", "list"])) ?? [];
     await first.etcdctl.do(["member", "remove", id]);
     await until("a write succeeds", () => plane.kubectl(["apply", "-f", "-"], configMap("last")));
   });
@@ -112,10 +107,7 @@ async function join(member: StackedMember, others: readonly StackedMember[]): Pr
   await member.passes("readinessProbe");
 }
 
-async function watchesThroughKills(
-  plane: ControlPlane,
-  members: readonly StackedMember[],
-): Promise<void> {
+async function watchesThroughKills(plane: ControlPlane, members: readonly StackedMember[]): Promise<void> {
   const watch = plane.talk(["get", "configmaps", "--watch", "-l", "test=watch", "-o", "name"]);
   const written: string[] = [];
   const write = async (count: number): Promise<void> => {

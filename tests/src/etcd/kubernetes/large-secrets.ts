@@ -12,26 +12,19 @@ export const MEGABYTES: number = Number(process.env["QUORATE_SECRETS_MB"] ?? 140
 const WAIT_MS = Math.max(LONG_MS, 1000 * MEGABYTES);
 const SECRETS = "/api/v1/namespaces/large/secrets";
 
-export async function restartsWithSecrets(
-  plane: ControlPlane,
-  members: readonly StackedMember[],
-): Promise<void> {
+export async function restartsWithSecrets(plane: ControlPlane, members: readonly StackedMember[]): Promise<void> {
   for (const name of ["large", "empty"]) await plane.kubectl(["create", "namespace", name]);
   const data = { data: randomBytes(1_000_000).toString("base64") };
   for (let i = 0; i < MEGABYTES; i++) {
     // Accept 409 (conflict) too: it means that an earlier attempt with an unknown outcome has created the Secret.
     const create = async () =>
-      [201, 409].includes(
-        await plane.request("POST", SECRETS, { metadata: { name: `s${i}` }, data }),
-      );
+      [201, 409].includes(await plane.request("POST", SECRETS, { metadata: { name: `s${i}` }, data }));
     await until(`Secret ${i} is created`, create, WAIT_MS);
   }
 
   await plane.stop();
   const reading = async (): Promise<number> => {
-    const sent = await Promise.all(
-      members.map((member) => member.metric("etcd_network_client_grpc_sent_bytes_total")),
-    );
+    const sent = await Promise.all(members.map((member) => member.metric("etcd_network_client_grpc_sent_bytes_total")));
     return sent.reduce((sum, bytes) => sum + bytes);
   };
   const before = await reading();
@@ -43,11 +36,7 @@ export async function restartsWithSecrets(
 
   // Send the same requests as Helm and a kubelet. Both get status 429 until the API server has filled its cache.
   const byLabel = "/api/v1/namespaces/empty/secrets?labelSelector=owner%3Dhelm";
-  await until(
-    "a list is served",
-    async () => (await plane.request("GET", byLabel)) === 200,
-    WAIT_MS,
-  );
+  await until("a list is served", async () => (await plane.request("GET", byLabel)) === 200, WAIT_MS);
   const last = `s${MEGABYTES - 1}`;
   const step = '-o=jsonpath={.metadata.labels.step}{"."}';
   const watch = plane.talk(["get", "secret", last, "--namespace=large", "--watch", step]);
@@ -70,9 +59,7 @@ export async function restartsWithSecrets(
 
 async function restartLeader(members: readonly StackedMember[]): Promise<void> {
   const leader = await until("a member leads", async () => {
-    const leads = await Promise.all(
-      members.map((member) => member.metric("etcd_server_is_leader")),
-    );
+    const leads = await Promise.all(members.map((member) => member.metric("etcd_server_is_leader")));
     return members[leads.indexOf(1)];
   });
   await leader.kill();

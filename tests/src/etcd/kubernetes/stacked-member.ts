@@ -124,9 +124,7 @@ export class StackedMember {
 
   /** The value of a metric without labels. */
   async metric(name: string): Promise<number> {
-    const response = await fetch(
-      `http://${this.host}:${this.container!.ports[0].containerPort}/metrics`,
-    );
+    const response = await fetch(`http://${this.host}:${this.container!.ports[0].containerPort}/metrics`);
     return Number(new RegExp(`^${name} (.+)`, "m").exec(await response.text())![1]);
   }
 
@@ -148,11 +146,7 @@ export class StackedMember {
       localAPIEndpoint: { advertiseAddress: PLACEHOLDER },
       nodeRegistration: { name, criSocket: "unix:///none.sock" },
     };
-    const local = {
-      dataDir: path.join(directory, "data"),
-      serverCertSANs: [host],
-      peerCertSANs: [host],
-    };
+    const local = { dataDir: path.join(directory, "data"), serverCertSANs: [host], peerCertSANs: [host] };
     // Give kubeadm a version, because it would otherwise look up the latest one on the network.
     const kubernetesVersion = (
       await run(peerFile("kubernetes", "env/bin/kubeadm"), ["version", "-o", "short"])

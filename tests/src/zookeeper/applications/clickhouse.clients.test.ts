@@ -11,9 +11,7 @@ const PORTS = [8123, 8124];
 function launch(application: Application, port: number): void {
   const { host, ensemble } = application;
   const name = `clickhouse-${port}`;
-  const nodes = ensemble.ids.map(
-    (id) => `<node><host>${host}</host><port>${ensemble.port(id)}</port></node>`,
-  );
+  const nodes = ensemble.ids.map((id) => `<node><host>${host}</host><port>${ensemble.port(id)}</port></node>`);
   const config = `<yandex>
     <logger><level>information</level><console>1</console></logger>
     <path>${application.dataDir(name)}/</path>

@@ -67,17 +67,11 @@ function launch(application: Application, name: string, main: string, port: numb
 /** Submits the Flink job, and resolves to its id. */
 async function submit(application: Application): Promise<string> {
   const [port] = MANAGERS;
-  const hasSlot = async () =>
-    JSON.parse(await application.http(port!, "/overview")).taskmanagers > 0;
+  const hasSlot = async () => JSON.parse(await application.http(port!, "/overview")).taskmanagers > 0;
   await until("the task manager has registered", hasSlot, LONG_MS);
   const [java, ...flags] = JAVA;
   const job = [JOB, application.host, `${port}`, `${SOURCE_PORT}`];
-  const { stdout, stderr } = await run(
-    java,
-    [...flags, "-cp", peerFile("flink", "jars/*"), ...job],
-    "",
-    LONG_MS,
-  );
+  const { stdout, stderr } = await run(java, [...flags, "-cp", peerFile("flink", "jars/*"), ...job], "", LONG_MS);
   return /^job (\w+)/m.exec(stdout)?.[1] ?? assert.fail(stderr);
 }
 
@@ -86,9 +80,7 @@ async function activeManager({ ensemble }: Application): Promise<number> {
   const times = { sessionMs: 10_000, timeoutMs: 10_000, lastZxid: 0 };
   const options = { ...times, onEvent: () => {}, onClose: () => {} };
   const { connection } = await zk.ClientConnection.open(ensemble.servers.split(",")[0]!, options);
-  const { body } = await connection.request(
-    zk.read("getData", "/flink/default/leader/dispatcher/connection_info"),
-  );
+  const { body } = await connection.request(zk.read("getData", "/flink/default/leader/dispatcher/connection_info"));
   await connection.endSession();
   const { data = "" } = zk.readNode(body);
   return MANAGERS.find((port) => data.includes(`:${port - 1000}/`)) ?? assert.fail(data);
@@ -124,10 +116,7 @@ test("a Flink job continues its checkpoints while the servers are killed in turn
     const [killed, before] = [await activeManager(application), last];
     await application.kill(`${killed}`);
     const { restored } = await continues(MANAGERS.find((port) => port !== killed)!);
-    assert.ok(
-      restored !== null && restored.id >= before,
-      `checkpoint ${before} or later is restored`,
-    );
+    assert.ok(restored !== null && restored.id >= before, `checkpoint ${before} or later is restored`);
     source.close();
   });
 });

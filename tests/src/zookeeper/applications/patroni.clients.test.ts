@@ -34,8 +34,7 @@ test("Patroni keeps its primary and timeline while the servers are killed in tur
       await primary.remove();
       await members(other, `${other.name} is the primary`, (all) => primaryOf(all) === other.name);
     } finally {
-      for (const { name, log } of replicas)
-        fs.writeFileSync(`${application.dataDir(name)}.log`, log);
+      for (const { name, log } of replicas) fs.writeFileSync(`${application.dataDir(name)}.log`, log);
       await Promise.all(replicas.map((replica) => replica.remove()));
     }
   }));

@@ -13,12 +13,7 @@ interface Status {
   readonly workers: readonly { readonly state: string }[];
 }
 
-function launch(
-  application: Application,
-  name: string,
-  main: string,
-  flags: readonly string[],
-): void {
+function launch(application: Application, name: string, main: string, flags: readonly string[]): void {
   const properties = [
     "deploy.recoveryMode=ZOOKEEPER",
     `deploy.zookeeper.url=${application.ensemble.servers}`,
@@ -31,12 +26,7 @@ function launch(
 }
 
 function launchMaster(application: Application, port: number): void {
-  launch(application, `${port}`, "master.Master", [
-    "-p",
-    `${port}`,
-    "--webui-port",
-    `${port + 1000}`,
-  ]);
+  launch(application, `${port}`, "master.Master", ["-p", `${port}`, "--webui-port", `${port + 1000}`]);
 }
 
 /**

@@ -4,13 +4,7 @@ import { proofOfAuthority } from "@quorate/specs/proof-of-authority";
 
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";
-import {
-  attackButtons,
-  attackGoals,
-  attackHeadline,
-  attackRole,
-  paymentTag,
-} from "./double-spend.ts";
+import { attackButtons, attackGoals, attackHeadline, attackRole, paymentTag } from "./double-spend.ts";
 import type { ChainView } from "./view.ts";
 
 const RULE = "A block weighs 2 if its signer was in turn, and 1 if not. The heaviest chain wins.";

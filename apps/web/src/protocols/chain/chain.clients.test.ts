@@ -16,11 +16,7 @@ test("clicks cause a double spend, and slashing", async (t) => {
   assert.equal(await page.innerText("h1"), "Double spend: the payment to the shop is gone");
   assert.doesNotMatch(await page.innerText("main"), /vote/);
 
-  await visit(
-    page,
-    "proof-of-stake@1,nodes=4,seed=1,scenario=manual,until=1900",
-    ".peer.validator",
-  );
+  await visit(page, "proof-of-stake@1,nodes=4,seed=1,scenario=manual,until=1900", ".peer.validator");
   await press("n2 validator");
   await press("Make n2 sign twice");
   await block(/final, slashes n2/);

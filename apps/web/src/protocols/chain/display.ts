@@ -34,8 +34,7 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     chronicle: () => new History(),
     explain,
     view: (process, before) => viewOf(process as unknown as ChainProcess, before),
-    stateText: ({ height, head, final }) =>
-      `block ${height} (${shortOf(head)}), final up to ${final}`,
+    stateText: ({ height, head, final }) => `block ${height} (${shortOf(head)}), final up to ${final}`,
     request: (request) => ({ text: (request as { readonly transaction: string }).transaction }),
     response: () => ({ text: "it is in the chain", isServed: true }),
     sentence: (node, note) => sentence(node, note as EngineVocabulary["Note"], words),
@@ -43,26 +42,16 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
   };
 }
 
-function sentence(
-  node: NodeId,
-  note: EngineVocabulary["Note"],
-  { proposes }: ChainWords,
-): Sentence | undefined {
+function sentence(node: NodeId, note: EngineVocabulary["Note"], { proposes }: ChainWords): Sentence | undefined {
   switch (note.type) {
     case "proposed":
-      return {
-        text: `${node} ${proposes} block ${note.height} (${shortOf(note.hash)})`,
-        isMajor: false,
-      };
+      return { text: `${node} ${proposes} block ${note.height} (${shortOf(note.hash)})`, isMajor: false };
     case "reorganised": {
       const blocks = note.depth === 1 ? "its last block" : `its last ${note.depth} blocks`;
       return { text: `${node} replaces ${blocks} with another branch`, isMajor: true };
     }
     case "round":
-      return {
-        text: `${node} begins round ${note.round} for height ${note.height}`,
-        isMajor: false,
-      };
+      return { text: `${node} begins round ${note.round} for height ${note.height}`, isMajor: false };
     case "equivocated":
       if (node === note.voter) return undefined;
       return { text: `${node} has evidence that ${note.voter} has voted twice`, isMajor: true };

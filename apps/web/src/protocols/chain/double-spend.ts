@@ -46,9 +46,7 @@ function attackOf(frame: Frame<ChainView>): Attack | undefined {
   const [seen, secret] = [frame.node(shop).view, frame.node(attacker).view];
   if (seen === undefined || secret === undefined) return undefined;
   const pays = (payee: string) => (known: KnownBlock) => {
-    return known.transactions
-      .map(paymentOf)
-      .some((each) => each?.coin === back.coin && each.payee === payee);
+    return known.transactions.map(paymentOf).some((each) => each?.coin === back.coin && each.payee === payee);
   };
   const [chain, branch] = [chainOf(frame, seen.head), chainOf(frame, secret.head)];
   const isSecret = frame.isCut(attacker, shop);
@@ -104,10 +102,7 @@ export function paymentTag(known: KnownBlock): Tag | undefined {
 }
 
 /** Returns "shop" or "attacker" for a node that takes part in the attack, and `undefined` for any other node. */
-export function attackRole(
-  { id }: FrameNode<ChainView>,
-  frame: Frame<ChainView>,
-): string | undefined {
+export function attackRole({ id }: FrameNode<ChainView>, frame: Frame<ChainView>): string | undefined {
   const attack = attackOf(frame);
   if (id === attack?.shop) return SHOP;
   return attack?.isSecret === true && !frame.isCut(attack.attacker, id) ? ATTACKER : undefined;
@@ -124,8 +119,7 @@ export function attackHeadline(frame: Frame<ChainView>, weight: string): Headlin
   if (isLost) {
     return {
       text: wasPaid ? "Double spend: the payment to the shop is gone" : "The shop was never paid",
-      explanation:
-        "The shop's node has chosen the attackers' branch, on which the coin goes to the attacker.",
+      explanation: "The shop's node has chosen the attackers' branch, on which the coin goes to the attacker.",
       tone: wasPaid ? "bad" : "waiting",
     };
   }
@@ -156,13 +150,10 @@ export function attackGoals(weight: string, first: string): readonly Goal<ChainV
     {
       title: "Secret branch",
       task: `Press Double spend. Wait until the shop has a confirmation, and the attackers' branch has more ${weight}. If it falls far behind, publish it and try again.`,
-      lesson:
-        "The shop sees its payment in a block, and delivers. Meanwhile a majority extends another branch.",
+      lesson: "The shop sees its payment in a block, and delivers. Meanwhile a majority extends another branch.",
       isReached: (frame) => {
         const attack = attackOf(frame);
-        return (
-          attack !== undefined && attack.isSecret && attack.isAhead && attack.confirmations > 0
-        );
+        return attack !== undefined && attack.isSecret && attack.isAhead && attack.confirmations > 0;
       },
     },
     {

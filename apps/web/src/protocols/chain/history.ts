@@ -3,13 +3,7 @@
  * forget finalized blocks and abandoned branches.
  */
 
-import {
-  type Block,
-  type ConsensusState,
-  type Hash,
-  ProofOfStake,
-  type Vote,
-} from "@quorate/blockchain";
+import { type Block, type ConsensusState, type Hash, ProofOfStake, type Vote } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
 import {

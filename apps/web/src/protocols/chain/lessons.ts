@@ -29,10 +29,7 @@ const mostWork: Lesson = {
       atMs: 5_200,
       text: "The chain has forked: three miners build on n3's block, and two on n4's. Now n2 finds a block 4 on top of n3's.",
       question: "What does n4 do with its own block 3?",
-      answers: [
-        "It gives it up, and builds on block 4",
-        "It keeps building on it, because it had it first",
-      ],
+      answers: ["It gives it up, and builds on block 4", "It keeps building on it, because it had it first"],
       right: 0,
       because:
         "The other chain now contains more work. n4's block becomes stale, which means that it is on nobody's chain, and n4 loses its reward.",
@@ -55,8 +52,7 @@ const doubleSpend: Lesson = {
       question: "What do n4 and n5 do with the payment to the shop?",
       answers: ["They reject it, because the coin is spent", "They put it into a block"],
       right: 1,
-      because:
-        "On their chain, the coin has not been spent, and they know nothing of the secret branch.",
+      because: "On their chain, the coin has not been spent, and they know nothing of the secret branch.",
     },
     {
       atMs: 11_900,
@@ -73,8 +69,7 @@ const doubleSpend: Lesson = {
       question: "When does the shop get its coin?",
       answers: ["Never", "In the next block"],
       right: 0,
-      because:
-        "On the new chain, the coin is already spent, so any block with the shop's payment would be invalid.",
+      because: "On the new chain, the coin is already spent, so any block with the shop's payment would be invalid.",
     },
   ],
   endMs: 17_000,
@@ -98,8 +93,7 @@ const selfishMining: Lesson = {
         "It can change block 1",
       ],
       right: 0,
-      because:
-        "As long as n1 is ahead, any block that the others find will lose against its longer branch.",
+      because: "As long as n1 is ahead, any block that the others find will lose against its longer branch.",
     },
     {
       atMs: 7_205,
@@ -125,10 +119,7 @@ const twoSteps: Lesson = {
       atMs: 1_033,
       text: "In proof of stake, validators put up a deposit, their stake, and vote on each block in two rounds: a prevote and a precommit. These four have equal stakes. n1 has proposed block 1, and the others are prevoting for it.",
       question: "What does a validator do once it has seen three prevotes?",
-      answers: [
-        "It adds the block to its chain for good",
-        "It resolves to stick to the block, and precommits",
-      ],
+      answers: ["It adds the block to its chain for good", "It resolves to stick to the block, and precommits"],
       right: 1,
       because:
         "The others may not have seen those prevotes. Only three precommits prove that enough validators will stick to this block, so that no other can win later.",
@@ -137,10 +128,7 @@ const twoSteps: Lesson = {
       atMs: 2_010,
       text: "Block 1 is final. Now n4 has crashed, and n2 proposes block 2.",
       question: "When does block 2 become final?",
-      answers: [
-        "When the other three have precommitted",
-        "When n4 is back, and has precommitted too",
-      ],
+      answers: ["When the other three have precommitted", "When n4 is back, and has precommitted too"],
       right: 0,
       because: "A decision needs more than two thirds of the stake, and three of four is enough.",
     },
@@ -232,10 +220,7 @@ const turns: Lesson = {
       atMs: 9_242,
       text: "Block 8 is n4's turn again. This time n1 and n2 have both stepped in, so there are two chains of the same weight.",
       question: "How does the fork end?",
-      answers: [
-        "Each keeps the block that it received first",
-        "All choose the block with the lower hash",
-      ],
+      answers: ["Each keeps the block that it received first", "All choose the block with the lower hash"],
       right: 1,
       because:
         "Everyone has to break the tie in the same way. Otherwise the signers could split into two groups, each too small to continue.",

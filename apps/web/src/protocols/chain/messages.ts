@@ -8,10 +8,7 @@ export function explain(recorded: unknown): Explained {
   const message = recorded as LedgerMessage; // Safe: the page passes only this protocol's messages.
   switch (message.type) {
     case "block":
-      return [
-        `block ${message.block.height}`,
-        "The sender passes on a new block, which the receiver checks.",
-      ];
+      return [`block ${message.block.height}`, "The sender passes on a new block, which the receiver checks."];
     case "status":
       return [
         `I have ${message.head.height}`,
@@ -32,14 +29,8 @@ export function explain(recorded: unknown): Explained {
         `The message carries signed votes on block ${message.height}.`,
       ];
     case "transaction":
-      return [
-        "transaction",
-        "The sender passes on a client's transaction, so that any node can put it into a block.",
-      ];
+      return ["transaction", "The sender passes on a client's transaction, so that any node can put it into a block."];
     default:
-      return [
-        "peer traffic",
-        "The nodes find their neighbours, and exchange what the others still lack.",
-      ];
+      return ["peer traffic", "The nodes find their neighbours, and exchange what the others still lack."];
   }
 }

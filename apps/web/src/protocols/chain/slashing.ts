@@ -25,9 +25,7 @@ function doubleVotes(frame: Frame, height: number): readonly SentVote[] {
   const votes = votesOf(frame, height);
   return votes.filter((vote) => {
     return votes.some(({ voter, kind, round, hash }) => {
-      return (
-        voter === vote.voter && kind === vote.kind && round === vote.round && hash !== vote.hash
-      );
+      return voter === vote.voter && kind === vote.kind && round === vote.round && hash !== vote.hash;
     });
   });
 }
@@ -50,10 +48,7 @@ export function slashingTag(known: KnownBlock, frame: Frame): Tag | undefined {
  * Returns the button that restarts a validator with faulty software that signs twice. It targets the selected
  * validator, or else the first correct one.
  */
-export function slashingButtons(
-  frame: Frame<ChainView>,
-  selected?: NodeId,
-): readonly ActionButton[] {
+export function slashingButtons(frame: Frame<ChainView>, selected?: NodeId): readonly ActionButton[] {
   const correct = frame.running.filter(({ id, view }) => {
     return !view!.isFaulty && view!.validators.includes(id);
   });
@@ -68,30 +63,24 @@ export function slashingButtons(
 export function slashingHeadline(frame: Frame<ChainView>): Headline | undefined {
   const top = heightOf(frame);
   const recent = blocksOf(frame).filter(({ height }) => height > top - TOLD_BLOCKS);
-  const faulty = frame.running.filter(
-    ({ id, view }) => view!.isFaulty && view!.validators.includes(id),
-  );
+  const faulty = frame.running.filter(({ id, view }) => view!.isFaulty && view!.validators.includes(id));
   if (faulty.length > 0) {
     const votes = recent.flatMap(({ height }) => doubleVotes(frame, height));
     const caught = faulty.find(({ id }) => votes.some(({ voter }) => voter === id));
     if (caught !== undefined) {
       return {
         text: `${caught.id} has voted for two blocks`,
-        explanation:
-          "A validator that receives both signed votes puts them into its next block as evidence.",
+        explanation: "A validator that receives both signed votes puts them into its next block as evidence.",
         tone: "waiting",
       };
     }
     return {
       text: `${LIST.format(faulty.map(({ id }) => id))} ${faulty.length > 1 ? "are" : "is"} faulty`,
-      explanation:
-        "The other validators cannot tell until they have two votes that contradict each other.",
+      explanation: "The other validators cannot tell until they have two votes that contradict each other.",
       tone: "waiting",
     };
   }
-  const block = recent.findLast(
-    (known) => known.finalMs <= frame.atMs && offendersOf(known).length > 0,
-  );
+  const block = recent.findLast((known) => known.finalMs <= frame.atMs && offendersOf(known).length > 0);
   if (block === undefined) return undefined;
   const offenders = offendersOf(block);
   return {

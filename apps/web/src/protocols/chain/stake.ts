@@ -20,8 +20,7 @@ const GOALS: readonly Goal<ChainView>[] = [
   {
     title: "Blocks",
     task: "Watch the chain grow to two blocks. At a low speed, each shows its prevotes, then its precommits.",
-    lesson:
-      "The validators propose in turn. More than two thirds prevoted for each block, and then precommitted it.",
+    lesson: "The validators propose in turn. More than two thirds prevoted for each block, and then precommitted it.",
     isReached: (frame) => heightOf(frame) >= 2,
   },
   {
@@ -34,8 +33,7 @@ const GOALS: readonly Goal<ChainView>[] = [
   {
     title: "Halt",
     task: "Crash a third of the validators or more, and wait for a few seconds.",
-    lesson:
-      "A decision needs more than two thirds of the validators, so this chain halts where others would fork.",
+    lesson: "A decision needs more than two thirds of the validators, so this chain halts where others would fork.",
     isReached: (frame) => !hasQuorum(frame) && hasHalted(frame),
   },
   {

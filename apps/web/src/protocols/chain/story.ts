@@ -18,9 +18,7 @@ function card(frame: Frame<ChainView>, id: string): Card {
   const chain = chainOf(frame, frame.node(id).view!.head)
     .filter(({ height }) => height > 0)
     .toReversed();
-  const payments = chain.flatMap(({ transactions }) =>
-    transactions.flatMap((each) => paymentOf(each) ?? []),
-  );
+  const payments = chain.flatMap(({ transactions }) => transactions.flatMap((each) => paymentOf(each) ?? []));
   const latest = chain.slice(-SHOWN);
   return {
     role: "miner",
@@ -47,12 +45,7 @@ const wording: NonNullable<Scene["wording"]> = [
 ];
 
 const MINERS = {
-  cast: {
-    Ada: { at: [0, 0.5] },
-    n1: { at: [0.42, 0] },
-    n2: { at: [0.42, 1] },
-    n3: { at: [1, 0.5] },
-  },
+  cast: { Ada: { at: [0, 0.5] }, n1: { at: [0.42, 0] }, n2: { at: [0.42, 1] }, n3: { at: [1, 0.5] } },
   card,
   wording,
 } as const;

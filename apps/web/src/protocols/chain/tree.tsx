@@ -41,13 +41,7 @@ export function Tree({ frame, words, width, height }: TreeProps): ComponentChild
   };
   const blocks = [...layout.blocks.values()];
   return (
-    <svg
-      width={width}
-      height={height}
-      class={sizes === LARGE ? "large" : ""}
-      role="list"
-      aria-label="Blocks"
-    >
+    <svg width={width} height={height} class={sizes === LARGE ? "large" : ""} role="list" aria-label="Blocks">
       <g class="heights" aria-hidden="true">
         {layout.heights.map((each, i) => (
           <g key={each} transform={`translate(${x(i)} 0)`}>

@@ -28,14 +28,7 @@ export function viewOf({ engine, isFaulty }: ChainProcess, before?: ChainView): 
   if (before?.head === head && before.final === final) return before;
   const validators = engine.validators.map(({ address }) => address);
   // The cast is safe because every engine's state is a `ConsensusState`.
-  return {
-    head,
-    height: block.height,
-    final,
-    state: state as ConsensusState,
-    validators,
-    isFaulty,
-  };
+  return { head, height: block.height, final, state: state as ConsensusState, validators, isFaulty };
 }
 
 /** Shortens a hash to its first characters, which are enough to tell the blocks in the picture apart. */

@@ -4,13 +4,7 @@ import { proofOfWork } from "@quorate/specs/proof-of-work";
 
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";
-import {
-  attackButtons,
-  attackGoals,
-  attackHeadline,
-  attackRole,
-  paymentTag,
-} from "./double-spend.ts";
+import { attackButtons, attackGoals, attackHeadline, attackRole, paymentTag } from "./double-spend.ts";
 import type { ChainView } from "./view.ts";
 
 /**

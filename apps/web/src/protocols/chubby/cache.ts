@@ -20,9 +20,7 @@ export interface Cache {
  */
 export function cacheOf(frame: Frame<CellView>, client: NodeId): Cache {
   const sessions = leasesOf(frame).clients.get(client)!;
-  const isUsed =
-    stateAt(sessions, frame.atMs) === "safe" ||
-    sessions.deadlines.at(frame.atMs)?.hasJeopardy === false;
+  const isUsed = stateAt(sessions, frame.atMs) === "safe" || sessions.deadlines.at(frame.atMs)?.hasJeopardy === false;
   const cached = (isUsed ? frame.node(client).view?.files : undefined) ?? [];
   const current = leasesOf(frame).files.at(frame.atMs) ?? [];
   return {

@@ -4,13 +4,7 @@
  */
 
 import type { NodeId } from "@quorate/kernel";
-import {
-  type CellNode,
-  type CellVocabulary,
-  chubby,
-  FILES,
-  type Operation as Request,
-} from "@quorate/specs/chubby";
+import { type CellNode, type CellVocabulary, chubby, FILES, type Operation as Request } from "@quorate/specs/chubby";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
@@ -27,14 +21,7 @@ type Note = CellVocabulary["Note"];
 
 const [FILE] = FILES;
 
-const VERBS = {
-  lock: "acquire",
-  unlock: "release",
-  read: "read",
-  write: "write",
-  remove: "delete",
-  close: "close",
-};
+const VERBS = { lock: "acquire", unlock: "release", read: "read", write: "write", remove: "delete", close: "close" };
 
 const EVENTS = {
   cached: ["reads from its cache", false],
@@ -67,11 +54,8 @@ export const display: Display<CellView> = {
   chronicle: () => new Leases(),
   explain,
   view: (process, before) => viewOf(process as CellNode, before),
-  stateText: ({ role, generation }) =>
-    generation === undefined ? role : `${role}, sequencer ${generation}`,
-  request: (request) => ({
-    text: `${VERBS[(request as Request).type]} ${(request as Request).path}`,
-  }),
+  stateText: ({ role, generation }) => (generation === undefined ? role : `${role}, sequencer ${generation}`),
+  request: (request) => ({ text: `${VERBS[(request as Request).type]} ${(request as Request).path}` }),
   response: (response) => ({ text: response as string, isServed: response === "done" }),
   sentence: (node, note) => sentence(node, note as Note),
   target,
@@ -84,8 +68,7 @@ function operation(label: string, key: string, type: Request["type"], effect: st
     label,
     key,
     hint: `The selected client, or the first that runs, ${effect}`,
-    accepts: (request) =>
-      (request as Request).type === type && (isLock || (request as Request).path === FILE),
+    accepts: (request) => (request as Request).type === type && (isLock || (request as Request).path === FILE),
   };
 }
 
@@ -99,10 +82,7 @@ function sentence(node: NodeId, note: Note): Sentence | undefined {
   if (note.type === "write") {
     const { client, generation, isAccepted } = note;
     const verb = isAccepted ? "accepts" : "rejects";
-    return {
-      text: `${node} ${verb} ${client}'s write with sequencer ${generation}`,
-      isMajor: !isAccepted,
-    };
+    return { text: `${node} ${verb} ${client}'s write with sequencer ${generation}`, isMajor: !isAccepted };
   }
   const [text, isMajor] = EVENTS[note.type];
   return { text: `${node} ${text}`, isMajor };

@@ -20,8 +20,7 @@ export const GOALS: readonly Goal<CellView>[] = [
   {
     title: "Acquire",
     task: "When c1 has a lease, press Acquire.",
-    lesson:
-      "The holder now keeps writing to the file server, fs. Each ✓ is an accepted write, with its sequencer.",
+    lesson: "The holder now keeps writing to the file server, fs. Each ✓ is an accepted write, with its sequencer.",
     isReached: (frame, sinceMs) => hasWrite(frame, sinceMs, true),
   },
   {
@@ -40,20 +39,16 @@ export const GOALS: readonly Goal<CellView>[] = [
   {
     title: "Resume",
     task: "Resume the paused client.",
-    lesson:
-      "It sent the write that it had begun under the lock. The file server rejected the old sequencer.",
+    lesson: "It sent the write that it had begun under the lock. The file server rejected the old sequencer.",
     isReached: (frame, sinceMs) => hasWrite(frame, sinceMs, false),
   },
   {
     title: "Grace period",
     task: "Crash two replicas. When a session is in jeopardy, press Repair all before its grace period ends.",
-    lesson:
-      "The new master took over all sessions with full leases, so the clients only noticed a delay.",
+    lesson: "The new master took over all sessions with full leases, so the clients only noticed a delay.",
     isReached: (frame, sinceMs) =>
       [...leasesOf(frame).clients.values()].some((sessions) => {
-        return gracePeriods(sessions, frame.atMs).some(
-          ({ result, fromMs }) => result === "safe" && fromMs > sinceMs,
-        );
+        return gracePeriods(sessions, frame.atMs).some(({ result, fromMs }) => result === "safe" && fromMs > sinceMs);
       }),
   },
 ];

@@ -27,25 +27,13 @@ export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Gr
     // A KeepAlive reply can arrive so late that the lease it grants has already expired. The client's previous grace
     // period then continues.
     const isContinued = leaseEndMs <= sinceMs && spans[i - 1]?.value?.session === session;
-    const fromMs =
-      (isContinued ? periods.pop()?.fromMs : undefined) ?? Math.max(sinceMs, leaseEndMs);
+    const fromMs = (isContinued ? periods.pop()?.fromMs : undefined) ?? Math.max(sinceMs, leaseEndMs);
     const isInTime = untilMs < graceEndMs;
     if (next === undefined) {
-      periods.push({
-        fromMs,
-        endMs: graceEndMs,
-        result: isInTime ? "open" : "expired",
-        hasJeopardy,
-      });
+      periods.push({ fromMs, endMs: graceEndMs, result: isInTime ? "open" : "expired", hasJeopardy });
     } else if (next.value?.session === session) {
       periods.push({ fromMs, endMs: untilMs, result: "safe", hasJeopardy });
-    } else
-      periods.push({
-        fromMs,
-        endMs: Math.min(untilMs, graceEndMs),
-        result: "expired",
-        hasJeopardy,
-      });
+    } else periods.push({ fromMs, endMs: Math.min(untilMs, graceEndMs), result: "expired", hasJeopardy });
   }
   return periods;
 }

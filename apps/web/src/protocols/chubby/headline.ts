@@ -59,14 +59,10 @@ export function headlineOf(frame: Frame<CellView>): Headline {
 export function formerHolders(frame: Frame<CellView>): readonly NodeId[] {
   const { clients, holders } = leasesOf(frame);
   const current = holders.at(frame.atMs)?.generation;
-  return [...clients.keys()].filter(
-    (id) => (frame.node(id).view?.generation ?? current) !== current,
-  );
+  return [...clients.keys()].filter((id) => (frame.node(id).view?.generation ?? current) !== current);
 }
 
 function inJeopardy(frame: Frame): readonly NodeId[] {
   const clients = [...leasesOf(frame).clients];
-  return clients.flatMap(([id, sessions]) =>
-    stateAt(sessions, frame.atMs) === "jeopardy" ? [id] : [],
-  );
+  return clients.flatMap(([id, sessions]) => (stateAt(sessions, frame.atMs) === "jeopardy" ? [id] : []));
 }

@@ -24,13 +24,7 @@ interface KeepAlivesProps {
  */
 const SLANT = 5;
 
-export function KeepAlives({
-  frame,
-  axis,
-  client,
-  top,
-  bottom,
-}: KeepAlivesProps): ComponentChildren {
+export function KeepAlives({ frame, axis, client, top, bottom }: KeepAlivesProps): ComponentChildren {
   const middle = (top + bottom) / 2;
   const arrows = frame.flights(axis.fromMs).flatMap((flight) => {
     const name = flight.from === client || flight.to === client ? nameOf(flight) : undefined;
@@ -50,9 +44,7 @@ export function KeepAlives({
     const label = reply || name;
     const labelX = line.x2 + (hasFailed ? 3 : 0);
     const labelEnd = labelX + label.length * CHARACTER + 8;
-    const isCovered = faults.some(
-      ({ fromMs, endMs }) => axis.x(fromMs) < labelEnd && axis.x(endMs) > labelX,
-    );
+    const isCovered = faults.some(({ fromMs, endMs }) => axis.x(fromMs) < labelEnd && axis.x(endMs) > labelX);
     const isNamed = isCall && !isCovered && labelEnd < (arrows[i + 1]?.x ?? Infinity);
     return (
       <g key={`${flight.sentMs}.${i}`} class="keep-alive">
@@ -69,8 +61,7 @@ export function KeepAlives({
  */
 function nameOf(flight: Flight): string | undefined {
   const message = flight.message as CellVocabulary["Message"]; // Safe: this is a Chubby run.
-  if (message.type === "call")
-    return { keepAlive: "KeepAlive", begin: "new session" }[message.call.type as string];
+  if (message.type === "call") return { keepAlive: "KeepAlive", begin: "new session" }[message.call.type as string];
   if (message.type !== "answer") return undefined;
   const { answer } = message;
   if (answer.type === "renewed") return answer.notices.length > 0 ? "invalidation" : "";

@@ -27,12 +27,8 @@ test("a grace period begins at the end of the client's lease, and ends safe with
   assert.equal(inherited.endMs - inherited.fromMs, 2_000);
   const period = { fromMs: last!.endMs, hasJeopardy: true };
   assert.deepEqual(gracePeriods(sessions, 4_000), []);
-  assert.deepEqual(gracePeriods(sessions, 5_000), [
-    { ...period, endMs: last!.endMs + 3_000, result: "open" },
-  ]);
-  assert.deepEqual(gracePeriods(sessions, 8_000), [
-    { ...period, endMs: next!.fromMs, result: "safe" },
-  ]);
+  assert.deepEqual(gracePeriods(sessions, 5_000), [{ ...period, endMs: last!.endMs + 3_000, result: "open" }]);
+  assert.deepEqual(gracePeriods(sessions, 8_000), [{ ...period, endMs: next!.fromMs, result: "safe" }]);
 });
 
 test("a late answer to a paused client grants no lease, and does not end its grace period", async () => {
@@ -44,10 +40,7 @@ test("a late answer to a paused client grants no lease, and does not end its gra
 });
 
 test("with drifting clocks, a lease that outlasts the master's is drawn so", async () => {
-  const frame = await frameAt(
-    "servers=5,clients=3,bug=ignores-drift,seed=36,scenario=partitions",
-    20_000,
-  );
+  const frame = await frameAt("servers=5,clients=3,bug=ignores-drift,seed=36,scenario=partitions", 20_000);
   assert.match(frame.finding!.text, /^c3 has a lease, but its session has ended/);
   const sessions = leasesOf(frame).clients.get("c3")!;
   assert.equal(stateAt(sessions, frame.atMs), "safe");
@@ -56,10 +49,7 @@ test("with drifting clocks, a lease that outlasts the master's is drawn so", asy
 });
 
 test("a failing seed shows the stale file in a cache", async () => {
-  const frame = await frameAt(
-    "servers=5,clients=3,bug=changes-at-once,seed=1,scenario=calm",
-    20_000,
-  );
+  const frame = await frameAt("servers=5,clients=3,bug=changes-at-once,seed=1,scenario=calm", 20_000);
   assert.match(frame.finding!.text, /^c3 has \/a of generation/);
   assert.deepEqual(cacheOf(frame, "c3").stale, ["/a"]);
 });

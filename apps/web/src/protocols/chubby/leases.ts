@@ -80,22 +80,17 @@ export class Leases implements Spectator {
   }
 
   started(node: NodeId, process: CellNode): void {
-    if (process instanceof ServerNode && !this.masters.has(node))
-      this.masters.set(node, new Track());
+    if (process instanceof ServerNode && !this.masters.has(node)) this.masters.set(node, new Track());
     if (!(process instanceof ClientNode) || this.clients.has(node)) return;
     this.clients.set(node, { atMaster: [], atClient: [], deadlines: new Track(), endTimes: [] });
   }
 
   stopped(node: NodeId): void {
-    (this.masters.get(node) ?? this.clients.get(node)?.deadlines)?.set(
-      this.simulation.now,
-      undefined,
-    );
+    (this.masters.get(node) ?? this.clients.get(node)?.deadlines)?.set(this.simulation.now, undefined);
   }
 
   sent(from: NodeId, _to: NodeId, message: CellVocabulary["Message"]): void {
-    if (message.type === "call" && message.call.type === "begin")
-      this.owners.set(message.call.session, from);
+    if (message.type === "call" && message.call.type === "begin") this.owners.set(message.call.session, from);
   }
 
   noted(_node: NodeId, note: CellVocabulary["Note"]): void {
@@ -151,10 +146,7 @@ export class Leases implements Spectator {
     }
     this.living = [...cell.sessions.keys()];
     const client = this.owners.get(cell.handles.firstHolder(LOCK)?.session ?? "");
-    const holder =
-      client === undefined
-        ? undefined
-        : { client, generation: cell.files.get(LOCK)?.lockGeneration ?? 0 };
+    const holder = client === undefined ? undefined : { client, generation: cell.files.get(LOCK)?.lockGeneration ?? 0 };
     if (holder?.generation !== this.holders.last?.generation) this.holders.set(atMs, holder);
   }
 

@@ -16,10 +16,7 @@ const leases: Lesson = {
       atMs: 600,
       text: "Time runs to the right in this picture. Each client has a session, and the bar M1 is its first lease, as the master counts it. A KeepAlive has just reached the master.",
       question: "When does the master answer with a new lease?",
-      answers: [
-        "When much of the old lease has passed",
-        "At once, as it answers any other request",
-      ],
+      answers: ["When much of the old lease has passed", "At once, as it answers any other request"],
       right: 0,
       because:
         "The master holds on to the request for a while. The client sends the next one as soon as it gets an answer, so one is nearly always waiting at the master.",
@@ -28,10 +25,7 @@ const leases: Lesson = {
       atMs: 1_900,
       text: "The client counts each lease too, and its bar, C2, ends before the master's bar, M2.",
       question: "Why does the client assume a shorter lease?",
-      answers: [
-        "So that the master needs fewer messages",
-        "The answer took time, and clocks may drift",
-      ],
+      answers: ["So that the master needs fewer messages", "The answer took time, and clocks may drift"],
       right: 1,
       because:
         "The client must stop using its locks before the master could give them to someone else, so it errs on the safe side.",
@@ -80,8 +74,7 @@ const failOver: Lesson = {
       question: "c1's last lease is over. What does the new master do with its session?",
       answers: ["It grants a full lease, starting now", "It ends the session, and frees the lock"],
       right: 0,
-      because:
-        "The new master cannot know what the old one promised, so it assumes the longest possible lease, M4.",
+      because: "The new master cannot know what the old one promised, so it assumes the longest possible lease, M4.",
     },
     {
       atMs: 6_640,
@@ -89,8 +82,7 @@ const failOver: Lesson = {
       question: "Does c1 still hold the lock?",
       answers: ["No, it must acquire it again", "Yes, with the same sequencer"],
       right: 1,
-      because:
-        "The new lease arrives within the grace period, so the session is safe, and c1 continues to write.",
+      because: "The new lease arrives within the grace period, so the session is safe, and c1 continues to write.",
     },
   ],
   endMs: 7_700,
@@ -148,8 +140,7 @@ const unfenced: Lesson = {
       question: "May c2 take the lock, although c1 never released it?",
       answers: ["No, not until c1 has answered", "Yes, c1's session has ended"],
       right: 1,
-      because:
-        "The master cannot tell a freeze from a crash, and a crashed holder must not keep the lock for ever.",
+      because: "The master cannot tell a freeze from a crash, and a crashed holder must not keep the lock for ever.",
     },
     {
       atMs: 7_700,

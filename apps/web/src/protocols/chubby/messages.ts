@@ -30,10 +30,7 @@ export function explain(recorded: unknown): Explained {
 function callOf({ call }: Extract<Message, { type: "call" }>): Explained {
   if (call.type === "begin") return ["new session", "A client asks the master for a session."];
   if (call.type === "keepAlive") {
-    return [
-      "KeepAlive",
-      "A client shows that it is alive, and asks the master to extend its lease.",
-    ];
+    return ["KeepAlive", "A client shows that it is alive, and asks the master to extend its lease."];
   }
   return [call.type, `A client asks the master to perform the operation "${call.type}".`];
 }
@@ -43,15 +40,9 @@ function answerOf({ answer }: Extract<Message, { type: "answer" }>): Explained {
     case "begun":
       return ["first lease", "The master has opened a session, and grants its first lease."];
     case "renewed":
-      return [
-        "new lease",
-        "The master extends the session's lease, and names any cached files that have changed.",
-      ];
+      return ["new lease", "The master extends the session's lease, and names any cached files that have changed."];
     case "failover":
-      return [
-        "new master",
-        "A new master has taken over, so the client has to empty its cache and ask again.",
-      ];
+      return ["new master", "A new master has taken over, so the client has to empty its cache and ask again."];
     default:
       return [answer.type, "A server answers a client's request."];
   }

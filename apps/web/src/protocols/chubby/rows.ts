@@ -21,14 +21,9 @@ const GAP = 0.75;
 const ROW = { least: 18.5, most: 36 };
 
 /** Lays out the rows from top to bottom: the replicas, the clients, the lock, and the file server if there is one. */
-export function rowsOf(
-  frame: Frame,
-  height: number,
-): { readonly rows: readonly Row[]; readonly bottom: number } {
+export function rowsOf(frame: Frame, height: number): { readonly rows: readonly Row[]; readonly bottom: number } {
   const { masters, clients } = leasesOf(frame);
-  const others = frame.nodes
-    .map(({ id }) => id)
-    .filter((id) => !masters.has(id) && !clients.has(id));
+  const others = frame.nodes.map(({ id }) => id).filter((id) => !masters.has(id) && !clients.has(id));
   const units = masters.size + clients.size * (SESSION + GAP) + GAP + 1 + others.length;
   const unit = Math.min(ROW.most, Math.max(ROW.least, height / units));
   let y = 0;

@@ -53,13 +53,7 @@ export function SessionLane({ frame, axis, client, y, height }: LaneProps): Comp
       ))}
       <Staggered axis={axis} leases={sessions.atMaster} letter="M" y={y} height={side} />
       {ended.map((ms) => (
-        <Flag
-          key={ms}
-          x={axis.x(ms)}
-          y={y + side / 2}
-          look="bad"
-          text={endText(sessions.atMaster, ms, axis)}
-        />
+        <Flag key={ms} x={axis.x(ms)} y={y + side / 2} look="bad" text={endText(sessions.atMaster, ms, axis)} />
       ))}
       {gracePeriods(sessions, axis.atMs).map((grace) => (
         <GracePeriod key={grace.fromMs} axis={axis} grace={grace} y={bottom} height={side} />
@@ -71,9 +65,7 @@ export function SessionLane({ frame, axis, client, y, height }: LaneProps): Comp
           y={y + height + BELOW}
           anchor="end"
           look={stale.length > 0 ? "bad" : "quiet"}
-          text={
-            stale.length > 0 ? `stale in cache: ${stale.join(" ")}` : `cache: ${paths.join(" ")}`
-          }
+          text={stale.length > 0 ? `stale in cache: ${stale.join(" ")}` : `cache: ${paths.join(" ")}`}
         />
       )}
       <KeepAlives frame={frame} axis={axis} client={client} top={top} bottom={bottom} />
@@ -94,15 +86,7 @@ function GracePeriod({
   const flag = { x: axis.x(endMs), y: y + height + BELOW, text: result };
   return (
     <g>
-      <Bar
-        axis={axis}
-        fromMs={fromMs}
-        endMs={endMs}
-        y={y}
-        height={height}
-        look="grace"
-        labels={labels}
-      />
+      <Bar axis={axis} fromMs={fromMs} endMs={endMs} y={y} height={height} look="grace" labels={labels} />
       {result === "safe" && <Flag {...flag} look="good" />}
       {result === "expired" && <Flag {...flag} look="bad" anchor="end" />}
     </g>

@@ -15,11 +15,7 @@ function card(frame: Frame<CellView>, id: string): Card {
     const holder = holders.at(frame.atMs)?.client;
     const lease = leaseRow("holder's lease", frame, clients.get(holder ?? "")?.atMaster);
     const lock = row("lock", holder === undefined ? "free" : `held by ${holder}`);
-    return {
-      role: frame.settings["servers"] === 1 ? undefined : role,
-      tone: "leading",
-      rows: [lock, ...lease],
-    };
+    return { role: frame.settings["servers"] === 1 ? undefined : role, tone: "leading", rows: [lock, ...lease] };
   }
   if (role === "file server") {
     const last = writes.findLast(({ atMs }) => atMs <= frame.atMs);
@@ -40,10 +36,7 @@ function card(frame: Frame<CellView>, id: string): Card {
   return {
     role: isInJeopardy ? "lease is over" : generation === undefined ? "worker" : "has the lock",
     tone: isInJeopardy ? "trying" : generation === undefined ? undefined : "good",
-    rows: [
-      ...leaseRow("lease", frame, sessions.atClient),
-      ...(generation === undefined ? [] : [sequencer]),
-    ],
+    rows: [...leaseRow("lease", frame, sessions.atClient), ...(generation === undefined ? [] : [sequencer])],
   };
 }
 
@@ -147,12 +140,7 @@ const failover: Scene<CellView> = {
   title: "Chubby itself fails",
   run: "chubby@2,fileServer=1,seed=14,scenario=steady",
   startMs: 1_500,
-  cast: {
-    c1: { at: [0, 0.5] },
-    n1: { at: [0.55, 0] },
-    n2: { at: [0.55, 1] },
-    n3: { at: [1, 0.5] },
-  },
+  cast: { c1: { at: [0, 0.5] }, n1: { at: [0.55, 0] }, n2: { at: [0.55, 1] }, n3: { at: [1, 0.5] } },
   card,
   wording,
   steps: [

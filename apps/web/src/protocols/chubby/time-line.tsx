@@ -24,13 +24,7 @@ const AXIS = 16;
  */
 const FUTURE_MS = 2_200;
 
-export function TimeLine({
-  frame,
-  width,
-  height,
-  selected,
-  onSelect,
-}: StageProps): ComponentChildren {
+export function TimeLine({ frame, width, height, selected, onSelect }: StageProps): ComponentChildren {
   const isNarrow = width < 520;
   const left = isNarrow ? 80 : 118;
   const length = width - left - 12;
@@ -44,13 +38,7 @@ export function TimeLine({
     <div class="leases">
       <div class="names" style={{ width: `${left - 4}px`, height: `${bottom}px` }}>
         {rows.map((row) => (
-          <Name
-            key={row.y}
-            frame={frame}
-            row={row}
-            selected={selected}
-            {...(onSelect && { onSelect })}
-          />
+          <Name key={row.y} frame={frame} row={row} selected={selected} {...(onSelect && { onSelect })} />
         ))}
       </div>
       <svg width={length} height={bottom + AXIS} aria-hidden="true">
@@ -81,11 +69,7 @@ function Name({ frame, row: { id, y, height }, ...selection }: NameProps): Compo
   const { masters, clients } = leasesOf(frame);
   const sessions = clients.get(id);
   if (sessions === undefined) {
-    const role = masters.has(id)
-      ? masters.get(id)!.at(frame.atMs) === undefined
-        ? "replica"
-        : "master"
-      : "files";
+    const role = masters.has(id) ? (masters.get(id)!.at(frame.atMs) === undefined ? "replica" : "master") : "files";
     return (
       <div style={place(y + 1, height)}>
         <NodeLabel frame={frame} id={id} role={role} {...selection} />
@@ -146,35 +130,26 @@ function Lane({ frame, axis, row: { id, y, height } }: LaneProps): ComponentChil
   const { fromMs, atMs } = axis;
   const band = { axis, y: y + 2, height: height - 4 };
   if (id === undefined) {
-    return periodsOf(holders.between(fromMs, atMs), atMs).map(
-      ({ value: { client, generation }, ...period }) => (
-        <Bar
-          key={period.fromMs}
-          {...band}
-          {...period}
-          look="held"
-          labels={[
-            `${client} holds it, sequencer ${generation}`,
-            `${client}, sequencer ${generation}`,
-            `${client} #${generation}`,
-            client,
-          ]}
-        />
-      ),
-    );
+    return periodsOf(holders.between(fromMs, atMs), atMs).map(({ value: { client, generation }, ...period }) => (
+      <Bar
+        key={period.fromMs}
+        {...band}
+        {...period}
+        look="held"
+        labels={[
+          `${client} holds it, sequencer ${generation}`,
+          `${client}, sequencer ${generation}`,
+          `${client} #${generation}`,
+          client,
+        ]}
+      />
+    ));
   }
-  if (clients.has(id))
-    return <SessionLane frame={frame} axis={axis} client={id} y={y} height={height} />;
+  if (clients.has(id)) return <SessionLane frame={frame} axis={axis} client={id} y={y} height={height} />;
   return (
     <g>
       {periodsOf(masters.get(id)?.between(fromMs, atMs) ?? [], atMs).map(({ value, ...period }) => (
-        <Bar
-          key={period.fromMs}
-          {...band}
-          {...period}
-          look="master"
-          labels={[`master, epoch ${value}`, "master"]}
-        />
+        <Bar key={period.fromMs} {...band} {...period} look="master" labels={[`master, epoch ${value}`, "master"]} />
       ))}
       {faultsOf(frame, id, fromMs).map(({ value, ...period }) => (
         <Bar key={`${value}${period.fromMs}`} {...band} {...period} look="fault" labels={[value]} />

@@ -20,17 +20,13 @@ export interface CellView {
 export function viewOf(process: CellNode, before: CellView | undefined): CellView {
   const view = read(process);
   const isSame =
-    before?.role === view.role &&
-    before.generation === view.generation &&
-    before.files?.join() === view.files?.join();
+    before?.role === view.role && before.generation === view.generation && before.files?.join() === view.files?.join();
   return isSame ? before : view;
 }
 
 function read(process: CellNode): CellView {
-  if (process instanceof ServerNode)
-    return { role: process.server.master === undefined ? "replica" : "master" };
-  if (!(process instanceof ClientNode))
-    return { role: "file server", generation: process.generation || undefined };
+  if (process instanceof ServerNode) return { role: process.server.master === undefined ? "replica" : "master" };
+  if (!(process instanceof ClientNode)) return { role: "file server", generation: process.generation || undefined };
   const files = FILES.map((path) => {
     const cached = process.session?.cache.files.get(path);
     return cached && (cached.stat?.contentGeneration ?? 0);

@@ -19,16 +19,12 @@ interface WritesProps {
 
 export function Writes({ frame, axis, rows }: WritesProps): ComponentChildren {
   const { y, height } = rows.at(-1)!;
-  const marks = leasesOf(frame).writes.flatMap(
-    ({ atMs, client, generation, isAccepted }, i, all) => {
-      if (atMs <= axis.fromMs || atMs > axis.atMs) return [];
-      const isStale = !isAccepted || generation < (all[i - 1]?.generation ?? 0);
-      const text = isAccepted
-        ? `✓${generation}${isStale ? " stale!" : ""}`
-        : `✕${generation} rejected`;
-      return [{ x: axis.x(atMs), client, isStale, text }];
-    },
-  );
+  const marks = leasesOf(frame).writes.flatMap(({ atMs, client, generation, isAccepted }, i, all) => {
+    if (atMs <= axis.fromMs || atMs > axis.atMs) return [];
+    const isStale = !isAccepted || generation < (all[i - 1]?.generation ?? 0);
+    const text = isAccepted ? `✓${generation}${isStale ? " stale!" : ""}` : `✕${generation} rejected`;
+    return [{ x: axis.x(atMs), client, isStale, text }];
+  });
   const stale = marks.filter(({ isStale }) => isStale);
   const isCovered = (x: number): boolean =>
     stale.some((each) => x > each.x - 20 && x < each.x + (each.text.length + 1) * CHARACTER);
@@ -37,12 +33,7 @@ export function Writes({ frame, axis, rows }: WritesProps): ComponentChildren {
     const from = rows.find(({ id }) => id === client)!;
     return (
       <g key={i}>
-        {isStale && (
-          <path
-            class="stale-write"
-            d={`M${x} ${from.y + from.height}V${y + 2}m-3.5-6l3.5 6l3.5-6`}
-          />
-        )}
+        {isStale && <path class="stale-write" d={`M${x} ${from.y + from.height}V${y + 2}m-3.5-6l3.5 6l3.5-6`} />}
         <Flag x={x - 7} y={y + height / 2} look={isStale ? "bad" : "good"} text={text} />
       </g>
     );

@@ -32,8 +32,7 @@ const GOALS: readonly Goal<Copy>[] = [
   {
     title: "Lose a write",
     task: "Press →n2 in n1's row, which sends n1's data to n2.",
-    lesson:
-      "Going by timestamps, one write was lost without any error. Vector clocks kept both, as siblings.",
+    lesson: "Going by timestamps, one write was lost without any error. Vector clocks kept both, as siblings.",
     isReached: (frame) => copiesOf(frame).some(hasSiblings),
   },
   {
@@ -50,8 +49,7 @@ const GOALS: readonly Goal<Copy>[] = [
   {
     title: "Set a clock wrong",
     task: "Press Set n1's clock ahead. Then write on n1, send to n2, and write on n2.",
-    lesson:
-      "The later write got the smaller timestamp, and was lost. Vector clocks do not depend on the time of day.",
+    lesson: "The later write got the smaller timestamp, and was lost. Vector clocks do not depend on the time of day.",
     isReached: (frame) => copiesOf(frame).some(isSkewed),
   },
 ];

@@ -29,12 +29,7 @@ export const MESSAGE = 46;
 /** The width in pixels of one character in a vector's label. */
 const CHARACTER = 7.3;
 
-const RELATIONS = {
-  before: "past",
-  after: "future",
-  concurrent: "concurrent",
-  equal: "equal",
-} as const;
+const RELATIONS = { before: "past", after: "future", concurrent: "concurrent", equal: "equal" } as const;
 
 /**
  * Positions the points from left to right. They keep their order in time, but are spaced by the room that their labels

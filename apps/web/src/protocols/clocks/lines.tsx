@@ -81,8 +81,7 @@ function Message({ frame, placed, yOf, at }: LinesProps & { readonly at: Placed 
   const part = (frame.atMs - sentMs) / Math.max(1, durationMs ?? 0);
   // An overdue message is not lost if its receiver is paused, because it is delivered when the receiver resumes.
   const isLost = durationMs === undefined || (part > 1 && !frame.node(event.to).isPaused);
-  if (!isLost)
-    return <Arrow from={at} to={to} part={Math.min(1, WAITING + (1 - WAITING) * part)} />;
+  if (!isLost) return <Arrow from={at} to={to} part={Math.min(1, WAITING + (1 - WAITING) * part)} />;
   const end = { x: at.x + MESSAGE * LOST, y: at.y + (to.y - at.y) * LOST };
   return (
     <>

@@ -10,9 +10,7 @@ import type { Frame, FrameNode } from "../../play/frame.ts";
 import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 
-type StoresProps = Pick<StageProps, "selected" | "onSelect" | "onAsk"> & {
-  readonly frame: Frame<Copy>;
-};
+type StoresProps = Pick<StageProps, "selected" | "onSelect" | "onAsk"> & { readonly frame: Frame<Copy> };
 
 export function Stores(props: StoresProps): ComponentChildren {
   const { frame, selected, onSelect, onAsk } = props;

@@ -11,10 +11,7 @@ function byTimestamp(frame: Frame<Copy>, id: string): Card {
   if (id === "Ada" || id === "Bob") return {};
   const { latest } = frame.node(id).view!;
   if (latest === undefined) return { role: "server", rows: [row("lunch")] };
-  return {
-    role: "server",
-    rows: [row("lunch", latest.value), row("written at", `${latest.wallMs} ms`)],
-  };
+  return { role: "server", rows: [row("lunch", latest.value), row("written at", `${latest.wallMs} ms`)] };
 }
 
 /** Shows a server's vector clock, and the values that it keeps, each with the vector of its write. */
@@ -25,9 +22,7 @@ function byVector(frame: Frame<Copy>, id: string): Card {
     const stamp = events.find((event) => wanted !== undefined && isSame(event, wanted))?.stamp;
     return `[${frame.nodes.map((node) => stamp?.get(node.id) ?? 0).join(", ")}]`;
   };
-  const values = frame
-    .node(id)
-    .view!.siblings.values.map((write) => `${write.value} ${vectorOf(write)}`);
+  const values = frame.node(id).view!.siblings.values.map((write) => `${write.value} ${vectorOf(write)}`);
   const clock = vectorOf(events.findLast(({ node }) => node === id));
   return { role: "server", rows: [row("clock", clock), row("lunch", ...values)] };
 }
@@ -52,10 +47,7 @@ const alone: Scene<Copy> = {
   cast: { Ada: { at: [0.05, 0.1] }, Bob: { at: [0.05, 0.9] }, n1: { at: [0.8, 0.5] } },
   card: byTimestamp,
   steps: [
-    {
-      text: "Ada and Bob are planning lunch in an app that runs on one server, n1.",
-      state: { n1: /lunch: empty/ },
-    },
+    { text: "Ada and Bob are planning lunch in an app that runs on one server, n1.", state: { n1: /lunch: empty/ } },
     {
       text: "Ada chooses pizza, and the server saves it.",
       do: [choose("Ada", "n1", "pizza")],

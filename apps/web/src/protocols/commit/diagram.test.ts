@@ -40,10 +40,7 @@ function lifeline(session: Session, node: string): string {
 
 test("two-phase commit has the messages and forced writes of presumed abort", async () => {
   const session = await sessionAt(`two-phase@1,${MANUAL},do=10.ask.n1.13`, 200);
-  assert.equal(
-    lifeline(session, "n1"),
-    "[collecting, no write] prepare [committed, forced] commit [end, unforced]",
-  );
+  assert.equal(lifeline(session, "n1"), "[collecting, no write] prepare [committed, forced] commit [end, unforced]");
   assert.equal(lifeline(session, "n3"), "[prepared, forced] yes [committed, forced] ack");
   session.seek(33);
   assert.equal(lifeline(session, "n3"), "[prepared, unsynced]");
@@ -67,8 +64,7 @@ test("the inquiries of a blocked participant do not lengthen the diagram", async
 });
 
 test("a failing seed shows the transaction of its violation, with the lost write", async () => {
-  const line =
-    "two-phase@1,nodes=5,checkpointRecords=1000,bug=announces-before-durable,seed=1,scenario=crash-unsynced";
+  const line = "two-phase@1,nodes=5,checkpointRecords=1000,bug=announces-before-durable,seed=1,scenario=crash-unsynced";
   const session = await sessionAt(line, 20_000);
   const { id, coordinator } = shownTransaction(session.frame)!;
   assert.equal(session.frame.finding?.text.split(" ")[0], id);

@@ -46,8 +46,7 @@ const UNTIL_VOTED: Operation = {
   hint: "Starts a transaction, and pauses once everyone has voted, so that you can cause a failure",
   stopsAt(frame) {
     const transaction = shownTransaction(frame);
-    if (transaction === undefined || transaction.startMs < frame.operations.at(-1)!.atMs)
-      return false;
+    if (transaction === undefined || transaction.startMs < frame.operations.at(-1)!.atMs) return false;
     const voters = new Set(
       transaction.entries.flatMap((each) => {
         const isVote = each.type === "sent" && ["yes", "no", "read-only"].includes(each.name);
@@ -75,9 +74,7 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
     explain,
     view: (process, before) => viewOf((process as Site).part, before),
     stateText: ({ text }) => text,
-    request: (request) => ({
-      text: `run a transaction on ${LIST.format(request as readonly NodeId[])}`,
-    }),
+    request: (request) => ({ text: `run a transaction on ${LIST.format(request as readonly NodeId[])}` }),
     response: (response) => responseOf(response as Done | "overloaded"),
     sentence: (node, note) => sentence(node, note as CommitVocabulary["Note"]),
     target: ({ running }, selected) => selected ?? running[0]?.id,
@@ -93,10 +90,7 @@ function responseOf(response: Done | "overloaded") {
 function sentence(node: NodeId, note: CommitVocabulary["Note"]): Sentence {
   switch (note.type) {
     case "decided":
-      return {
-        text: `${node} decides that transaction ${note.tx} is ${note.outcome}`,
-        isMajor: true,
-      };
+      return { text: `${node} decides that transaction ${note.tx} is ${note.outcome}`, isMajor: true };
     case "inDoubt":
       return {
         text: `${node} is still waiting for the decision on transaction ${note.tx}, and asks for it`,
@@ -122,8 +116,7 @@ function headlineOf(frame: CommitFrame, protocol: CommitProtocol): Headline {
   }
   const transaction = shownTransaction(frame);
   if (transaction !== undefined) return progressOf(frame, transaction);
-  const explanation =
-    "Press Start transaction, and a coordinator will ask the participants for their votes.";
+  const explanation = "Press Start transaction, and a coordinator will ask the participants for their votes.";
   return { text: "No transaction yet", explanation, tone: "good" };
 }
 
@@ -153,11 +146,7 @@ function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
       tone: "waiting",
     };
   }
-  if (
-    !frame.running.some(
-      ({ id: node, view }) => node === coordinator && view!.undecided.includes(id),
-    )
-  ) {
+  if (!frame.running.some(({ id: node, view }) => node === coordinator && view!.undecided.includes(id))) {
     const explanation =
       doubting.length > 0
         ? "The participants that voted yes will ask for the decision after a timeout."
@@ -165,8 +154,7 @@ function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
     return { text: `Transaction ${id} has lost its coordinator`, explanation, tone: "waiting" };
   }
   if (nodesIn(transaction, "pre-committed", frame.atMs).length > 0) {
-    const explanation =
-      "Everyone voted yes, and the participants are told so before anyone commits.";
+    const explanation = "Everyone voted yes, and the participants are told so before anyone commits.";
     return { text: `${coordinator} has sent pre-commit`, explanation, tone: "waiting" };
   }
   const explanation = `Transaction ${id} commits only if no participant votes no.`;

@@ -143,17 +143,7 @@ export class Layout {
     const last = this.lastSent;
     const isNamed = last?.from !== from || last.name !== name || last.atMs !== atMs;
     const y = this.cursors.get(from)! + (isNamed ? LABEL : 0);
-    const arrow = {
-      from,
-      to,
-      name,
-      sentMs: atMs,
-      y,
-      endY: y + this.slope,
-      isNamed,
-      count: 1,
-      ...way,
-    };
+    const arrow = { from, to, name, sentMs: atMs, y, endY: y + this.slope, isNamed, count: 1, ...way };
     this.cursors.set(from, y);
     this.arrows.push(arrow);
     this.drawn.set(sent, arrow);
@@ -201,9 +191,7 @@ export class Layout {
 
   private rule(text: string, isFault: boolean, atMs: number): number {
     // Extend the arrows of messages that are still in flight, so that they end below the new horizontal line.
-    const crossing = [...this.drawn].flatMap(([{ dueMs = 0 }, arrow]) =>
-      dueMs >= atMs ? [arrow] : [],
-    );
+    const crossing = [...this.drawn].flatMap(([{ dueMs = 0 }, arrow]) => (dueMs >= atMs ? [arrow] : []));
     for (const arrow of crossing) arrow.endY = arrow.y;
     const y = this.height + RULE / 2 + 2;
     for (const arrow of crossing) arrow.endY = y + RULE / 2;

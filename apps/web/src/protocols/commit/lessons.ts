@@ -104,11 +104,7 @@ const terminating: Lesson = {
       atMs: 90,
       text: "All participants have received the pre-commit, and then the coordinator crashes.",
       question: "What do the participants do after a timeout?",
-      answers: [
-        "They wait until n1 has restarted",
-        "Each of them aborts",
-        "One takes over, and asks the others",
-      ],
+      answers: ["They wait until n1 has restarted", "Each of them aborts", "One takes over, and asks the others"],
       right: 2,
       because:
         "This is called the termination protocol. Each participant has a different timeout, and n2's runs out first.",
@@ -170,8 +166,7 @@ const quorums: Lesson = {
       question: "May n1 commit without n4?",
       answers: ["Yes, two are a quorum", "No, all must be pre-committed"],
       right: 0,
-      because:
-        "An abort would need two participants as well, and neither n2 nor n3 will agree to one now.",
+      because: "An abort would need two participants as well, and neither n2 nor n3 will agree to one now.",
     },
     {
       atMs: 1_000,

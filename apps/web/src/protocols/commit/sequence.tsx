@@ -31,12 +31,8 @@ export function Sequence(props: StageProps & { readonly phases: Phases }): Compo
   const transaction = shownTransaction(frame);
   const layout = transaction && fitted(frame, transaction, height - FIXED);
   const column = Math.max(COLUMN, Math.floor((width - SCROLLBAR) / frame.nodes.length));
-  const x = (node: NodeId): number =>
-    (frame.nodes.findIndex(({ id }) => id === node) + 0.5) * column;
-  const zoom = Math.min(
-    1,
-    Math.max(LEAST_ZOOM, (width - SCROLLBAR) / (column * frame.nodes.length)),
-  );
+  const x = (node: NodeId): number => (frame.nodes.findIndex(({ id }) => id === node) + 0.5) * column;
+  const zoom = Math.min(1, Math.max(LEAST_ZOOM, (width - SCROLLBAR) / (column * frame.nodes.length)));
   const size = { width: column * frame.nodes.length, height: (layout?.height ?? 0) + TAIL };
   return (
     <div class="sequence">
@@ -120,8 +116,7 @@ interface DrawingProps {
 }
 
 function Drawing({ layout, isWide, onOpen, x, width, height }: DrawingProps): ComponentChildren {
-  const label = (name: string): string =>
-    name === "pre-committed" && !isWide ? "pre-comm." : name;
+  const label = (name: string): string => (name === "pre-committed" && !isWide ? "pre-comm." : name);
   const { arrows, boxes, rules, lifelines } = layout;
   return (
     <div class="drawing" style={{ width: `${width}px`, height: `${height}px` }}>
@@ -171,19 +166,13 @@ function Message({ arrow, onOpen, label, fromX, toX }: MessageProps): ComponentC
   const [dx, dy] = [toX - side * (isLost ? 16 : 3) - fromX, endY - y];
   const end = `translate(${fromX + dx * part} ${y + dy * part})`;
   return (
-    <g
-      class={`sent phase-${PHASES[name]}${isLost ? " lost" : ""}`}
-      onPointerDown={() => onOpen?.(arrow)}
-    >
+    <g class={`sent phase-${PHASES[name]}${isLost ? " lost" : ""}`} onPointerDown={() => onOpen?.(arrow)}>
       {onOpen && <path class="handle" d={`M${fromX} ${y}l${dx * part} ${dy * part}`} />}
       <path class="shaft" d={`M${fromX} ${y}l${dx * part} ${dy * part}`} />
       {isLost ? (
         <path class="loss" transform={end} d="M-4-4l8 8m0-8l-8 8" />
       ) : (
-        <path
-          transform={`${end} rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})`}
-          d="M1 0l-8-3.5v7z"
-        />
+        <path transform={`${end} rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})`} d="M1 0l-8-3.5v7z" />
       )}
       {isNamed && (
         <text x={fromX + side * 7} y={y - 3} text-anchor={side > 0 ? "start" : "end"}>

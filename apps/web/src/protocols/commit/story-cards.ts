@@ -23,8 +23,7 @@ export function card(frame: Frame<CommitView>, id: string): Card {
     return (isOwn && ITEMS[entry.state]) || [];
   });
   const status = { label: "status", items: [states.at(-1) ?? { text: "undecided" }] };
-  if (id === "n1" && frame.nodes.length > 1)
-    return { role: "coordinator", tone: "leading", rows: [status] };
+  if (id === "n1" && frame.nodes.length > 1) return { role: "coordinator", tone: "leading", rows: [status] };
   const isLocked = states.at(-1)?.tone === "pending";
   return {
     role: "participant",

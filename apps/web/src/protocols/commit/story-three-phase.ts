@@ -126,12 +126,7 @@ const takingOver: Scene<CommitView> = {
     {
       text: "So all three commit and unlock, without the coordinator.",
       messages: ["n2>n3,n4 commit"],
-      state: {
-        n1: /crashed/,
-        n2: /status: committed/,
-        n3: /status: committed/,
-        n4: /status: committed/,
-      },
+      state: { n1: /crashed/, n2: /status: committed/, n3: /status: committed/, n4: /status: committed/ },
     },
     {
       text: "Had none of them been pre-committed, the coordinator could not have committed yet, so they could safely have aborted.",

@@ -30,12 +30,9 @@ export const display: Display<CommitView> = commitDisplay({
   isBlocked(frame, node, doubt) {
     if (frame.settings["quorum"] === 0) return false;
     const states = reachedStates(frame, node, doubt);
-    return (
-      states !== undefined && quorumMove(states, doubt.participants.length, true).type === "wait"
-    );
+    return states !== undefined && quorumMove(states, doubt.participants.length, true).type === "wait";
   },
-  blocking:
-    "A participant that cannot reach a quorum keeps its locks, because the others might decide either way.",
+  blocking: "A participant that cannot reach a quorum keeps its locks, because the others might decide either way.",
   goals: [
     commitGoal(
       "Nobody committed until the participants were pre-committed. That costs one more round trip, and one more disk write on each node.",
@@ -47,11 +44,9 @@ export const display: Display<CommitView> = commitDisplay({
         "A participant took over, asked the others how far they had got, and decided. Two-phase commit would have blocked here.",
       isReached(frame) {
         const transaction = shownTransaction(frame);
-        if (transaction === undefined || frame.node(transaction.coordinator).view !== undefined)
-          return false;
+        if (transaction === undefined || frame.node(transaction.coordinator).view !== undefined) return false;
         return transaction.entries.some((each) => {
-          const isOutcome =
-            each.type === "sent" && (each.name === "commit" || each.name === "abort");
+          const isOutcome = each.type === "sent" && (each.name === "commit" || each.name === "abort");
           return isOutcome && each.from !== transaction.coordinator && each.atMs <= frame.atMs;
         });
       },
@@ -64,9 +59,7 @@ export const display: Display<CommitView> = commitDisplay({
       isReached(frame) {
         const transaction = shownTransaction(frame);
         if (transaction === undefined) return false;
-        return (["committed", "aborted"] as const).every(
-          (state) => nodesIn(transaction, state, frame.atMs).length > 0,
-        );
+        return (["committed", "aborted"] as const).every((state) => nodesIn(transaction, state, frame.atMs).length > 0);
       },
     },
   ],

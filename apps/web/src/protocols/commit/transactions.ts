@@ -84,13 +84,7 @@ export class Transactions implements Spectator {
     this.of(message.tx).entries.push({ type: "received", ...this.stamp(), sent });
   }
 
-  sent(
-    from: NodeId,
-    to: NodeId,
-    message: Message,
-    _eager: boolean,
-    delays: readonly number[],
-  ): void {
+  sent(from: NodeId, to: NodeId, message: Message, _eager: boolean, delays: readonly number[]): void {
     const transaction = this.of(message.tx);
     if (message.type === "prepare") {
       transaction.participants = message.participants;
@@ -209,11 +203,7 @@ export function shownTransaction(frame: Frame): Transaction | undefined {
 }
 
 /** Returns the nodes that have entered a state by `atMs`, except those whose record of it was lost in a crash. */
-export function nodesIn(
-  { entries }: Transaction,
-  state: StateName,
-  atMs: number,
-): readonly NodeId[] {
+export function nodesIn({ entries }: Transaction, state: StateName, atMs: number): readonly NodeId[] {
   const nodes = entries.flatMap((each) => {
     if (each.type !== "entered" || each.state !== state || each.atMs > atMs) return [];
     return each.write?.result === "lost" && each.write.endMs <= atMs ? [] : [each.node];

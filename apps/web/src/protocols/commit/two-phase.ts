@@ -38,18 +38,14 @@ export const display: Display<CommitView> = commitDisplay({
     {
       title: "Block",
       task: "Press Stop after voting. If all voted yes, click the coordinator, press Crash, and then press Play.",
-      lesson:
-        "Only the coordinator knows the decision, so the participants ask in vain and keep their locks.",
+      lesson: "Only the coordinator knows the decision, so the participants ask in vain and keep their locks.",
       isReached: (frame) =>
-        frame.running.some(({ id, view }) =>
-          view!.doubts.some((doubt) => isBlocked(frame, id, doubt)),
-        ),
+        frame.running.some(({ id, view }) => view!.doubts.some((doubt) => isBlocked(frame, id, doubt))),
     },
     {
       title: "Recover",
       task: "Watch the participants ask for a while, and then press Repair all.",
-      lesson:
-        "The coordinator looked on its disk. If it finds no commit there, the answer is abort.",
+      lesson: "The coordinator looked on its disk. If it finds no commit there, the answer is abort.",
       isReached: ({ running, nodes }) =>
         running.length === nodes.length && running.every(({ view }) => view!.doubts.length === 0),
     },

@@ -1,12 +1,6 @@
 /** What the page shows of a node in a commit protocol: its unfinished transactions. */
 
-import {
-  type Branch,
-  type CommitNode,
-  type PendingState,
-  type States,
-  type TxId,
-} from "@quorate/commit";
+import { type Branch, type CommitNode, type PendingState, type States, type TxId } from "@quorate/commit";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Frame } from "../../play/frame.ts";
@@ -26,19 +20,13 @@ export interface CommitView {
 }
 
 /** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
-export function viewOf(
-  { polls, branches }: CommitNode,
-  before: CommitView | undefined,
-): CommitView {
+export function viewOf({ polls, branches }: CommitNode, before: CommitView | undefined): CommitView {
   const undecided = [...polls.keys()];
   const doubts = [...branches].flatMap(([tx, { state, participants }]) => {
     const isPending = state === "prepared" || state === "preCommitted" || state === "preAborted";
     return isPending ? [{ tx, state, participants }] : [];
   });
-  const words = [
-    ...undecided.map((tx) => `coordinates ${tx}`),
-    ...doubts.map(({ tx, state }) => `${state} ${tx}`),
-  ];
+  const words = [...undecided.map((tx) => `coordinates ${tx}`), ...doubts.map(({ tx, state }) => `${state} ${tx}`)];
   const text = words.join(", ") || "idle";
   return before?.text === text ? before : { undecided, doubts, text };
 }
@@ -47,11 +35,7 @@ export function viewOf(
  * Returns the states of the participants that `node` can reach. Returns `undefined` if one of them is not in doubt,
  * because `node` can then learn the outcome from it.
  */
-export function reachedStates(
-  frame: Frame<CommitView>,
-  node: NodeId,
-  { tx, participants }: Doubt,
-): States | undefined {
+export function reachedStates(frame: Frame<CommitView>, node: NodeId, { tx, participants }: Doubt): States | undefined {
   const states = new Map<NodeId, PendingState>();
   for (const { id, view } of frame.reachedBy(node)) {
     if (!participants.includes(id)) continue;

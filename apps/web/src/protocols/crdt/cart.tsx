@@ -1,12 +1,7 @@
 /** Replicated data types: a shopping cart and a counter that each replica changes on its own. */
 
 import type { NodeId } from "@quorate/kernel";
-import {
-  commandText,
-  crdt as subject,
-  type ShopReplica,
-  type ShopVocabulary,
-} from "@quorate/specs/crdt";
+import { commandText, crdt as subject, type ShopReplica, type ShopVocabulary } from "@quorate/specs/crdt";
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
@@ -121,15 +116,9 @@ function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
 function sentence(node: NodeId, note: ShopVocabulary["Note"]): Sentence | undefined {
   switch (note.type) {
     case "joined":
-      return {
-        text: `${node} has received the current data, and now accepts edits`,
-        isMajor: false,
-      };
+      return { text: `${node} has received the current data, and now accepts edits`, isMajor: false };
     case "gap":
-      return {
-        text: `${node} has missed some of ${note.from}'s changes, and asks for them`,
-        isMajor: true,
-      };
+      return { text: `${node} has missed some of ${note.from}'s changes, and asks for them`, isMajor: true };
     default:
       return undefined;
   }

@@ -24,6 +24,5 @@ test("each task of the text is done by what it says, and not before", async () =
   assert.equal(reachedAfter(300), 3);
   session.act({ type: "heal" });
   assert.equal(reachedAfter(300), 4);
-  for (const { view } of session.frame.nodes)
-    assert.match(display.stateText(view), /^"Jello!\?", /);
+  for (const { view } of session.frame.nodes) assert.match(display.stateText(view), /^"Jello!\?", /);
 });

@@ -35,19 +35,14 @@ const mergedText: Lesson = {
 const equalButWrong: Lesson = {
   name: "equal-but-wrong",
   title: "Equal, but wrong",
-  source:
-    "Sun et al., Achieving convergence, causality preservation, and intention preservation, 1998",
+  source: "Sun et al., Achieving convergence, causality preservation, and intention preservation, 1998",
   run: "crdt-text@1,nodes=2,seed=1,scenario=manual,do=10.ask.n1.1.0.0.0.Meet-at-9~60.partition.both.n2~80.ask.n1.2.1.7.1.10~90.ask.n2.3.1.7.1.11~140.heal",
   steps: [
     {
       atMs: 130,
       text: 'The text said "Meet at 9". While the link was cut, n1 changed the 9 to 10, and n2 changed it to 11. Now the link is repaired.',
       question: "Which text do both replicas end up with?",
-      answers: [
-        '"Meet at 1011"',
-        '"Meet at 11", the later edit',
-        "Neither, because the merge is rejected",
-      ],
+      answers: ['"Meet at 1011"', '"Meet at 11", the later edit', "Neither, because the merge is rejected"],
       right: 0,
       because:
         "Both deleted the same character, and a text CRDT keeps every insertion. The authors' ids decide which one comes first.",
@@ -99,18 +94,13 @@ const convergence: Lesson = {
       question: "Does n3 accept this change?",
       answers: ["Yes", "No, it cannot reach a majority"],
       right: 0,
-      because:
-        "A replica never asks the others first. The price is that replicas may differ for a while.",
+      because: "A replica never asks the others first. The price is that replicas may differ for a while.",
     },
     {
       atMs: 900,
       text: "n3 has removed the milk and counted a visit. On the other side, n2 has added milk again, and n1 has counted a visit. Now the network recovers.",
       question: "What do all replicas end up with?",
-      answers: [
-        "No milk, and one visit",
-        "It depends on the order of the messages",
-        "Milk, and two visits",
-      ],
+      answers: ["No milk, and one visit", "It depends on the order of the messages", "Milk, and two visits"],
       right: 2,
       because:
         "The counter adds up both visits. And n3 removed only the milk that it had seen, so the milk that n2 added stays.",
@@ -142,10 +132,4 @@ const brokenRule: Lesson = {
     "Two valid states can merge into an invalid one. To enforce such a rule, use consensus, or divide the allowance among the replicas in advance, as a bounded counter does.",
 };
 
-export const LESSONS: readonly Lesson[] = [
-  mergedText,
-  equalButWrong,
-  reusedId,
-  convergence,
-  brokenRule,
-];
+export const LESSONS: readonly Lesson[] = [mergedText, equalButWrong, reusedId, convergence, brokenRule];

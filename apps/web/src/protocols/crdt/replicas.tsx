@@ -122,12 +122,7 @@ function Links(props: StageProps): ComponentChildren {
       {links
         .filter(({ isCut }) => isCut)
         .map(({ a, b }) => (
-          <svg
-            key={a + b}
-            class="on-wire"
-            x={`${along(a, b, 0.5).x}%`}
-            y={`${along(a, b, 0.5).y}%`}
-          >
+          <svg key={a + b} class="on-wire" x={`${along(a, b, 0.5).x}%`} y={`${along(a, b, 0.5).y}%`}>
             <Cross at={origin} size={4} />
           </svg>
         ))}
@@ -135,10 +130,7 @@ function Links(props: StageProps): ComponentChildren {
         {...props}
         placeOf={({ flight: { from, to, arrivesMs }, part }) => {
           const { x, y } = along(from, to, arrivesMs === undefined ? part / 2 : part);
-          return {
-            x: (x * (box.current?.clientWidth ?? 0)) / 100,
-            y: (y * (box.current?.clientHeight ?? 0)) / 100,
-          };
+          return { x: (x * (box.current?.clientWidth ?? 0)) / 100, y: (y * (box.current?.clientHeight ?? 0)) / 100 };
         }}
       />
     </svg>

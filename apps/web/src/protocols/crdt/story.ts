@@ -18,10 +18,7 @@ function edit(node: string, ...what: readonly string[]): Request {
   return { node, what };
 }
 
-const PHONES = {
-  n1: { at: [0.1, 0.5], name: "Ada's phone" },
-  n2: { at: [0.9, 0.5], name: "Bob's phone" },
-} as const;
+const PHONES = { n1: { at: [0.1, 0.5], name: "Ada's phone" }, n2: { at: [0.9, 0.5], name: "Bob's phone" } } as const;
 
 const alone: Scene<CartView> = {
   title: "One server",
@@ -30,10 +27,7 @@ const alone: Scene<CartView> = {
   cast: { Ada: { at: [0.15, 0.5] }, n1: { at: [0.75, 0.5], name: "Server" } },
   card: (frame, id) => (id === "Ada" ? {} : listCard(frame, id)),
   steps: [
-    {
-      text: "Ada and Bob keep their shopping list on a server.",
-      state: { n1: /list: empty/ },
-    },
+    { text: "Ada and Bob keep their shopping list on a server.", state: { n1: /list: empty/ } },
     {
       text: "Every change has to go to that server, which puts the changes in order.",
       do: [{ ...edit("n1", "add", "milk"), client: "Ada" }],

@@ -29,8 +29,7 @@ const GOALS: readonly Goal<TextView>[] = [
   {
     title: "Delete",
     task: "Delete a few characters.",
-    lesson:
-      "Their ids stay behind as tombstones, because another replica's edit may still refer to them.",
+    lesson: "Their ids stay behind as tombstones, because another replica's edit may still refer to them.",
     isReached: ({ running }) => {
       return running.some(({ view }) => view!.items.some(({ isDeleted }) => isDeleted));
     },
@@ -38,8 +37,7 @@ const GOALS: readonly Goal<TextView>[] = [
   {
     title: "Edit apart",
     task: "Press Isolate on one replica. Then type into it, and into another one.",
-    lesson:
-      "Both replicas accepted your edits. The underlined counters show what each one is missing.",
+    lesson: "Both replicas accepted your edits. The underlined counters show what each one is missing.",
     isReached: (frame, sinceMs) => !isConverged(frame) && isEditedApart(frame, sinceMs),
   },
   {
@@ -126,8 +124,7 @@ function headlineOf(frame: Frame<TextView>): Headline {
   }
   return {
     text: frame.hasCuts ? "The replicas differ while a link is cut" : "The replicas differ",
-    explanation:
-      "An underlined counter means that the replica is missing characters from that author.",
+    explanation: "An underlined counter means that the replica is missing characters from that author.",
     tone: "waiting",
   };
 }

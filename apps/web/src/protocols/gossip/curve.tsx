@@ -30,13 +30,7 @@ export function Curve({ frame, width, height }: CurveProps): ComponentChildren {
     <svg class="curve" width={width} height={height} role="img" aria-label={`Nodes over ${since}`}>
       {[0, Math.round(total / 2), total].map((count) => (
         <g key={count}>
-          <line
-            class={count === 0 ? "axis" : ""}
-            x1={left}
-            x2={right}
-            y1={y(count)}
-            y2={y(count)}
-          />
+          <line class={count === 0 ? "axis" : ""} x1={left} x2={right} y1={y(count)} y2={y(count)} />
           <text x={left - 5} y={y(count) + 4} text-anchor="end">
             {count.toLocaleString("en")}
           </text>
@@ -58,9 +52,7 @@ export function Curve({ frame, width, height }: CurveProps): ComponentChildren {
       </text>
       {[...counts].map(([stance, samples]) => {
         const points = samples.map((count, i) => [x(i / SAMPLES), y(count)] as const);
-        const marked = points.filter(
-          (_, i) => (i % MARKED === 0 || i === points.length - 1) && samples[i]! > 0,
-        );
+        const marked = points.filter((_, i) => (i % MARKED === 0 || i === points.length - 1) && samples[i]! > 0);
         const marks = marked.map((point) => `M${point.join(" ")}${outlineOf(stance, 3.5)}`);
         return (
           <g key={stance}>

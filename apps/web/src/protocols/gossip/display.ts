@@ -43,9 +43,7 @@ export const display: Display<GossipView> = {
   view: (process, before) => viewOf(process as unknown as Serf, before),
   keep: labelOf,
   stateText,
-  request: (request) => ({
-    text: (request as Request).type === "setTags" ? "new tags" : "an event",
-  }),
+  request: (request) => ({ text: (request as Request).type === "setTags" ? "new tags" : "an event" }),
   response: (response) => {
     const isServed = (response as Response).type !== "refused";
     return { text: isServed ? "it is queued for gossip" : "refused", isServed };
@@ -69,15 +67,9 @@ function sentence(node: NodeId, note: SerfVocabulary["Note"]): Sentence | undefi
     case "probeFailed":
       return { text: `${node} gets no answer from ${note.node}, and suspects it`, isMajor: false };
     case "failed":
-      return {
-        text: `${note.node} has not objected in time, and is declared dead`,
-        isMajor: false,
-      };
+      return { text: `${note.node} has not objected in time, and is declared dead`, isMajor: false };
     case "refuted":
-      return {
-        text: `${node} announces that it is alive, with incarnation ${note.incarnation}`,
-        isMajor: true,
-      };
+      return { text: `${node} announces that it is alive, with incarnation ${note.incarnation}`, isMajor: true };
     default:
       return undefined;
   }

@@ -98,11 +98,7 @@ function Drawing(props: FieldProps & { readonly grid: Grid; readonly ringed: num
           const outline = outlineOf(mark, radius);
           return <path key={mark} class={`mark ${mark}`} d={moves.join(outline) + outline} />;
         })}
-        <circle
-          class="ringed"
-          transform={`translate(${placeOf(ringed, grid)})`}
-          r={radius + 5 / cell}
-        />
+        <circle class="ringed" transform={`translate(${placeOf(ringed, grid)})`} r={radius + 5 / cell} />
       </g>
     </svg>
   );

@@ -35,8 +35,7 @@ function memberHeadline(frame: Frame<GossipView>): Headline {
       text: isKnown
         ? `All nodes list ${node} as alive, with incarnation ${own.incarnation}`
         : `${node} objects: it is alive, with incarnation ${own.incarnation}`,
-      explanation:
-        "Only a node itself can raise its incarnation, and a higher one overrides all older news about it.",
+      explanation: "Only a node itself can raise its incarnation, and a higher one overrides all older news about it.",
       tone: isKnown ? "good" : "waiting",
     };
   }

@@ -14,8 +14,7 @@ const spread: Lesson = {
       question: "At first, how does the number of servers that know grow?",
       answers: ["It grows by three in each round", "It multiplies in each round"],
       right: 1,
-      because:
-        "Everyone who hears the news starts to pass it on, so the number of senders keeps growing too.",
+      because: "Everyone who hears the news starts to pass it on, so the number of senders keeps growing too.",
     },
     {
       atMs: 600,

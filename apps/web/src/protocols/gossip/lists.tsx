@@ -60,9 +60,7 @@ export function Lists({ frame, selected, onSelect }: ListsProps): ComponentChild
   );
 }
 
-function Row(
-  props: Pick<ListsProps, "frame"> & { readonly view: GossipView; readonly self: string },
-) {
+function Row(props: Pick<ListsProps, "frame"> & { readonly view: GossipView; readonly self: string }) {
   const { frame, view, self } = props;
   return (
     <>

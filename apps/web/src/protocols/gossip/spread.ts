@@ -33,10 +33,7 @@ export function spreadOf(frame: Frame<GossipView>): Spread {
   const passedMs = frame.atMs - topicOf(frame).atMs;
   // The time axis normally ends at the last change. As long as some node still holds a suspicion, the axis extends to
   // the current time instead.
-  const suspects = changes.reduce(
-    (sum, { stance, by }) => sum + (stance === "suspect" ? by : 0),
-    0,
-  );
+  const suspects = changes.reduce((sum, { stance, by }) => sum + (stance === "suspect" ? by : 0), 0);
   const lastMs = changes.reduce((last, { afterMs }) => Math.max(last, afterMs), 0);
   const neededMs = suspects > 0 ? passedMs : lastMs;
   const tickMs = TICKS_MS.find((ms) => ms * TICKS >= neededMs) ?? TICKS_MS.at(-1)!;

@@ -81,10 +81,7 @@ const detecting: Scene<GossipView> = {
       do: ["sever.n1.n3", "sever.n3.n1"],
       messages: ["n1>n3 ping ✕"],
     },
-    {
-      text: "That does not prove that n3 has crashed, so n1 asks n2 to try.",
-      messages: ["n1>n2 ping it for me"],
-    },
+    { text: "That does not prove that n3 has crashed, so n1 asks n2 to try.", messages: ["n1>n2 ping it for me"] },
     {
       text: "n2 gets through and passes the ack back, so one broken link causes no false alarm.",
       messages: ["n2>n3 ping", "n3>n2 ack", "n2>n1 ack"],

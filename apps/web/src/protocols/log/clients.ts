@@ -75,9 +75,7 @@ function responseOf(response: LogResponse, answers: Answers): ReturnType<Clients
 
 function rejection(reason: string, leader: NodeId | undefined): string {
   if (reason === "notLeader") {
-    return leader === undefined
-      ? "rejected, there is no leader"
-      : `rejected, the leader is ${leader}`;
+    return leader === undefined ? "rejected, there is no leader" : `rejected, the leader is ${leader}`;
   }
   if (reason === "lostLeadership") return "unknown outcome, it no longer leads";
   return `rejected: ${reason}`;

@@ -13,8 +13,7 @@ type Task = readonly [act: (session: Session) => void, ms: number];
 
 const leader = ({ display, frame }: Session): NodeId => display.target(frame)!;
 const wait = (): void => {};
-const write = (session: Session): void =>
-  session.operate(session.display.operations[0]!, leader(session));
+const write = (session: Session): void => session.operate(session.display.operations[0]!, leader(session));
 
 const TASKS: Record<string, readonly Task[]> = {
   paxos: [
@@ -57,11 +56,7 @@ for (const [name, tasks] of Object.entries(TASKS)) {
       for (const [i, [act, ms]] of tasks.entries()) {
         act(session);
         session.seek(session.nowMs + ms);
-        assert.deepEqual(
-          [session.goalsReached, session.frame.finding],
-          [i + 1, undefined],
-          session.line,
-        );
+        assert.deepEqual([session.goalsReached, session.frame.finding], [i + 1, undefined], session.line);
       }
     }
   });

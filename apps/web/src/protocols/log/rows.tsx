@@ -52,9 +52,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
   const { of, width, height, children } = props;
   const frame = props.frame as Frame<V>; // Safe: the page passes only this display's frames.
   const states = frame.nodes.map((node) => lastRunning(frame, node));
-  const lengths = states.flatMap(
-    (state) => state?.view!.items.map(({ text }) => text.length) ?? [],
-  );
+  const lengths = states.flatMap((state) => state?.view!.items.map(({ text }) => text.length) ?? []);
   const layout = layoutOf(width, height - AROUND, {
     rows: states.length,
     registers: of.registers.length,
@@ -69,11 +67,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
         <g class="headings" aria-hidden="true">
           {of.registers.flatMap(({ heading }, i) =>
             heading.split(" ").map((word, line) => (
-              <text
-                key={`${heading} ${word}`}
-                x={layout.registerX(i) + layout.registerWidth / 2}
-                y={11 + 12 * line}
-              >
+              <text key={`${heading} ${word}`} x={layout.registerX(i) + layout.registerWidth / 2} y={11 + 12 * line}>
                 {word}
               </text>
             )),
@@ -87,9 +81,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
         {frame.nodes.map((node, row) => (
           <g key={node.id} transform={`translate(0 ${layout.rowY(row)})`}>
             <Node {...props} node={node} layout={layout} />
-            {states[row] && (
-              <Contents of={of} node={node} state={states[row]} first={first} layout={layout} />
-            )}
+            {states[row] && <Contents of={of} node={node} state={states[row]} first={first} layout={layout} />}
           </g>
         ))}
         <Arcs {...props} layout={layout} />
@@ -184,11 +176,7 @@ function Contents<V extends LogView>(props: ContentsProps<V>): ComponentChildren
   return (
     <g class={isDown ? "crashed" : undefined} role="img" aria-label={label.join("; ")}>
       {registers.map(({ heading, text, tint }, i) => (
-        <g
-          key={heading}
-          class={`register ${tintOf(tint)}`}
-          transform={`translate(${layout.registerX(i)})`}
-        >
+        <g key={heading} class={`register ${tintOf(tint)}`} transform={`translate(${layout.registerX(i)})`}>
           <rect y={-11} width={registerWidth} height={22} rx={11} />
           <text x={registerWidth / 2} y={4.5}>
             {text}
@@ -196,23 +184,10 @@ function Contents<V extends LogView>(props: ContentsProps<V>): ComponentChildren
         </g>
       ))}
       {Array.from({ length: layout.columns }, (_, i) => (
-        <rect
-          key={i}
-          class="vacant"
-          x={layout.cellX(i)}
-          y={-height / 2}
-          width={cellWidth}
-          height={height}
-          rx={5}
-        />
+        <rect key={i} class="vacant" x={layout.cellX(i)} y={-height / 2} width={cellWidth} height={height} rx={5} />
       ))}
       {cells.map((cell) => (
-        <Cell
-          key={`cell ${cell.index}`}
-          {...cell}
-          x={layout.cellX(cell.index - first)}
-          layout={layout}
-        />
+        <Cell key={`cell ${cell.index}`} {...cell} x={layout.cellX(cell.index - first)} layout={layout} />
       ))}
     </g>
   );

@@ -87,7 +87,5 @@ function entryText(entry: Entry | undefined): string {
  * of the newer term yet.
  */
 export function leaderOf(frame: Frame<LogView>): FrameNode<LogView> | undefined {
-  return frame.running
-    .filter(({ view }) => view!.role === "leader")
-    .toSorted((a, b) => b.view!.term - a.view!.term)[0];
+  return frame.running.filter(({ view }) => view!.role === "leader").toSorted((a, b) => b.view!.term - a.view!.term)[0];
 }

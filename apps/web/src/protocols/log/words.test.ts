@@ -41,8 +41,7 @@ function textsOf(children: ComponentChildren): readonly string[] {
   if (Array.isArray(children)) return children.flatMap(textsOf);
   if (!isValidElement(children)) return typeof children === "string" ? [children] : [];
   const { type, props } = children;
-  if (typeof type === "function")
-    return textsOf((type as (props: unknown) => ComponentChildren)(props));
+  if (typeof type === "function") return textsOf((type as (props: unknown) => ComponentChildren)(props));
   return textsOf([(props as { "aria-label"?: string })["aria-label"], props.children]);
 }
 
@@ -58,10 +57,7 @@ async function shown(line: string, endMs: number) {
     others.push(text, explanation);
     pictures.push(...textsOf(display.stage({ frame, display, width: 700, height: 400 })));
   }
-  return {
-    pictures,
-    all: [...pictures, ...others, ...session.frame.happenings.map(({ text }) => text)],
-  };
+  return { pictures, all: [...pictures, ...others, ...session.frame.happenings.map(({ text }) => text)] };
 }
 
 for (const { name, own, foreign, faults } of CASES) {
@@ -72,14 +68,7 @@ for (const { name, own, foreign, faults } of CASES) {
     for (const { run, endMs } of lessons) runs.push(await shown(run, endMs));
     const pictures = runs.flatMap((each) => each.pictures).join("\n");
     for (const word of own) assert.ok(pictures.includes(word), word);
-    const fixed = [
-      guide,
-      messages?.legend.map(([, text]) => text),
-      timer?.text,
-      goals,
-      operations,
-      lessons,
-    ];
+    const fixed = [guide, messages?.legend.map(([, text]) => text), timer?.text, goals, operations, lessons];
     const texts = [JSON.stringify(fixed), ...new Set(runs.flatMap(({ all }) => all))];
     for (const words of foreign) for (const text of texts) assert.doesNotMatch(text, words);
   });

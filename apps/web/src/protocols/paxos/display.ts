@@ -78,16 +78,11 @@ export const display: Display<PaxosView> = {
 };
 
 function duel({ running }: Frame<PaxosView>): ActionButton {
-  const leaders = new Set(
-    running.filter(({ view }) => view!.role === "leader").map(({ id }) => id),
-  );
+  const leaders = new Set(running.filter(({ view }) => view!.role === "leader").map(({ id }) => id));
   const actions = running.map(({ id: node }): Action => {
-    return leaders.has(node)
-      ? { type: "clog", node, ms: DELAY_MS }
-      : { type: "jump", node, ms: TIMEOUT_MS };
+    return leaders.has(node) ? { type: "clog", node, ms: DELAY_MS } : { type: "jump", node, ms: TIMEOUT_MS };
   });
-  const hint =
-    "Starts a duel between proposers, by delaying the leader's messages and making the others time out";
+  const hint = "Starts a duel between proposers, by delaying the leader's messages and making the others time out";
   // Wait until no message from the leader is about to arrive. The rival node first polls the others for support, and it
   // would cancel that poll if it heard from the leader.
   const isDue = ({ travelling, atMs }: Frame): boolean => {
@@ -115,16 +110,14 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
   if (running.length < needed) {
     return {
       text: `No quorum: only ${running.length} of ${nodes.length} acceptors are up`,
-      explanation:
-        "Too few acceptors are left to choose a new value. Values that were chosen stay chosen.",
+      explanation: "Too few acceptors are left to choose a new value. Values that were chosen stay chosen.",
       tone: "bad",
     };
   }
   if (first === undefined) {
     return {
       text: "No proposer",
-      explanation:
-        "When a node times out, it asks whether the others have a leader. If not, it starts a ballot.",
+      explanation: "When a node times out, it asks whether the others have a leader. If not, it starts a ballot.",
       tone: "waiting",
     };
   }
@@ -160,22 +153,14 @@ function sentence(node: NodeId, note: MultiPaxosVocabulary["Note"]): Sentence | 
   const ballot = "term" in note ? `ballot ${ballotText({ round: note.term, node })}` : "";
   switch (note.type) {
     case "polling":
-      return {
-        text: `${node} times out, and asks whether the others have a leader`,
-        isMajor: false,
-      };
+      return { text: `${node} times out, and asks whether the others have a leader`, isMajor: false };
     case "preparing":
       return { text: `${node} prepares ${ballot} (phase 1)`, isMajor: true };
     case "elected":
-      return {
-        text: `${node} has enough promises for ${ballot}, and may propose values (phase 2)`,
-        isMajor: true,
-      };
+      return { text: `${node} has enough promises for ${ballot}, and may propose values (phase 2)`, isMajor: true };
     case "steppedDown": {
       const why =
-        note.reason === "quorumLost"
-          ? "it cannot reach enough acceptors"
-          : "a higher ballot has overtaken it";
+        note.reason === "quorumLost" ? "it cannot reach enough acceptors" : "a higher ballot has overtaken it";
       return { text: `${node} gives up ${ballot}: ${why}`, isMajor: true };
     }
     case "filled":

@@ -23,8 +23,7 @@ export const GOALS: readonly Goal<PaxosView>[] = [
   {
     title: "Duel",
     task: "Press Start a duel. This delays the leader's messages, so all other nodes time out at once.",
-    lesson:
-      "Several proposers are now competing. Each promise to a higher ballot defeats the lower ones.",
+    lesson: "Several proposers are now competing. Each promise to a higher ballot defeats the lower ones.",
     isReached: (frame) => proposersOf(frame).length > 1,
   },
   {

@@ -95,10 +95,7 @@ const duel: Lesson = {
       atMs: 215,
       text: "n1 and n3 cannot reach each other, and both are proposing a value for slot 1. n2 first promised n1's ballot, 1.n1, and then n3's higher ballot, 2.n3.",
       question: "What does n2 do when n1's proposal, k1=3, arrives?",
-      answers: [
-        "It accepts it, because n1 asked first",
-        "It rejects it, because of its later promise",
-      ],
+      answers: ["It accepts it, because n1 asked first", "It rejects it, because of its later promise"],
       right: 1,
       because:
         "n2 has promised to reject everything below 2.n3. In this run, n1 reacts at once by preparing a still higher ballot.",

@@ -32,10 +32,7 @@ export function explain(recorded: unknown): Explained {
       ];
     }
     case "nack":
-      return [
-        "rejected",
-        `The acceptor refuses, because it has promised ballot ${ballotText(message.ballot)}.`,
-      ];
+      return ["rejected", `The acceptor refuses, because it has promised ballot ${ballotText(message.ballot)}.`];
     case "accept":
       return [
         `accept ${entriesText(message.entries)}`,
@@ -44,25 +41,16 @@ export function explain(recorded: unknown): Explained {
     case "accepted":
       return ["accepted", "The acceptor has saved the proposed value on its disk."];
     case "chosen":
-      return [
-        "chosen",
-        `A majority has accepted the values up to slot ${message.commit}, so they are final.`,
-      ];
+      return ["chosen", `A majority has accepted the values up to slot ${message.commit}, so they are final.`];
     case "heartbeat":
-      return [
-        "heartbeat",
-        "The leader shows that it is alive, so that no other node starts a ballot.",
-      ];
+      return ["heartbeat", "The leader shows that it is alive, so that no other node starts a ballot."];
     case "heartbeatAck":
       return [
         "still here",
         "The acceptor answers a heartbeat, so the leader knows that its ballot is still the highest.",
       ];
     case "takeOver":
-      return [
-        "take over",
-        "The leader hands over: it asks the receiver to start a ballot at once.",
-      ];
+      return ["take over", "The leader hands over: it asks the receiver to start a ballot at once."];
     default:
       return [
         "catching up",

@@ -45,10 +45,7 @@ export function PaxosPicture(props: StageProps): ComponentChildren {
 
 function acceptorsOf(frame: Frame<PaxosView>): RowsOf<PaxosView> {
   const tagOf = (ballot: Ballot) => {
-    return {
-      text: ballot.round === 0 ? "none" : ballotText(ballot),
-      tint: numberOf(frame, ballot),
-    };
+    return { text: ballot.round === 0 ? "none" : ballotText(ballot), tint: numberOf(frame, ballot) };
   };
   return {
     label: "Acceptors by slots",

@@ -3,14 +3,7 @@
 import { ballotText } from "@quorate/consensus/paxos";
 
 import type { Frame } from "../../play/frame.ts";
-import {
-  type Card,
-  type Item,
-  type Request,
-  row,
-  type Scene,
-  type Story,
-} from "../../stories/story.ts";
+import { type Card, type Item, type Request, row, type Scene, type Story } from "../../stories/story.ts";
 import type { PaxosView } from "./view.ts";
 
 function card(frame: Frame<PaxosView>, id: string): Card {

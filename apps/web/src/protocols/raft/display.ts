@@ -70,14 +70,8 @@ function sentence(node: NodeId, note: RaftVocabulary["Note"]): Sentence | undefi
   switch (note.type) {
     case "campaigning":
       return note.pre
-        ? {
-            text: `${node} times out, and asks whether it could win term ${note.term}`,
-            isMajor: false,
-          }
-        : {
-            text: `${node} is a candidate, and requests votes for term ${note.term}`,
-            isMajor: true,
-          };
+        ? { text: `${node} times out, and asks whether it could win term ${note.term}`, isMajor: false }
+        : { text: `${node} is a candidate, and requests votes for term ${note.term}`, isMajor: true };
     case "elected":
       return { text: `${node} is the leader of term ${note.term}`, isMajor: true };
     case "steppedDown":

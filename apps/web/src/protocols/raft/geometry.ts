@@ -15,12 +15,7 @@ const STRETCH = 1.7;
 /**
  * Returns the nodes' positions on a ring that fits the box. The first is at the top, and the others follow clockwise.
  */
-export function placesOf(
-  count: number,
-  width: number,
-  height: number,
-  margins: Margins,
-): readonly Point[] {
+export function placesOf(count: number, width: number, height: number, margins: Margins): readonly Point[] {
   const angles = Array.from({ length: count }, (_, i) => (i / count) * 2 * Math.PI);
   const depth = Math.max(1, ...angles.map((angle) => 1 - Math.cos(angle)));
   const reach = Math.max(0.5, ...angles.map(Math.sin));

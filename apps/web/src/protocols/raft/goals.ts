@@ -10,15 +10,13 @@ export const GOALS: readonly Goal<LogView>[] = [
   {
     title: "Elect a leader",
     task: "Watch the timers. The first one to run out starts an election.",
-    lesson:
-      "A majority voted for this leader. Each node votes once per term, so no term has two leaders.",
+    lesson: "A majority voted for this leader. Each node votes once per term, so no term has two leaders.",
     isReached: (frame) => leaderOf(frame) !== undefined,
   },
   {
     title: "Write",
     task: "Press Write, and watch the new entry spread into the logs.",
-    lesson:
-      "The leader sent the entry to all nodes, and confirmed it to the client once a majority had saved it.",
+    lesson: "The leader sent the entry to all nodes, and confirmed it to the client once a majority had saved it.",
     isReached: (frame, sinceMs) => isServed(frame, sinceMs),
   },
   {

@@ -11,8 +11,7 @@ export function headlineOf(frame: Frame<LogView>): Headline {
   const down = lackingIn(groups, frame.running);
   if (down !== undefined) {
     const { count, voters, name, majority } = down;
-    const more =
-      majority - count === 1 ? "one more node is up" : `${majority - count} more nodes are up`;
+    const more = majority - count === 1 ? "one more node is up" : `${majority - count} more nodes are up`;
     return {
       text: `No majority: only ${count} of ${voters.length} ${name} are up`,
       explanation: `The cluster cannot elect a leader or commit a write until ${more}.`,

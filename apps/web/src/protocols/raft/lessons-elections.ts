@@ -45,8 +45,7 @@ export const election: Lesson = {
     },
   ],
   endMs: 520,
-  conclusion:
-    "A random timeout starts an election, a majority decides it, and heartbeats prevent the next one.",
+  conclusion: "A random timeout starts an election, a majority decides it, and heartbeats prevent the next one.",
 };
 
 export const splitVote: Lesson = {
@@ -59,11 +58,7 @@ export const splitVote: Lesson = {
       atMs: 168,
       text: "Two of these four servers have become candidates for term 1 at almost the same moment. Each has voted for itself, and its requests are on their way.",
       question: "The other two servers each get two requests. Which one do they grant?",
-      answers: [
-        "Both",
-        "The one that arrives first",
-        "The one from the server with the lower number",
-      ],
+      answers: ["Both", "The one that arrives first", "The one from the server with the lower number"],
       right: 1,
       because:
         "A server has one vote per term. It gives that vote to the first candidate that asks, as long as the candidate's log is not behind its own.",
@@ -78,8 +73,7 @@ export const splitVote: Lesson = {
         "A timer runs out, and a new election begins in term 2",
       ],
       right: 2,
-      because:
-        "Every server picks a new random timeout, so it is unlikely that two of them collide again.",
+      because: "Every server picks a new random timeout, so it is unlikely that two of them collide again.",
     },
   ],
   endMs: 810,
@@ -152,8 +146,7 @@ export const voteOnDisk: Lesson = {
       question: "What does n2 remember about term 1 after its restart?",
       answers: ["Its vote for n1", "The name of the leader", "Nothing"],
       right: 2,
-      because:
-        "A server remembers only what is on its disk, and neither the term nor the vote got there.",
+      because: "A server remembers only what is on its disk, and neither the term nor the vote got there.",
     },
     {
       atMs: 325,

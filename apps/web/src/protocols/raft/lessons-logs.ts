@@ -31,13 +31,11 @@ export const commit: Lesson = {
         "They assume it after some time",
       ],
       right: 1,
-      because:
-        "Every message from the leader says how far the log is committed, so no extra message is needed.",
+      because: "Every message from the leader says how far the log is committed, so no extra message is needed.",
     },
   ],
   endMs: 430,
-  conclusion:
-    "A write takes one round trip from the leader to a majority, and one disk write on each server.",
+  conclusion: "A write takes one round trip from the leader to a majority, and one disk write on each server.",
 };
 
 export const slowDisks: Lesson = {
@@ -50,10 +48,7 @@ export const slowDisks: Lesson = {
       atMs: 303,
       text: "The leader's disk has stalled, so n4 cannot save anything. A client sends it a write.",
       question: "Can the write be committed?",
-      answers: [
-        "Yes, if three followers have it on disk",
-        "No, the leader must have it on disk first",
-      ],
+      answers: ["Yes, if three followers have it on disk", "No, the leader must have it on disk first"],
       right: 0,
       because:
         "The leader sends an entry without waiting for its own disk, and any three of the five disks are enough.",
@@ -62,10 +57,7 @@ export const slowDisks: Lesson = {
       atMs: 363,
       text: "That write was committed. Now n1's and n2's disks stall too. The client sends a second write, and all five servers receive it.",
       question: "Is the second write committed?",
-      answers: [
-        "Yes, all servers have it in memory",
-        "No, only two disks work, and a majority is three",
-      ],
+      answers: ["Yes, all servers have it in memory", "No, only two disks work, and a majority is three"],
       right: 1,
       because:
         "A power cut would wipe out what is only in memory. So a follower confirms an entry only after its disk has saved it.",
@@ -74,10 +66,7 @@ export const slowDisks: Lesson = {
       atMs: 440,
       text: "The client is still waiting when n1's disk starts working again.",
       question: "What happens?",
-      answers: [
-        "The client has to send the write again",
-        "n1 saves the entry and confirms it, which commits it",
-      ],
+      answers: ["The client has to send the write again", "n1 saves the entry and confirms it, which commits it"],
       right: 1,
       because: "The entry is now on three disks: those of n1, n3 and n5.",
     },
@@ -97,23 +86,15 @@ export const cutOff: Lesson = {
       atMs: 322,
       text: "The network has split, and the leader, n5, can reach only n1. A client that knows nothing of this sends a write to n5.",
       question: "What happens to this write?",
-      answers: [
-        "It is committed on n5 and n1",
-        "n5 refuses it at once",
-        "It enters two logs, but is not committed",
-      ],
+      answers: ["It is committed on n5 and n1", "n5 refuses it at once", "It enters two logs, but is not committed"],
       right: 2,
-      because:
-        "n5 sends the entry as usual, but only n1 confirms it, and two of five servers are not a majority.",
+      because: "n5 sends the entry as usual, but only n1 confirms it, and two of five servers are not a majority.",
     },
     {
       atMs: 700,
       text: "On the other side of the split, n2, n3 and n4 have had no heartbeat for a while. Together they are a majority.",
       question: "May they elect a leader while n5 still thinks that it leads?",
-      answers: [
-        "Yes, then two servers lead different terms",
-        "No, there must never be two leaders at once",
-      ],
+      answers: ["Yes, then two servers lead different terms", "No, there must never be two leaders at once"],
       right: 0,
       because:
         "Two leaders in different terms do no harm, because only one of them can reach a majority and commit anything.",
@@ -122,11 +103,7 @@ export const cutOff: Lesson = {
       atMs: 1_300,
       text: "n3 leads term 2, and has committed entries of its own. n5 has stepped down, and has told its client that the outcome is unknown. Now the network recovers.",
       question: "What happens to the uncommitted write in n5's and n1's logs?",
-      answers: [
-        "It is replaced by n3's entries",
-        "It is added again, after n3's entries",
-        "The clients must decide",
-      ],
+      answers: ["It is replaced by n3's entries", "It is added again, after n3's entries", "The clients must decide"],
       right: 0,
       because:
         "Where a follower's log differs from the leader's, the follower deletes its own entries. This never affects a committed entry, because every leader has those.",
@@ -147,10 +124,7 @@ export const staleRead: Lesson = {
       atMs: 1_000,
       text: "We have planted a bug here: a leader answers reads without checking with the others. n1 leads term 1, but is cut off. The others have elected n5 for term 2, and a client writes to n5.",
       question: "Does n1 stop acting as the leader?",
-      answers: [
-        "Not yet, because it has not heard of term 2",
-        "Yes, as soon as a later term exists anywhere",
-      ],
+      answers: ["Not yet, because it has not heard of term 2", "Yes, as soon as a later term exists anywhere"],
       right: 0,
       because:
         "n1 cannot know about the election. It steps down only after its heartbeats have gone unanswered for a whole election timeout.",
@@ -187,12 +161,8 @@ export const figure8: Lesson = {
     {
       atMs: 844,
       text: "n3 and n4 have elected n5 for term 2. It has put its own entry 2, an empty no-op, in its log, but has sent it to nobody. Now n5 crashes, and n1 returns.",
-      question:
-        "n1 wins term 3, and copies the old k2=2 to a majority. Is it safe to call that write committed?",
-      answers: [
-        "No, n5 could still win an election and replace it",
-        "Yes, because no later leader can lack it now",
-      ],
+      question: "n1 wins term 3, and copies the old k2=2 to a majority. Is it safe to call that write committed?",
+      answers: ["No, n5 could still win an election and replace it", "Yes, because no later leader can lack it now"],
       right: 0,
       because:
         "We have planted a bug here, so n1 just counts the copies and commits the write. Real Raft counts copies only for entries from the leader's own term.",
@@ -201,10 +171,7 @@ export const figure8: Lesson = {
       atMs: 1_606,
       text: "Because of the bug, n1 has committed k2=2. Before its own entry from term 3 reaches a majority, n1 and n3 crash. Then n5 and n3 return.",
       question: "Do n3 and n4 vote for n5?",
-      answers: [
-        "No, they have an entry that n5 lacks",
-        "Yes, because n5's last entry has a later term",
-      ],
+      answers: ["No, they have an entry that n5 lacks", "Yes, because n5's last entry has a later term"],
       right: 1,
       because:
         "n5's last entry is from term 2 and theirs is from term 1, so n5's log counts as newer. n5 wins, and will overwrite entry 2 everywhere.",
@@ -243,8 +210,7 @@ export const noMajority: Lesson = {
         "The write is in two logs, and may still be committed",
       ],
       right: 1,
-      because:
-        "n1 is about to restart, so there will be a majority again. Watch what happens to the entry.",
+      because: "n1 is about to restart, so there will be a majority again. Watch what happens to the entry.",
     },
   ],
   endMs: 2_250,

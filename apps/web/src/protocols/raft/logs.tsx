@@ -29,13 +29,7 @@ function stageOf({ view, unsyncedFrom }: Node, index: number): keyof typeof STAG
  * Draws a node's last entries as boxes labelled with their terms, as in the paper's figures. `at` is the middle of the
  * row's upper edge.
  */
-export function LogEnd({
-  node,
-  at,
-}: {
-  readonly node: Node;
-  readonly at: Point;
-}): ComponentChildren {
+export function LogEnd({ node, at }: { readonly node: Node; readonly at: Point }): ComponentChildren {
   const items = node.view?.items.slice(-BOXES) ?? [];
   return items.map(({ index, text, sub }, i) => {
     const x = at.x + (i - items.length / 2) * BOX;

@@ -21,12 +21,7 @@ export function Ring(props: StageProps): ComponentChildren {
   const places = new Map(nodes.map(({ id }, i) => [id, points[i]!]));
   const gap = radius + 8;
   return (
-    <svg
-      class="ring"
-      viewBox={`0 0 ${width} ${height}`}
-      role="group"
-      aria-label="Nodes and messages"
-    >
+    <svg class="ring" viewBox={`0 0 ${width} ${height}`} role="group" aria-label="Nodes and messages">
       {nodes.flatMap((a, i) =>
         nodes.slice(i + 1).map((b) => {
           const isCut = !frame.isLinked(a.id, b.id);
@@ -58,20 +53,13 @@ export function Ring(props: StageProps): ComponentChildren {
       {nodes.map((node) => {
         const { x, y } = places.get(node.id)!;
         // The cast is safe because this picture only receives frames of the Raft display.
-        return (
-          <LogEnd key={node.id} node={node as FrameNode<LogView>} at={{ x, y: y + radius + 25 }} />
-        );
+        return <LogEnd key={node.id} node={node as FrameNode<LogView>} at={{ x, y: y + radius + 25 }} />;
       })}
       <Messages
         {...props}
         placeOf={({ flight: { from, to, arrivesMs }, part }) => {
           // A lost message travels only about half of the way.
-          return between(
-            places.get(from)!,
-            places.get(to)!,
-            arrivesMs === undefined ? part * 0.42 : part,
-            gap,
-          );
+          return between(places.get(from)!, places.get(to)!, arrivesMs === undefined ? part * 0.42 : part, gap);
         }}
       />
     </svg>
@@ -89,10 +77,7 @@ interface LinkProps {
 function Link({ ends: [a, b], isCut, title, onClick }: LinkProps): ComponentChildren {
   const line = { x1: a.x, y1: a.y, x2: b.x, y2: b.y };
   return (
-    <g
-      class={`link${isCut ? " cut" : ""}${onClick ? " active" : ""}`}
-      {...(onClick && { onClick })}
-    >
+    <g class={`link${isCut ? " cut" : ""}${onClick ? " active" : ""}`} {...(onClick && { onClick })}>
       {onClick && <title>{title}</title>}
       <line class="target" {...line} />
       <line {...line} />
@@ -144,8 +129,7 @@ function Node(props: NodeProps): ComponentChildren {
 /** Draws an arc around a node for the time that is left on its timer. */
 function Timer({ node, display, at, radius, nowMs }: Omit<NodeProps, "isSelected" | "onSelect">) {
   const { timer, isPaused } = node;
-  if (timer === undefined || display.timer === undefined || isPaused || timer.dueMs <= nowMs)
-    return null;
+  if (timer === undefined || display.timer === undefined || isPaused || timer.dueMs <= nowMs) return null;
   const leftMs = timer.dueMs - nowMs;
   return (
     <path class="timer" aria-hidden="true" d={arc(at, radius, leftMs / display.timer.maxMs)}>

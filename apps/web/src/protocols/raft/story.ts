@@ -1,15 +1,7 @@
 /** The story of Raft: a restaurant keeps its orders on three servers. */
 
 import type { Frame } from "../../play/frame.ts";
-import {
-  type Card,
-  type Item,
-  type Request,
-  row,
-  type Scene,
-  type Story,
-  timerRow,
-} from "../../stories/story.ts";
+import { type Card, type Item, type Request, row, type Scene, type Story, timerRow } from "../../stories/story.ts";
 import type { LogView } from "../log/view.ts";
 
 function card(frame: Frame<LogView>, id: string): Card {
@@ -21,10 +13,7 @@ function card(frame: Frame<LogView>, id: string): Card {
     .map(({ index, text }): Item => {
       return index <= commitIndex ? { text: `${text} ✓`, tone: "good" } : { text, tone: "pending" };
     });
-  const timers =
-    role === "leader" || timer === undefined
-      ? []
-      : [timerRow("timer", frame, timer.setMs, timer.dueMs)];
+  const timers = role === "leader" || timer === undefined ? [] : [timerRow("timer", frame, timer.setMs, timer.dueMs)];
   return {
     role,
     tone: role === "leader" ? "leading" : role === "candidate" ? "trying" : undefined,
@@ -52,10 +41,7 @@ const alone: Scene<LogView> = {
   card,
   wording,
   steps: [
-    {
-      text: "A restaurant takes its orders on one server, which we call n1.",
-      state: { n1: /log: empty/ },
-    },
+    { text: "A restaurant takes its orders on one server, which we call n1.", state: { n1: /log: empty/ } },
     {
       text: "Ada orders a pizza, and the server adds it to a list on its disk, called the *log*.",
       do: [order("n1", "pizza")],
@@ -79,12 +65,7 @@ const alone: Scene<LogView> = {
 const cluster: Scene<LogView> = {
   title: "Choosing who is in charge",
   run: "raft@1,nodes=3,seed=81,scenario=steady",
-  cast: {
-    Ada: { at: [0, 0.5] },
-    n1: { at: [0.42, 0] },
-    n2: { at: [0.42, 1] },
-    n3: { at: [1, 0.5] },
-  },
+  cast: { Ada: { at: [0, 0.5] }, n1: { at: [0.42, 0] }, n2: { at: [0.42, 1] }, n3: { at: [1, 0.5] } },
   card,
   wording,
   steps: [

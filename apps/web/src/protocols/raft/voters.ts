@@ -40,9 +40,7 @@ function groupOf(voters: readonly NodeId[], name: string): Group {
 
 /** Describes the required majorities, as in "3 of the 5 nodes". */
 export function majorityText(groups: readonly Group[]): string {
-  return groups
-    .map(({ voters, name, majority }) => `${majority} of the ${voters.length} ${name}`)
-    .join(" and ");
+  return groups.map(({ voters, name, majority }) => `${majority} of the ${voters.length} ${name}`).join(" and ");
 }
 
 /**

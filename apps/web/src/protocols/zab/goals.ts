@@ -36,15 +36,13 @@ export const GOALS: readonly Goal<ZabView>[] = [
   {
     title: "Change the epoch",
     task: "Wait until the other servers miss the leader's pings.",
-    lesson:
-      "The new epoch begins with the newest history of a quorum, which contains every committed transaction.",
+    lesson: "The new epoch begins with the newest history of a quorum, which contains every committed transaction.",
     isReached: (frame, sinceMs) => epochOf(frame) > epochOf(frame.at(sinceMs)),
   },
   {
     title: "Truncate",
     task: "Press Repair all, and watch the former leader's history.",
-    lesson:
-      "A follower copies its leader's history, so the stranded proposal is deleted and never applied.",
+    lesson: "A follower copies its leader's history, so the stranded proposal is deleted and never applied.",
     isReached: ({ happenings }, sinceMs) => {
       return happenings.some(({ atMs, text }) => atMs > sinceMs && text.includes("truncates"));
     },

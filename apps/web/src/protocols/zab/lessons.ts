@@ -34,10 +34,7 @@ const history: Lesson = {
       atMs: 1_462,
       text: "The second phase is synchronisation. n1 has accepted epoch 2, but it still lacks the write ⟨1,1⟩.",
       question: "When may n2 start proposing new writes?",
-      answers: [
-        "When a majority has saved n2's history",
-        "Now, because n1 can catch up along the way",
-      ],
+      answers: ["When a majority has saved n2's history", "Now, because n1 can catch up along the way"],
       right: 0,
       because:
         "n1 saves the history and confirms it. Only then does the third phase begin, called broadcast, in which the leader handles new writes.",

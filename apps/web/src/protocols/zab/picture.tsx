@@ -10,12 +10,7 @@ import type { StageProps } from "../display.ts";
 import { Rows, type RowsOf } from "../log/rows.tsx";
 import { type ZabView, zxidText } from "./view.ts";
 
-const PHASES: readonly ZabView["phase"][] = [
-  "election",
-  "discovery",
-  "synchronisation",
-  "broadcast",
-];
+const PHASES: readonly ZabView["phase"][] = ["election", "discovery", "synchronisation", "broadcast"];
 
 const HISTORIES: RowsOf<ZabView> = {
   label: "Epochs and histories",

@@ -27,10 +27,7 @@ export function zabView(zab: Zab, before: ZabView | undefined): ZabView {
   const { acceptedEpoch } = zab.log;
   const follows = session?.leader;
   const isSame =
-    view === before &&
-    before.phase === phase &&
-    before.acceptedEpoch === acceptedEpoch &&
-    before.follows === follows;
+    view === before && before.phase === phase && before.acceptedEpoch === acceptedEpoch && before.follows === follows;
   if (isSame) return before;
   const state = leadership ? "leading" : session ? "following" : "looking";
   return { ...view, acceptedEpoch, phase, state, follows };

@@ -49,8 +49,7 @@ export class Chronicle implements Spectator {
       0,
       clients.map(({ state }) => ({ ...state, pausedMs: undefined, isExpired: false })),
     );
-    for (const client of clients)
-      client.listeners.push((event) => this.onEvent(client.state, event));
+    for (const client of clients) client.listeners.push((event) => this.onEvent(client.state, event));
   }
 
   stepped(node: NodeId, process: unknown): void {
@@ -72,9 +71,7 @@ export class Chronicle implements Spectator {
     const client = this.clients.last!.find((each) => each.session === session);
     if (client !== undefined) this.put({ ...client, isExpired: true });
     const paths = znodes.filter(({ owner }) => owner === session).map(({ path }) => path);
-    const end = client
-      ? `The session of client ${client.name} expires`
-      : `Session ${hex(session)} ends`;
+    const end = client ? `The session of client ${client.name} expires` : `Session ${hex(session)} ends`;
     const text = paths.length === 0 ? end : `${end}, which deletes ${paths.join(" and ")}`;
     this.tell({ text, isMajor: true });
   }

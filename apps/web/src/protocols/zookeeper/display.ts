@@ -75,8 +75,7 @@ function headlineOf(frame: Frame<ServerView>): Headline {
     const { length } = shownServer(frame)!.view!.sessions;
     return {
       text: `${length === 1 ? "1 session is" : `${length} sessions are`} open`,
-      explanation:
-        "An ephemeral znode is deleted when its session ends. A watch fires once, for the next change.",
+      explanation: "An ephemeral znode is deleted when its session ends. A watch fires once, for the next change.",
       tone: "good",
     };
   }
@@ -92,9 +91,7 @@ function headlineOf(frame: Frame<ServerView>): Headline {
 function afterExpiry({ name, lock }: Client, holder: Client | undefined): Headline {
   const successor = holder === undefined ? "" : `Client ${holder.name} holds the lock. `;
   const belief =
-    lock === "held"
-      ? "believes that it holds the lock until it reconnects"
-      : "will find out when it reconnects";
+    lock === "held" ? "believes that it holds the lock until it reconnects" : "will find out when it reconnects";
   return {
     text: `The session of client ${name} has expired`,
     explanation: `Its ephemeral znodes are deleted. ${successor}Client ${name} ${belief}.`,

@@ -29,12 +29,9 @@ export const GOALS: readonly Goal<ServerView>[] = [
   {
     title: "Lose a server",
     task: "Click a server that a client is connected to, and press Crash.",
-    lesson:
-      "The client moved to another server and kept its znodes, because all servers know its session.",
+    lesson: "The client moved to another server and kept its znodes, because all servers know its session.",
     isReached: ({ happenings }, sinceMs) => {
-      return happenings.some(
-        ({ atMs, text }) => atMs > sinceMs && text.includes("continues its session"),
-      );
+      return happenings.some(({ atMs, text }) => atMs > sinceMs && text.includes("continues its session"));
     },
   },
 ];

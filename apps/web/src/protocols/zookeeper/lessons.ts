@@ -3,8 +3,7 @@
 import type { Lesson } from "../lesson.ts";
 
 /** Client A takes the lock, and client B waits for it. */
-const START =
-  "zookeeper@2,recipes=1,seed=1,scenario=manual,do=1.ask.n1.1.A.lock~1001.ask.n1.2.B.lock";
+const START = "zookeeper@2,recipes=1,seed=1,scenario=manual,do=1.ask.n1.1.A.lock~1001.ask.n1.2.B.lock";
 
 const lock: Lesson = {
   name: "zookeeper-lock",
@@ -16,10 +15,7 @@ const lock: Lesson = {
       atMs: 1_000,
       text: "ZooKeeper has no built-in locks, so clients build them. Client A has created an ephemeral znode in /lock, and the server has added a number to its name. Now B and C do the same.",
       question: "How does a client find out whether it holds the lock?",
-      answers: [
-        "Its “create” fails if another client has the lock",
-        "It checks for a znode with a lower number",
-      ],
+      answers: ["Its “create” fails if another client has the lock", "It checks for a znode with a lower number"],
       right: 1,
       because:
         "All writes happen in one order, so the numbers form a queue. A client that is not first sets a watch on the znode just ahead of its own.",
@@ -82,10 +78,7 @@ const expiry: Lesson = {
       atMs: 1_600,
       text: "Client A holds the lock, and then freezes in a long garbage collection. It stops sending the pings that keep its session alive, and its session timeout is 2 seconds.",
       question: "Does B have to wait until A wakes up?",
-      answers: [
-        "No, A's session expires, and its znodes go with it",
-        "Yes, only A can delete its znode",
-      ],
+      answers: ["No, A's session expires, and its znodes go with it", "Yes, only A can delete its znode"],
       right: 0,
       because:
         "The servers cannot tell a frozen client from a crashed one. They end A's session and delete its znodes, which triggers B's watch.",
@@ -94,10 +87,7 @@ const expiry: Lesson = {
       atMs: 4_900,
       text: "B now holds the lock. A wakes up, in the middle of its work.",
       question: "What does A believe?",
-      answers: [
-        "That it has lost the lock, because it was told first",
-        "That it still holds the lock",
-      ],
+      answers: ["That it has lost the lock, because it was told first", "That it still holds the lock"],
       right: 1,
       because: "A finds out only when it reconnects. Until then, two clients act as the holder.",
     },

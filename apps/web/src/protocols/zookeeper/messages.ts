@@ -7,8 +7,7 @@ import { zabMessage } from "../zab/messages.ts";
 export function explain(recorded: unknown): Explained {
   // The cast is safe because every message between servers has a type.
   const type = innermostType(recorded as { readonly type: string });
-  if (type === "forward")
-    return ["forward", "A follower passes a client's write on to the leader."];
+  if (type === "forward") return ["forward", "A follower passes a client's write on to the leader."];
   return (
     zabMessage(type) ?? [
       type,

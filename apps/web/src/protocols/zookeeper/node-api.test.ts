@@ -21,12 +21,7 @@ test("bytes and texts are those of Node's Buffer", () => {
         bytes.writeInt32BE(-2, 0);
         const written = bytes.write(text, 4, encoding);
         bytes.copy(bytes, 26, 2, 6);
-        return [
-          written,
-          [...bytes],
-          bytes.readUInt32BE(),
-          api.from(text, encoding).toString(encoding),
-        ];
+        return [written, [...bytes], bytes.readUInt32BE(), api.from(text, encoding).toString(encoding)];
       });
       assert.deepEqual(supplied, real);
     }

@@ -46,9 +46,7 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
       <Tree
         label={server === undefined ? "No server runs" : `Tree at ${server.id}`}
         znodes={znodes}
-        watches={watches.filter(
-          ({ path }) => !hasClients || znodes.some((each) => each.path === path),
-        )}
+        watches={watches.filter(({ path }) => !hasClients || znodes.some((each) => each.path === path))}
         sessions={columns}
         depth={hasClients ? 2 : 1}
         width={width}
@@ -58,14 +56,7 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
         {columns.map((session, column) => {
           const client = clients[column];
           if (client === undefined) {
-            return (
-              <SessionCard
-                key={session}
-                session={session}
-                column={column}
-                view={{ znodes, watches }}
-              />
-            );
+            return <SessionCard key={session} session={session} column={column} view={{ znodes, watches }} />;
           }
           return (
             <ClientCard
@@ -96,17 +87,12 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
  */
 function busiest(view: Omit<ServerView, "role" | "zxid">, most: number): readonly number[] {
   const ids = view.sessions.map(({ id }) => id);
-  const busy = [
-    ...view.znodes.map(({ owner }) => owner),
-    ...view.watches.map(({ session }) => session),
-  ];
+  const busy = [...view.znodes.map(({ owner }) => owner), ...view.watches.map(({ session }) => session)];
   const ranked = new Set([...busy.filter((id) => ids.includes(id)), ...ids.toReversed()]);
   return [...ranked].slice(0, most).toSorted((a, b) => a - b);
 }
 
-function ServerChip(
-  props: StageProps & { readonly node: FrameNode<ServerView> },
-): ComponentChildren {
+function ServerChip(props: StageProps & { readonly node: FrameNode<ServerView> }): ComponentChildren {
   const { frame, node, selected, onSelect } = props;
   const { id, view, isPaused, isStalled } = node;
   const role = isPaused ? "paused" : (view?.role ?? "down");
@@ -132,8 +118,7 @@ function cutsText(frame: Frame, id: NodeId): string {
   const unreached = (from: NodeId): readonly NodeId[] => {
     return ids.filter((to) => to !== from && !frame.isLinked(from, to));
   };
-  const isIsolated = (node: NodeId): boolean =>
-    ids.length > 1 && unreached(node).length === ids.length - 1;
+  const isIsolated = (node: NodeId): boolean => ids.length > 1 && unreached(node).length === ids.length - 1;
   const names = isIsolated(id) ? ["isolated"] : unreached(id).filter((other) => !isIsolated(other));
   return names.length === 0 ? "" : `✕ ${names.join(" ")}`;
 }

@@ -21,12 +21,8 @@ interface ClientProps {
 export function ClientCard(props: ClientProps): ComponentChildren {
   const { client, column, nowMs, timeoutMs, onCommand } = props;
   const { name, lock, isPaused, pausedMs, isExpired } = client;
-  const silence =
-    pausedMs === undefined || timeoutMs === undefined ? 0 : (nowMs - pausedMs) / timeoutMs;
-  const commands: readonly Command[] = [
-    lock === "unwanted" ? "lock" : "unlock",
-    isPaused ? "resume" : "pause",
-  ];
+  const silence = pausedMs === undefined || timeoutMs === undefined ? 0 : (nowMs - pausedMs) / timeoutMs;
+  const commands: readonly Command[] = [lock === "unwanted" ? "lock" : "unlock", isPaused ? "resume" : "pause"];
   return (
     <li class={`${tintOf(column + 1)} ${lock}${isExpired ? " expired" : ""}`} data-client={name}>
       <b>

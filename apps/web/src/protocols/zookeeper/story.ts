@@ -1,14 +1,7 @@
 /** The story of ZooKeeper: three workers find each other and take turns. */
 
 import type { Frame } from "../../play/frame.ts";
-import {
-  type Card,
-  type Delivery,
-  type Request,
-  row,
-  type Scene,
-  type Story,
-} from "../../stories/story.ts";
+import { type Card, type Delivery, type Request, row, type Scene, type Story } from "../../stories/story.ts";
 import { type Chronicle, clientsOf } from "./chronicle.ts";
 import type { ServerView } from "./view.ts";
 
@@ -21,9 +14,7 @@ function card(frame: Frame<ServerView>, id: string): Card {
   const client = clientsOf(frame).find(({ name }) => name === id);
   if (client === undefined) return serverCard(frame, id);
   const { session, server, lock, isPaused } = client;
-  const watched = frame.nodes
-    .flatMap(({ view }) => view?.watches ?? [])
-    .filter((watch) => watch.session === session);
+  const watched = frame.nodes.flatMap(({ view }) => view?.watches ?? []).filter((watch) => watch.session === session);
   const rows = [
     row("connected to", ...(server === undefined || session === 0 ? [] : [server])),
     ...watched.map(({ path }) => row("watches", shortName(path))),
@@ -36,12 +27,7 @@ function card(frame: Frame<ServerView>, id: string): Card {
 function serverCard(frame: Frame<ServerView>, id: string): Card {
   const { role, znodes } = frame.node(id).view!;
   const folder = (name: string) => {
-    return row(
-      name,
-      ...znodes
-        .filter(({ path }) => path.startsWith(`${name}/`))
-        .map(({ path }) => shortName(path)),
-    );
+    return row(name, ...znodes.filter(({ path }) => path.startsWith(`${name}/`)).map(({ path }) => shortName(path)));
   };
   if (frame.nodes.length === 1) return { rows: [folder("/members"), folder("/lock")] };
   return {
@@ -66,8 +52,7 @@ function outside(frame: Frame<ServerView>): readonly Delivery[] {
       atMs,
       client: { name, server = "" },
     } = event;
-    if (event.type === "notified")
-      return [{ from: server, to: name, label: `${shortName(event.path)} is gone`, atMs }];
+    if (event.type === "notified") return [{ from: server, to: name, label: `${shortName(event.path)} is gone`, atMs }];
     const label = requests[event.type];
     return label === undefined ? [] : [{ from: name, to: server, label, atMs }];
   });
@@ -84,12 +69,7 @@ function tell(client: string, command: string, node = "n1"): Request {
 const alone: Scene<ServerView> = {
   title: "Who is running?",
   run: "zookeeper@2,nodes=1,recipes=1,seed=1,scenario=steady",
-  cast: {
-    n1: { at: [0.5, 0.5], name: "ZooKeeper" },
-    A: { at: [0, 0] },
-    B: { at: [0, 1] },
-    C: { at: [1, 0.5] },
-  },
+  cast: { n1: { at: [0.5, 0.5], name: "ZooKeeper" }, A: { at: [0, 0] }, B: { at: [0, 1] }, C: { at: [1, 0.5] } },
   card,
   outside,
   steps: [

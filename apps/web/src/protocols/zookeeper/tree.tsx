@@ -47,28 +47,18 @@ export function Tree(props: TreeProps): ComponentChildren {
   };
   const shownWatches = watches.filter(({ session }) => sessions.includes(session));
   return (
-    <svg
-      viewBox={`0 0 ${width} ${height}`}
-      role="img"
-      aria-label={`${label}: ${description(props)}`}
-    >
+    <svg viewBox={`0 0 ${width} ${height}`} role="img" aria-label={`${label}: ${description(props)}`}>
       <text class="caption" y={HALF + 5}>
         {label}
       </text>
       {placed.slice(1).map(({ path, x, y, znode }) => {
         const parent = at(parentOf(path));
-        return (
-          znode && (
-            <path key={path} class="edge" d={`M${parent.x} ${parent.y + HALF}L${x} ${y - HALF}`} />
-          )
-        );
+        return znode && <path key={path} class="edge" d={`M${parent.x} ${parent.y + HALF}L${x} ${y - HALF}`} />;
       })}
       {placed.map((each) => {
         const owner = each.znode?.owner ?? 0;
         if (owner === 0 || !sessions.includes(owner)) return null;
-        return (
-          <path key={`owner ${each.path}`} class={`owns ${tint(owner)}`} d={line(owner, each, 0)} />
-        );
+        return <path key={`owner ${each.path}`} class={`owns ${tint(owner)}`} d={line(owner, each, 0)} />;
       })}
       {shownWatches.map(({ session, path }, i) => {
         const to = at(path);
@@ -84,13 +74,7 @@ export function Tree(props: TreeProps): ComponentChildren {
         return (
           <g key={`znode ${path}`} class={`znode ${kind ?? "absent"}`} data-path={path}>
             <title>{path}</title>
-            <rect
-              x={x - wide / 2}
-              y={y - HALF}
-              width={wide}
-              height={2 * HALF}
-              rx={znode?.owner ? HALF : 4}
-            />
+            <rect x={x - wide / 2} y={y - HALF} width={wide} height={2 * HALF} rx={znode?.owner ? HALF : 4} />
             <text x={x} y={y + 4.5}>
               {text}
             </text>
@@ -107,9 +91,7 @@ export function Tree(props: TreeProps): ComponentChildren {
  */
 function place({ znodes, watches, depth, width, height }: TreeProps): readonly Placed[] {
   const byPath = new Map([ROOT, ...znodes].map((znode) => [znode.path, znode]));
-  const paths = [
-    ...new Set([...byPath.keys(), ...watches.map(({ path }) => path).toSorted()]),
-  ].slice(1);
+  const paths = [...new Set([...byPath.keys(), ...watches.map(({ path }) => path).toSorted()])].slice(1);
   const childrenOf = (path: string): string[] => paths.filter((each) => parentOf(each) === path);
   const leaves = (path: string): number => {
     return childrenOf(path).reduce((sum, child) => sum + leaves(child), 0) || 1;
@@ -121,14 +103,7 @@ function place({ znodes, watches, depth, width, height }: TreeProps): readonly P
     const room = leaves(path) * column;
     const text = nameOf(path, znode, room);
     const y = HALF + 1 + level * levelHeight;
-    const own = {
-      path,
-      znode,
-      text,
-      x: left + room / 2,
-      y,
-      width: Math.max(36, text.length * CHARACTER + 14),
-    };
+    const own = { path, znode, text, x: left + room / 2, y, width: Math.max(36, text.length * CHARACTER + 14) };
     let next = left;
     const children = childrenOf(path).flatMap((child) => {
       const start = next;
@@ -154,9 +129,7 @@ function parentOf(path: string): string {
 
 function description({ znodes, watches }: TreeProps): string {
   return [
-    ...znodes.map(({ path, owner }) =>
-      owner === 0 ? path : `${path}, ephemeral, of ${hex(owner)}`,
-    ),
+    ...znodes.map(({ path, owner }) => (owner === 0 ? path : `${path}, ephemeral, of ${hex(owner)}`)),
     ...watches.map(({ session, path }) => `${hex(session)} watches ${path}`),
   ].join("; ");
 }

@@ -42,8 +42,7 @@ export function serverView(server: Server, before: ServerView | undefined): Serv
   const watches = watchesOf(server);
   // The tree and the set of sessions only change with the zxid.
   if (before?.zxid === store.finishedZxid) {
-    const isSame =
-      before.role === role && JSON.stringify(before.watches) === JSON.stringify(watches);
+    const isSame = before.role === role && JSON.stringify(before.watches) === JSON.stringify(watches);
     return isSame ? before : { ...before, role, watches };
   }
   const { tree } = store;
@@ -71,13 +70,9 @@ function watchesOf({ watches }: Server): readonly Watch[] {
  * Picks the server whose tree is shown: the selected one if it is up, and otherwise one with the highest zxid,
  * preferably a leader.
  */
-export function shownServer(
-  { nodes }: Frame<ServerView>,
-  selected?: NodeId,
-): FrameNode<ServerView> | undefined {
+export function shownServer({ nodes }: Frame<ServerView>, selected?: NodeId): FrameNode<ServerView> | undefined {
   const up = nodes.filter(({ view }) => view !== undefined);
-  const rank = ({ view }: FrameNode<ServerView>) =>
-    2 * view!.zxid + Number(view!.role === "leader");
+  const rank = ({ view }: FrameNode<ServerView>) => 2 * view!.zxid + Number(view!.role === "leader");
   return up.find(({ id }) => id === selected) ?? up.toSorted((a, b) => rank(b) - rank(a))[0];
 }
 

@@ -27,9 +27,7 @@ export function* inspectDatabases(participants: Resources, clock: LedgerClock): 
   };
   const ask = function* <T>(name: string, task: Task<T>): Task<T | undefined> {
     try {
-      return Object.hasOwn(problems, name)
-        ? undefined
-        : yield* answerFrom(clock.timers, name, task);
+      return Object.hasOwn(problems, name) ? undefined : yield* answerFrom(clock.timers, name, task);
     } catch (error) {
       problems[name] = messageOf(error);
       return undefined;
@@ -59,11 +57,7 @@ function* lacks(participants: Resources, decider: string, ledger: string): Task<
  * of the application may be running to do that.
  * @throws the error of a participant
  */
-export function* resolveAtDatabases(
-  participants: Resources,
-  tx: TxId,
-  clock: LedgerClock,
-): Task<TxView> {
+export function* resolveAtDatabases(participants: Resources, tx: TxId, clock: LedgerClock): Task<TxView> {
   const outcome = yield* abortAtDecider(participants, tx, clock);
   const { branches } = yield* inspectAtDecider(participants, tx, clock);
   for (const { participant: name } of branches.filter(({ state }) => state === "prepared")) {

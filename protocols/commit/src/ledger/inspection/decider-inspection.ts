@@ -18,11 +18,7 @@ type Found = "prepared" | "committed" | "missing" | "unreachable";
  * Reads a transaction's outcome and its state at each participant. If the database that decides the transaction does
  * not answer, the outcome is shown as `undecided`.
  */
-export function* inspectAtDecider(
-  participants: Resources,
-  tx: TxId,
-  clock: LedgerClock,
-): Task<TxView> {
+export function* inspectAtDecider(participants: Resources, tx: TxId, clock: LedgerClock): Task<TxView> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const others = participants.names.filter((name) => name !== decider);
   const { timers } = clock;
@@ -30,10 +26,7 @@ export function* inspectAtDecider(
   // Read the decision before the participants' states. All participants prepare before a commit is decided, so any that
   // has no trace of a committed transaction has really lost it. In the other order, it might just not have prepared
   // yet.
-  const outcome = yield* orElse(
-    withDeadline(timers, endMs, outcomeAt(participants, tx, clock)),
-    "undecided",
-  );
+  const outcome = yield* orElse(withDeadline(timers, endMs, outcomeAt(participants, tx, clock)), "undecided");
   const isOld = mayBeForgotten(tx, clock.nowMs);
   const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
   const read = function* (): Task<ReadonlySet<TxId> | undefined> {

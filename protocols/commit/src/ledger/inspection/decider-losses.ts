@@ -12,13 +12,7 @@
 
 import type { TxId } from "../../outcome.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
-import {
-  answerFrom,
-  committedAt,
-  type Marker,
-  type Resource,
-  type Resources,
-} from "../resource.ts";
+import { answerFrom, committedAt, type Marker, type Resource, type Resources } from "../resource.ts";
 import { messageOf, type Task, together, wait } from "../task.ts";
 import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
@@ -54,15 +48,10 @@ export function* withLosses(
 ): Task<Listing> {
   const problems = { ...listing.problems };
   const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
-  const read = function* <T>(
-    name: string,
-    query: (at: Resource) => Task<readonly T[]>,
-  ): Task<readonly T[]> {
+  const read = function* <T>(name: string, query: (at: Resource) => Task<readonly T[]>): Task<readonly T[]> {
     try {
       const participant = yield* wait(participants.get(name));
-      return participant === undefined
-        ? []
-        : yield* answerFrom(clock.timers, name, query(participant));
+      return participant === undefined ? [] : yield* answerFrom(clock.timers, name, query(participant));
     } catch (error) {
       problems[name] = messageOf(error);
       return [];
@@ -74,9 +63,7 @@ export function* withLosses(
     });
     const checks = names.map(function* (other) {
       const named = markers.filter(({ tx }) => parseTxId(tx)!.decider === other);
-      return named.length === 0
-        ? []
-        : yield* read(other, (at) => compare(name, named, at, ledger, clock));
+      return named.length === 0 ? [] : yield* read(other, (at) => compare(name, named, at, ledger, clock));
     });
     return (yield* together(checks)).flat();
   });
@@ -94,20 +81,14 @@ export function* withLosses(
  * this, so that it is no longer reported. Returns whether there were any.
  * @throws the participant's error
  */
-export function* forgetLosses(
-  participants: Resources,
-  tx: TxId,
-  clock: LedgerClock,
-): Task<boolean> {
+export function* forgetLosses(participants: Resources, tx: TxId, clock: LedgerClock): Task<boolean> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const { state, branches } = yield* inspectAtDecider(participants, tx, clock);
   const contrary = branches.filter((branch) => branch.state === "contrary");
   for (const { participant } of contrary) {
-    const [name, row] =
-      state === "committed" ? [decider, branchId(id, participant)] : [participant, tx];
+    const [name, row] = state === "committed" ? [decider, branchId(id, participant)] : [participant, tx];
     const database = yield* wait(participants.get(name));
-    if (database !== undefined)
-      yield* answerFrom(clock.timers, name, wait(database.forget([row], KEEP_DECISIONS_MS)));
+    if (database !== undefined) yield* answerFrom(clock.timers, name, wait(database.forget([row], KEEP_DECISIONS_MS)));
   }
   return contrary.length > 0;
 }

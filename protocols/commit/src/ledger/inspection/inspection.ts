@@ -83,11 +83,7 @@ export function* inspect(coordinator: Coordinator, participants: Resources): Tas
 }
 
 /** The ledger's record of one transaction, finished or not. */
-export function viewOf(
-  { ledger }: Pick<Coordinator, "ledger">,
-  tx: TxId,
-  branches?: readonly BranchView[],
-): TxView {
+export function viewOf({ ledger }: Pick<Coordinator, "ledger">, tx: TxId, branches?: readonly BranchView[]): TxView {
   const decision = ledger.decision(tx);
   return {
     tx,

@@ -20,9 +20,7 @@ import { settleAll } from "./settle.ts";
 import { UndecidableBranches } from "./undecidable-branches.ts";
 
 export interface DatabaseRecoveryOptions
-  extends
-    Omit<RecoveryOptions, "coordinator" | "ledgerName">,
-    Pick<PollScheduleOptions, "timers" | "onFailure"> {
+  extends Omit<RecoveryOptions, "coordinator" | "ledgerName">, Pick<PollScheduleOptions, "timers" | "onFailure"> {
   /**
    * Whether the application uses this participant in transactions that run without a cluster. Those leave marker rows
    * in its database, and recovery must delete the old ones.
@@ -59,10 +57,7 @@ export class DatabaseRecovery {
     this.schedule = new PollSchedule({
       ...options,
       newPoller: (name) => {
-        const doubts = {
-          sinceMs: new Map(),
-          undecidable: new UndecidableBranches(name, options.onEvent),
-        };
+        const doubts = { sinceMs: new Map(), undecidable: new UndecidableBranches(name, options.onEvent) };
         this.doubts.set(name, doubts);
         return new DatabasePoller(name, options, doubts);
       },
@@ -154,8 +149,7 @@ class DatabasePoller implements ParticipantPoller {
     const { doubts } = this;
     const sinceMs = new Map<TxId, number>();
     for (const tx of txs) {
-      const seenMs =
-        doubts.sinceMs.get(tx) ?? (earlier?.txs.has(tx) === true ? earlier.atMs : atMs);
+      const seenMs = doubts.sinceMs.get(tx) ?? (earlier?.txs.has(tx) === true ? earlier.atMs : atMs);
       // A branch is always prepared before its deadline. So even an instance that has just started knows that the
       // branch has been waiting at least since then.
       const firstMs = Math.min(seenMs, parseTxId(tx)!.deadlineMs);

@@ -65,10 +65,7 @@ export class DeciderQueries {
         // Do not report the branch during a short outage. That needs no operator, and polling the deciding database
         // already reports it as unreachable.
         if (parseTxId(tx)!.deadlineMs + OUTAGE_MS > clock.nowMs) continue;
-        this.undecidable.report(
-          tx,
-          `${decider}, which decides it, cannot be asked: ${messageOf(error)}`,
-        );
+        this.undecidable.report(tx, `${decider}, which decides it, cannot be asked: ${messageOf(error)}`);
       }
     }
     this.busy.delete(decider);

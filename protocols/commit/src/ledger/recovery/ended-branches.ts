@@ -58,11 +58,7 @@ export function endedReports(
 }
 
 /** The state of a branch that is no longer prepared; undefined if it is not certain yet. */
-function endedState(
-  state: TxState,
-  isCommitted: boolean,
-  wasMissing: boolean,
-): BranchReport["state"] | undefined {
+function endedState(state: TxState, isCommitted: boolean, wasMissing: boolean): BranchReport["state"] | undefined {
   if (state === "committed" && isCommitted) return "done";
   // The transaction should have committed here, but the row that a commit leaves behind is missing. That can also
   // happen if the branch commits between a poll's two queries. So it counts as lost only if the previous poll found no

@@ -20,13 +20,7 @@ export interface PreparedList {
  * because it is still prepared for that transaction. If the participant's list of prepared branches is missing or
  * outdated, the answer is yes.
  */
-export function mayNeedOldDecision(
-  listing: PreparedList | undefined,
-  decider: string,
-  nowMs: number,
-): boolean {
+export function mayNeedOldDecision(listing: PreparedList | undefined, decider: string, nowMs: number): boolean {
   if (listing === undefined || listing.atMs + CURRENT_MS < nowMs) return true;
-  return [...listing.txs].some(
-    (tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx, nowMs),
-  );
+  return [...listing.txs].some((tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx, nowMs));
 }

@@ -46,23 +46,13 @@ export interface RecoveryOptions extends RecoveryTimes {
 }
 
 export type RecoveryEvent =
-  | {
-      readonly type: "settled";
-      readonly participant: string;
-      readonly tx: TxId;
-      readonly outcome: Outcome;
-    }
+  | { readonly type: "settled"; readonly participant: string; readonly tx: TxId; readonly outcome: Outcome }
   | { readonly type: "heuristic"; readonly participant: string; readonly tx: TxId }
   /**
    * A prepared branch keeps its locks because recovery cannot find out its outcome. An operator must act, and `reason`
    * says how. The event is sent once for each branch.
    */
-  | {
-      readonly type: "undecidable";
-      readonly participant: string;
-      readonly tx: TxId;
-      readonly reason: string;
-    }
+  | { readonly type: "undecidable"; readonly participant: string; readonly tx: TxId; readonly reason: string }
   | { readonly type: "unreachable"; readonly participant: string; readonly reason: string }
   | { readonly type: "reachable"; readonly participant: string }
   | { readonly type: "ahead"; readonly aheadMs: number };

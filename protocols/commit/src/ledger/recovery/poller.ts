@@ -82,9 +82,7 @@ export class Poller implements ParticipantPoller {
     const { outcomes, undecided } = yield* this.outcomesOf(listed);
     // Keep the transactions from earlier polls whose ending has not been checked yet. If this poll fails as well, the
     // next one can still check them.
-    const earlier = [...this.undecided].filter((tx) =>
-      mayBeContrary(ledger, tx, coordinator.nowMs),
-    );
+    const earlier = [...this.undecided].filter((tx) => mayBeContrary(ledger, tx, coordinator.nowMs));
     this.undecided = new Set([...earlier, ...undecided]);
     const settleFailure = yield* this.settle(participant, outcomes);
     // If the check for lost commits has failed, stop before confirming new commits. That check starts from the latest
@@ -118,8 +116,7 @@ export class Poller implements ParticipantPoller {
       yield* this.report(lost.map((tx) => ({ tx, participant: this.name, state: "contrary" })));
       return undefined;
     } catch (error) {
-      if (prepared.size === 0 || prepared.has(ledger.latestConfirmedAt(this.name) ?? ""))
-        throw error;
+      if (prepared.size === 0 || prepared.has(ledger.latestConfirmedAt(this.name) ?? "")) throw error;
       yield* wait(participant.checkPrimary?.());
       return new Error(messageOf(error), { cause: error });
     }
@@ -183,14 +180,9 @@ export class Poller implements ParticipantPoller {
    * committed the transaction. An error is returned instead of thrown, so that the poll can still confirm the other
    * branches.
    */
-  private *settle(
-    participant: Recoverable,
-    outcomes: ReadonlyMap<TxId, Outcome>,
-  ): Task<Error | undefined> {
+  private *settle(participant: Recoverable, outcomes: ReadonlyMap<TxId, Outcome>): Task<Error | undefined> {
     const { coordinator } = this.options;
-    const disputed = this.name.startsWith(KEYSPACE)
-      ? new Set()
-      : yield* this.disputed([...outcomes.keys()]);
+    const disputed = this.name.startsWith(KEYSPACE) ? new Set() : yield* this.disputed([...outcomes.keys()]);
     const undisputed = [...outcomes].filter(([tx]) => !disputed.has(tx));
     const attemptOf = (tx: TxId): string => coordinator.ledger.decision(tx)?.attempt ?? "";
     return yield* settleAll(this.options, this.name, participant, undisputed, attemptOf);
@@ -206,33 +198,23 @@ export class Poller implements ParticipantPoller {
     const { ledger, timers } = coordinator;
     const aborted = txs.filter((tx) => ledger.state(tx) === "aborted");
     const presumed = aborted.filter((tx) => ledger.decision(tx) === undefined);
-    const others =
-      presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
+    const others = presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
     // Limit the wait for the other participants. Otherwise one that is unreachable would delay the rollback, and this
     // participant would keep holding its locks.
     const endMs = timers.now() + checkMs;
     const answers = yield* together(
-      others.map((each) =>
-        orElse(withDeadline(timers, endMs, contraryAt(participants, each, presumed)), []),
-      ),
+      others.map((each) => orElse(withDeadline(timers, endMs, contraryAt(participants, each, presumed)), [])),
     );
     const reports = answers.flat();
     yield* this.report(reports);
-    return new Set([
-      ...reports.map(({ tx }) => tx),
-      ...aborted.filter((tx) => ledger.unfinished.has(tx)),
-    ]);
+    return new Set([...reports.map(({ tx }) => tx), ...aborted.filter((tx) => ledger.unfinished.has(tx))]);
   }
 
   /**
    * Reports the outcomes of the `ended` branches to the ledger.
    * @throws if a commit is missing on a server that may be a replica
    */
-  private *confirm(
-    marked: Resource | undefined,
-    ended: readonly TxId[],
-    committed: ReadonlySet<TxId>,
-  ): Task<void> {
+  private *confirm(marked: Resource | undefined, ended: readonly TxId[], committed: ReadonlySet<TxId>): Task<void> {
     const { ledger } = this.options.coordinator;
     const reports = endedReports(ledger, this.name, ended, committed, this.missing);
     const missing = new Set(ended.filter((tx) => !committed.has(tx)));
@@ -253,8 +235,7 @@ export class Poller implements ParticipantPoller {
       const { type } = yield* coordinator.execute({ type: "report", branches });
       for (const { participant, tx, state } of branches) {
         if (state !== "contrary") continue;
-        if (type === "unanswered")
-          throw new Error(`${tx} has a heuristic outcome, and the ledger does not answer`);
+        if (type === "unanswered") throw new Error(`${tx} has a heuristic outcome, and the ledger does not answer`);
         onEvent({ type: "heuristic", participant, tx });
       }
     }
@@ -273,9 +254,7 @@ export class Poller implements ParticipantPoller {
     for (let finished: readonly TxId[] | undefined; finished?.length !== 0;) {
       const old = yield* wait(participant.markers(ledger.name, MARKER_MS));
       const contrary = new Set(old.filter((tx) => ledger.state(tx) === "aborted"));
-      yield* this.report(
-        [...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })),
-      );
+      yield* this.report([...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })));
       // Delete the rows of finished transactions. Also delete those of transactions that committed here despite an
       // abort (`contrary`), because the report above has recorded that in the ledger.
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));

@@ -59,10 +59,7 @@ test("the interval of polls doubles with each failure up to 30 s, and a success 
   };
   node.recover({ stock: { inDoubt: inDoubt("stock") }, orders: { inDoubt: inDoubt("orders") } });
   node.pass(95_000);
-  assert.deepEqual(
-    gapsOf(times.stock),
-    [1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 1000, 2000],
-  );
+  assert.deepEqual(gapsOf(times.stock), [1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 1000, 2000]);
   assert.deepEqual(new Set(gapsOf(times.orders)), new Set([1000]));
   assert.deepEqual(
     node.events.map(({ type }) => type),
@@ -106,9 +103,7 @@ test("the marker row of a heuristic outcome stays until the ledger has recorded 
   const node = new TestNode();
   const tx = node.newTx("1");
   const rows = new Set([tx]);
-  node.recover({
-    stock: { markers: () => Future.of([...rows]), forget: () => Future.of(rows.clear()) },
-  });
+  node.recover({ stock: { markers: () => Future.of([...rows]), forget: () => Future.of(rows.clear()) } });
   node.apply({ type: "abort", tx });
   for (const hasQuorum of [false, true]) {
     node.hasQuorum = hasQuorum;
@@ -120,10 +115,7 @@ test("the marker row of a heuristic outcome stays until the ledger has recorded 
 test("a database keeps an old decision until a prepared branch has followed it", () => {
   const node = new TestNode();
   const [orders, stock] = [deciding(), following(node.newTx("1", -2 * DAY_MS))];
-  const databases = {
-    orders: { ...orders, committed: () => new Future<never>() } as Partial<Resource>,
-    stock,
-  };
+  const databases = { orders: { ...orders, committed: () => new Future<never>() } as Partial<Resource>, stock };
   node.recover(databases);
   node.pass(SWEEPS_MS);
   databases.orders = orders;
@@ -197,12 +189,7 @@ test("a fail-over in the middle of a poll does not hide a lost commit behind a l
 test("failing polls keep only the ended transactions that may have a heuristic outcome", () => {
   const node = new TestNode();
   const [aborted, committed] = [node.newTx("a"), node.newTx("c")];
-  const txs = [
-    aborted,
-    committed,
-    node.newTx("o", -2 * DAY_MS),
-    branchId(node.newTx("d"), "orders"),
-  ];
+  const txs = [aborted, committed, node.newTx("o", -2 * DAY_MS), branchId(node.newTx("d"), "orders")];
   let polls = 0;
   const checked: TxId[] = [];
   const stock: Partial<Resource> = {

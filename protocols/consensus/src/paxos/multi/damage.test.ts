@@ -35,10 +35,7 @@ test("the placeholder of a record has its ballot and slots; a promise has no pla
 });
 
 test("a lost slot is not learned, acknowledged or reported as a value, and its ballot stays promised", () => {
-  const harness = new Harness({}, undefined, [
-    ...HOLE.slice(0, 1),
-    { ...HOLE[1]!, ballot: c2 } as Record,
-  ]);
+  const harness = new Harness({}, undefined, [...HOLE.slice(0, 1), { ...HOLE[1]!, ballot: c2 } as Record]);
   assert.deepEqual([...harness.paxos.damaged], [2]);
   assert.equal(harness.paxos.commitIndex, 1);
   assert.deepEqual(harness.paxos.promised, c2);
@@ -49,10 +46,7 @@ test("a lost slot is not learned, acknowledged or reported as a value, and its b
   harness.asks("b", makeBallot(3, "b"), 2);
   harness.sync();
   const { runs, lost: missing, through, last } = harness.lastTo("b", "promise");
-  assert.deepEqual(
-    { runs, missing, through, last },
-    { runs: [], missing: [lost(2, c2)], through: 2, last: 2 },
-  );
+  assert.deepEqual({ runs, missing, through, last }, { runs: [], missing: [lost(2, c2)], through: 2, last: 2 });
 });
 
 test("each part of a promise reports the lost slots in its range", () => {
@@ -77,12 +71,8 @@ test("a value of the same or a higher ballot fills a lost slot, in whatever orde
     const harness = new Harness({}, FIVE);
     harness.prepare("b", "c", "d");
     harness.sync();
-    harness.promise(first, first === "b" ? [] : [run(b1, 1, "x")], {
-      lost: first === "b" ? [lost(1)] : [],
-    });
-    harness.promise(second, second === "b" ? [] : [run(b1, 1, "x")], {
-      lost: second === "b" ? [lost(1)] : [],
-    });
+    harness.promise(first, first === "b" ? [] : [run(b1, 1, "x")], { lost: first === "b" ? [lost(1)] : [] });
+    harness.promise(second, second === "b" ? [] : [run(b1, 1, "x")], { lost: second === "b" ? [lost(1)] : [] });
     assert.equal(harness.paxos.role, "leader");
     assert.deepEqual(harness.held, ["x"]);
   }

@@ -13,11 +13,7 @@ test("paxos-M25: a poll's answer shows which candidates are at most one message 
   const { near } = harness.lastTo("c", "polled");
   assert.equal(near, 1);
   const reportedFrom = (from: number): number => harness.paxos.log.runs(from, 40).through;
-  assert.deepEqual(
-    [reportedFrom(near + 1), reportedFrom(near)],
-    [3, 2],
-    "one slot more does not fit",
-  );
+  assert.deepEqual([reportedFrom(near + 1), reportedFrom(near)], [3, 2], "one slot more does not fit");
 });
 
 test("paxos-M25: a candidate far behind defers to others a few times, and then leads", () => {

@@ -13,12 +13,7 @@ import type { MultiPaxos } from "./multi-paxos.ts";
 import type { LostRun, Run } from "./slots.ts";
 
 /** The roles of an ordered log in the words of Paxos. */
-const ROLES = {
-  leader: "leader",
-  candidate: "proposer",
-  follower: "acceptor",
-  learner: "learner",
-} as const;
+const ROLES = { leader: "leader", candidate: "proposer", follower: "acceptor", learner: "learner" } as const;
 
 /** @param data - Formats the bytes of a command. Default: as text. */
 export function paxosFormat(data: DataText = bytesText): Format<MultiPaxosVocabulary, MultiPaxos> {
@@ -139,9 +134,7 @@ function stateText(paxos: MultiPaxos, data: DataText): string {
   const { role, promised, leader, commitIndex, log, progress } = paxos;
   const base = log.base.index === 0 ? "" : `${placeText(log.base.index, log.base.term)} `;
   const { runs, lost } = log.runs(log.firstIndex, Infinity);
-  const peers = [...progress].map(
-    ([peer, { state, match, next }]) => ` ${peer}:${state} ${match}/${next}`,
-  );
+  const peers = [...progress].map(([peer, { state, match, next }]) => ` ${peer}:${state} ${match}/${next}`);
   const about = role === "leader" ? `;${peers.join("")}` : ` leader ${leader ?? "unknown"}`;
   const held = runsText(runs, lost, data);
   return `${ROLES[role]} promised ${ballotText(promised)}${about}; slots ${base}${held} commit ${commitIndex}`;

@@ -82,13 +82,7 @@ export class Harness extends LogHarness<MultiPaxosVocabulary, MultiPaxos> {
   }
 
   asks(from: NodeId, ballot: Ballot, slot: Index = 1, transferredFrom?: Ballot): void {
-    this.receive(from, {
-      type: "prepare",
-      ballot,
-      from: slot,
-      transferredFrom,
-      quorums: MAJORITIES,
-    });
+    this.receive(from, { type: "prepare", ballot, from: slot, transferredFrom, quorums: MAJORITIES });
   }
 
   heartbeat(ballot: Ballot, round: number = 1, commit: Index = 0, sent: Index = 0): void {

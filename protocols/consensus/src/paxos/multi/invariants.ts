@@ -69,12 +69,7 @@ abstract class OfAcceptances implements Invariant<MultiPaxos> {
     return undefined;
   }
 
-  protected abstract accepted(
-    node: NodeId,
-    index: Index,
-    ballot: Ballot,
-    entry: Entry,
-  ): string | undefined;
+  protected abstract accepted(node: NodeId, index: Index, ballot: Ballot, entry: Entry): string | undefined;
 }
 
 /** A ballot proposes one value for a slot. */
@@ -124,16 +119,10 @@ class ChosenIsProposed extends OfAcceptances {
     return super.check(node, paxos, restarted);
   }
 
-  protected accepted(
-    _node: NodeId,
-    index: Index,
-    ballot: Ballot,
-    entry: Entry,
-  ): string | undefined {
+  protected accepted(_node: NodeId, index: Index, ballot: Ballot, entry: Entry): string | undefined {
     const accepted = { ballot, entry };
     const highest = this.highest.get(index);
-    if (highest === undefined || isHigher(ballot, highest.ballot))
-      this.highest.set(index, accepted);
+    if (highest === undefined || isHigher(ballot, highest.ballot)) this.highest.set(index, accepted);
     return this.compare(index, this.chosen.get(index), accepted);
   }
 
@@ -149,9 +138,7 @@ class ChosenIsProposed extends OfAcceptances {
 class ChosenIsDurable implements Invariant<MultiPaxos> {
   readonly name = "paxos-J10";
   readonly sentence = "a chosen value is on the disks of an accept quorum";
-  private last:
-    | { readonly index: Index; readonly ballot: Ballot; readonly voters: Configuration }
-    | undefined;
+  private last: { readonly index: Index; readonly ballot: Ballot; readonly voters: Configuration } | undefined;
   private quorums: QuorumSizes = MAJORITIES;
 
   check(_node: NodeId, { commitIndex: index, log, quorums }: MultiPaxos): undefined {

@@ -45,13 +45,7 @@ import type { Message, MultiPaxosVocabulary, Record, Timer } from "./messages.ts
 import { PaxosLeadership } from "./paxos-leadership.ts";
 import { Polls } from "./polls.ts";
 import { chosenRuns, Promises } from "./promises.ts";
-import {
-  isQuorumFor,
-  isSameSize,
-  MAJORITIES,
-  type QuorumSizes,
-  reachedByAccepting,
-} from "./quorums.ts";
+import { isQuorumFor, isSameSize, MAJORITIES, type QuorumSizes, reachedByAccepting } from "./quorums.ts";
 import type { Run, Slots } from "./slots.ts";
 
 type Ctx = Context<MultiPaxosVocabulary>;
@@ -138,8 +132,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (isOnlyVoter) ctx.setTimer("election", 0);
     else this.shortenElectionTimer(ctx);
     const lost = [...this.damaged];
-    if (lost.length > 0)
-      ctx.note({ type: "damaged", from: Math.min(...lost), entries: lost.length });
+    if (lost.length > 0) ctx.note({ type: "damaged", from: Math.min(...lost), entries: lost.length });
   }
 
   onMessage(ctx: Ctx, from: NodeId, message: Message): void {
@@ -489,12 +482,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /** Queues a value. It gets a slot in `onIdle`. */
-  protected override submit(
-    _ctx: Ctx,
-    leadership: PaxosLeadership,
-    entry: Entry,
-    id: RequestId | undefined,
-  ): void {
+  protected override submit(_ctx: Ctx, leadership: PaxosLeadership, entry: Entry, id: RequestId | undefined): void {
     leadership.add(entry, id);
   }
 

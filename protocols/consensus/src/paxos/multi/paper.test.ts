@@ -188,10 +188,7 @@ test("paxos-M7: any prepare quorum meets any accept quorum, for every number of 
     fc.property(size, size, size, (count, prepare, accept) => {
       const sizes = sizesAmong(count, { prepare, accept });
       assert.ok(sizes.prepare + sizes.accept > count, "any two have a node in common");
-      assert.ok(
-        sizes.prepare <= count && sizes.accept <= count,
-        "the quorum has the configured size",
-      );
+      assert.ok(sizes.prepare <= count && sizes.accept <= count, "the quorum has the configured size");
     }),
   );
 });
@@ -215,13 +212,7 @@ test("paxos-M7: nodes with other quorums are not answered", () => {
   const harness = new Harness();
   const quorums = { prepare: 3, accept: 1 };
   harness.receive("b", { type: "poll", round: 1, quorums });
-  harness.receive("b", {
-    type: "prepare",
-    ballot: b1,
-    from: 1,
-    transferredFrom: undefined,
-    quorums,
-  });
+  harness.receive("b", { type: "prepare", ballot: b1, from: 1, transferredFrom: undefined, quorums });
   assert.deepEqual(harness.sent, []);
   assert.deepEqual(harness.notes.at(-1), { type: "quorumsDiffer", peer: "b" });
 });
@@ -296,13 +287,7 @@ test("paxos-M12: a poll changes nothing, and its answer says whether there is a 
   harness.heartbeat(b1);
   harness.clear();
   harness.receive("c", { type: "poll", round: 4, quorums: MAJORITIES });
-  assert.deepEqual(harness.lastTo("c", "polled"), {
-    type: "polled",
-    round: 4,
-    hasLeader: true,
-    ballot: b1,
-    near: 0,
-  });
+  assert.deepEqual(harness.lastTo("c", "polled"), { type: "polled", round: 4, hasLeader: true, ballot: b1, near: 0 });
   assert.deepEqual(harness.records, []);
 });
 
@@ -370,10 +355,7 @@ test("paxos-M17: a lease begins when its round was sent, and is shorter by the d
   harness.now = 100;
   harness.receive("b", { type: "heartbeatAck", ballot, round: 1, index: 0, slow: false });
   harness.now = 453;
-  assert.equal(
-    harness.answers.get(harness.ask({ type: "read", level: "lease" }))?.type,
-    "readable",
-  );
+  assert.equal(harness.answers.get(harness.ask({ type: "read", level: "lease" }))?.type, "readable");
   harness.now = 454;
   assert.equal(harness.answers.get(harness.ask({ type: "read", level: "lease" })), undefined);
 });

@@ -63,9 +63,7 @@ export class Polls {
   isWon(configuration: Configuration, quorums: QuorumSizes): boolean {
     if (this.isFarBehind && this.deferrals < MAX_DEFERRALS) return false;
     const supports = (node: NodeId) => this.supporters.has(node);
-    return (["prepare", "accept"] as const).every((phase) =>
-      isQuorumFor(phase, configuration, quorums, supports),
-    );
+    return (["prepare", "accept"] as const).every((phase) => isQuorumFor(phase, configuration, quorums, supports));
   }
 
   /** Called when this node has found a leader. Resets the count of polls in which it let others go first. */

@@ -64,12 +64,7 @@ export class Promises {
   private readonly lost: Map<Index, Map<NodeId, Ballot>> = new Map();
 
   /** Begins phase one. Slots up to `commitIndex` are chosen. */
-  begin(
-    ballot: Ballot,
-    position: Position,
-    transferredFrom: Ballot | undefined,
-    commitIndex: Index,
-  ): void {
+  begin(ballot: Ballot, position: Position, transferredFrom: Ballot | undefined, commitIndex: Index): void {
     this.ballot = ballot;
     this.position = position;
     this.transferredFrom = transferredFrom;
@@ -113,11 +108,7 @@ export class Promises {
    * Adds one part of an acceptor's promise. Returns `ignored` if the promise is already complete or the previous part
    * is missing. Returns `repeated` if the part contains nothing new and is not the last one.
    */
-  add(
-    from: NodeId,
-    part: Promised,
-    commitIndex: Index,
-  ): "ignored" | "repeated" | "partial" | "complete" {
+  add(from: NodeId, part: Promised, commitIndex: Index): "ignored" | "repeated" | "partial" | "complete" {
     const next = this.nextFrom(from, commitIndex);
     const report = this.reports.get(from) ?? { through: 0, isComplete: false, commit: 0 };
     if (report.isComplete || part.from > next) return "ignored";

@@ -16,10 +16,7 @@ export interface QuorumSizes {
 
 type Voting = Pick<Configuration, "voters" | "outgoing">;
 
-export const quorumSizesCodec: Codec<QuorumSizes> = struct<QuorumSizes>({
-  prepare: uint,
-  accept: uint,
-});
+export const quorumSizesCodec: Codec<QuorumSizes> = struct<QuorumSizes>({ prepare: uint, accept: uint });
 
 /** A special value that stands for majority quorums, whatever the number of voters. */
 export const MAJORITIES: QuorumSizes = Object.freeze({ prepare: 0, accept: 0 });

@@ -27,13 +27,7 @@ test("no value reaches the disk before the ballot in which it was accepted", () 
 
 test("a snapshot contains the index of its configuration, even if that slot is compacted", () => {
   const harness = new Harness({}, undefined, [
-    {
-      type: "accepted",
-      ballot: b1,
-      index: 1,
-      entries: [electorate("a", "b"), value("x"), value("y")],
-      commit: 3,
-    },
+    { type: "accepted", ballot: b1, index: 1, entries: [electorate("a", "b"), value("x"), value("y")], commit: 3 },
   ]);
   const meta = harness.paxos.snapshotMeta(3);
   assert.deepEqual([meta.index, meta.configurationIndex], [3, 1]);
@@ -50,8 +44,5 @@ test("after a restart, the last chosen configuration is in force", () => {
     { type: "accepted", ballot: b1, index: 2, entries: [electorate("a")], commit: 2 },
     { type: "accepted", ballot: b1, index: 3, entries: [electorate("c")], commit: 2 },
   ]);
-  assert.deepEqual(
-    [harness.paxos.configurationIndex, harness.paxos.configuration.voters],
-    [2, ["a"]],
-  );
+  assert.deepEqual([harness.paxos.configurationIndex, harness.paxos.configuration.voters], [2, ["a"]]);
 });

@@ -3,12 +3,7 @@
 import type { ScriptAdapter } from "@quorate/lab";
 
 import type { Index } from "../../log/entry.ts";
-import {
-  compactingRequest,
-  compacts,
-  losesOnce,
-  raftConfig,
-} from "../../raft/script-adapter.fixture.ts";
+import { compactingRequest, compacts, losesOnce, raftConfig } from "../../raft/script-adapter.fixture.ts";
 import { type MultiPaxosConfig, multiPaxosDefaults } from "./config.ts";
 import { placeholderOf } from "./damage.ts";
 import { paxosFormat } from "./format.ts";
@@ -20,10 +15,7 @@ import { MultiPaxos } from "./multi-paxos.ts";
  * Parses the settings of a transcript's `cluster` command. It accepts Raft's settings, `window=4` and
  * `quorums=PREPARE,ACCEPT`.
  */
-function paxosConfig(
-  nodes: readonly string[],
-  settings: ReadonlyMap<string, string>,
-): MultiPaxosConfig {
+function paxosConfig(nodes: readonly string[], settings: ReadonlyMap<string, string>): MultiPaxosConfig {
   const common = raftConfig(nodes, settings);
   const { window } = multiPaxosDefaults(common.initial);
   const [prepare = 0, accept = 0] = settings.get("quorums")?.split(",").map(Number) ?? [];

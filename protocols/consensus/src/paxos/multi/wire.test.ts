@@ -9,17 +9,7 @@ import { type Codec, decode, encode } from "@quorate/kernel";
 
 import { initialConfiguration } from "../../membership/changes.ts";
 import { messageCodec as raftMessages, recordCodec as raftRecords } from "../../raft/wire.ts";
-import {
-  entries,
-  examine,
-  flag,
-  meta,
-  name,
-  number,
-  plain,
-  tagged,
-  tagsOf,
-} from "../../wire-values.test.ts";
+import { entries, examine, flag, meta, name, number, plain, tagged, tagsOf } from "../../wire-values.test.ts";
 import type { Ballot } from "../ballot.ts";
 import type { Message, Record } from "./messages.ts";
 import type { QuorumSizes } from "./quorums.ts";
@@ -34,21 +24,8 @@ const lost = fc.array(plain<LostRun>({ ballot, index: number, count: number }));
 const message: fc.Arbitrary<Message> = fc.oneof(
   tagged("poll", { round: number, quorums }),
   tagged("polled", { round: number, hasLeader: flag, ballot, near: number }),
-  tagged("prepare", {
-    ballot,
-    from: number,
-    transferredFrom: fc.option(ballot, { nil: undefined }),
-    quorums,
-  }),
-  tagged("promise", {
-    ballot,
-    from: number,
-    through: number,
-    last: number,
-    runs,
-    lost,
-    commit: number,
-  }),
+  tagged("prepare", { ballot, from: number, transferredFrom: fc.option(ballot, { nil: undefined }), quorums }),
+  tagged("promise", { ballot, from: number, through: number, last: number, runs, lost, commit: number }),
   tagged("behind", { ballot, base: number }),
   tagged("nack", { ballot }),
   tagged("accept", { ballot, index: number, entries, commit: number }),
@@ -110,8 +87,7 @@ test("tags do not change", () => {
 });
 
 test("messages and records of another protocol are refused", () => {
-  const foreign = (codec: Codec<never>, bytes: Uint8Array) =>
-    assert.throws(() => decode(codec, bytes), /unknown tag/);
+  const foreign = (codec: Codec<never>, bytes: Uint8Array) => assert.throws(() => decode(codec, bytes), /unknown tag/);
   fc.assert(
     fc.property(message, record, (m, r) => {
       foreign(raftMessages as Codec<never>, encode(messageCodec, m));

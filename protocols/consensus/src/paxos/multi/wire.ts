@@ -16,17 +16,9 @@ import type { LostRun, Run } from "./slots.ts";
  */
 const ballot: Codec<Ballot> = struct<Ballot>({ round: ordinal, node: text });
 
-const runCodec: Codec<Run> = struct<Run>({
-  ballot,
-  index: ordinal,
-  entries: entriesCodec,
-});
+const runCodec: Codec<Run> = struct<Run>({ ballot, index: ordinal, entries: entriesCodec });
 
-const lostRunCodec: Codec<LostRun> = struct<LostRun>({
-  ballot,
-  index: ordinal,
-  count: ordinal,
-});
+const lostRunCodec: Codec<LostRun> = struct<LostRun>({ ballot, index: ordinal, count: ordinal });
 
 const quorums = quorumSizesCodec;
 

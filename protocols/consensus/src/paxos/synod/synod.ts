@@ -7,14 +7,7 @@
  * there is one.
  */
 
-import {
-  type Context,
-  invariant,
-  type NodeId,
-  type Process,
-  type RequestId,
-  unreachable,
-} from "@quorate/kernel";
+import { type Context, invariant, type NodeId, type Process, type RequestId, unreachable } from "@quorate/kernel";
 
 import { type Ballot, isHigher, isSame, makeBallot, NO_BALLOT } from "../ballot.ts";
 import type { Message, Proposal, Record, SynodVocabulary } from "./messages.ts";

@@ -19,12 +19,7 @@ export function isLiveMark(store: Items, item: number): boolean {
 }
 
 /** Applies the undeleted format marks from item `start` up to, but not including, item `end` to `attributes`. */
-export function applied(
-  store: Items,
-  attributes: Map<string, Value>,
-  start: number,
-  end: number,
-): Map<string, Value> {
+export function applied(store: Items, attributes: Map<string, Value>, start: number, end: number): Map<string, Value> {
   for (let item = start; item !== end; item = store.next[item]!) {
     if (isLiveMark(store, item)) assign(attributes, store.content[item] as Mark);
   }

@@ -54,15 +54,7 @@ export class Subdocument {
   }
 }
 
-export type Content =
-  | null
-  | string
-  | Value[]
-  | { readonly embed: Value }
-  | Mark
-  | Subdocument
-  | Uint8Array
-  | Branch;
+export type Content = null | string | Value[] | { readonly embed: Value } | Mark | Subdocument | Uint8Array | Branch;
 
 export function flagsOf(kind: number): number {
   if (kind === FORMAT) return FORMAT | UNCOUNTED;
@@ -71,25 +63,19 @@ export function flagsOf(kind: number): number {
 
 /** Number of clocks that `content` takes. */
 export function lengthOf(kind: number, content: Content): number {
-  return kind === STRING || kind === ANY || kind === JSONS
-    ? (content as string | Value[]).length
-    : 1;
+  return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).length : 1;
 }
 
 /** Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link severed}. */
 export function tailOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
-  return kind === STRING || kind === ANY || kind === JSONS
-    ? (content as string | Value[]).slice(offset)
-    : content;
+  return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).slice(offset) : content;
 }
 
 /** Returns the content before unit `offset`. */
 export function headOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
-  return kind === STRING || kind === ANY || kind === JSONS
-    ? (content as string | Value[]).slice(0, offset)
-    : content;
+  return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).slice(0, offset) : content;
 }
 
 /**
@@ -115,13 +101,7 @@ export function isDivisible(kind: number): boolean {
 }
 
 /** Writes the content of an item of `length` units from unit `offset` on. */
-export function writeContent(
-  writer: Writer,
-  kind: number,
-  content: Content,
-  length: number,
-  offset: number,
-): void {
+export function writeContent(writer: Writer, kind: number, content: Content, length: number, offset: number): void {
   switch (kind) {
     case STRING:
       return writeText(writer, content as string, offset);
@@ -209,11 +189,7 @@ export function copyOf(kind: number, content: Content): Content {
 }
 
 /** Returns the value that the user sees for the unit at `offset`: a character, a plain value or a shared type. */
-export function valueAt(
-  kind: number,
-  content: Content,
-  offset: number,
-): Value | Branch | Subdocument {
+export function valueAt(kind: number, content: Content, offset: number): Value | Branch | Subdocument {
   switch (kind) {
     case STRING:
       return (content as string).charAt(offset);

@@ -470,10 +470,7 @@ function isTyping({ changes, clock }: Store): boolean {
 
 function checkedClient(client: number): number {
   if (Number.isSafeInteger(client) && client >= 0) return client;
-  throw new DocumentError(
-    "out-of-range",
-    `${client} is not a client id, which must be an integer below 2^53`,
-  );
+  throw new DocumentError("out-of-range", `${client} is not a client id, which must be an integer below 2^53`);
 }
 
 /** The view of a branch, created at its first use. */

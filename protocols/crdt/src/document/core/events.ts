@@ -23,10 +23,7 @@ export type DeltaItem = Value | Nested | Subdocument;
 export type DeltaStep =
   | { readonly retain: number; readonly attributes?: Attributes }
   | { readonly delete: number }
-  | {
-      readonly insert: string | DeltaItem | readonly DeltaItem[];
-      readonly attributes?: Attributes;
-    };
+  | { readonly insert: string | DeltaItem | readonly DeltaItem[]; readonly attributes?: Attributes };
 
 export type Delta = readonly DeltaStep[];
 
@@ -62,11 +59,7 @@ const watchersOf = new WeakMap<Branch, Watchers>();
  * Subscribes to the events of `branch`, and returns a function that ends the subscription. A document computes events
  * only while it has subscribers.
  */
-export function watch(
-  doc: Doc,
-  branch: Branch,
-  subscribe: (watchers: Watchers) => () => void,
-): () => void {
+export function watch(doc: Doc, branch: Branch, subscribe: (watchers: Watchers) => () => void): () => void {
   let announcer = announcers.get(doc);
   if (announcer === undefined) announcers.set(doc, (announcer = new Announcer(doc)));
   const events = announcer;
@@ -262,10 +255,7 @@ class DeltaMaker {
   private pass(item: number): void {
     const { store } = this.doc;
     const log = store.logs[store.client[item]!]!;
-    const old = Math.max(
-      0,
-      Math.min(store.length[item]!, store.changes.firstNew(log) - store.clock[item]!),
-    );
+    const old = Math.max(0, Math.min(store.length[item]!, store.changes.firstNew(log) - store.clock[item]!));
     const length = store.length[item]!;
     if (store.isMark(item)) return this.passMark(item, old > 0);
     if ((store.flags[item]! & UNCOUNTED) !== 0) return;
@@ -317,9 +307,7 @@ class DeltaMaker {
   private flush(): void {
     if (this.retain > 0) {
       const attributes = this.difference();
-      this.join(
-        attributes === undefined ? { retain: this.retain } : { retain: this.retain, attributes },
-      );
+      this.join(attributes === undefined ? { retain: this.retain } : { retain: this.retain, attributes });
     }
     if (this.erased > 0) this.join({ delete: this.erased });
     if (this.text !== "") this.push({ insert: this.text });
@@ -332,9 +320,7 @@ class DeltaMaker {
 
   /** Adds a retain or delete step, and merges it into the previous step if that has the same effect. */
   private join(
-    step:
-      | { readonly retain: number; readonly attributes?: Attributes }
-      | { readonly delete: number },
+    step: { readonly retain: number; readonly attributes?: Attributes } | { readonly delete: number },
   ): void {
     const last = this.steps.at(-1);
     if (last !== undefined && "retain" in last && "retain" in step) {

@@ -133,9 +133,7 @@ function cutKnown(store: Store, item: number, known: number): void {
   const kind = store.kind(item);
   const content = store.content[item] ?? null;
   store.content[item] =
-    kind === STRING && content !== null
-      ? severed(content as string, known)[1]
-      : tailOf(kind, content, known);
+    kind === STRING && content !== null ? severed(content as string, known)[1] : tailOf(kind, content, known);
   store.clock[item]! += known;
   store.length[item]! -= known;
   if (kind === GC) return;
@@ -153,8 +151,7 @@ function extendLast(store: Store, log: ClientLog, item: number, kind: number): b
   const { client, clock, originClient, originClock, rightClient, rightClock, next } = store;
   const last = log.items[log.count - 1]!;
   if (store.flags[last] !== store.flags[item] || originClient[item] !== client[item]) return false;
-  if (originClock[item] !== clock[item]! - 1 || rightClient[item] !== rightClient[last])
-    return false;
+  if (originClock[item] !== clock[item]! - 1 || rightClient[item] !== rightClient[last]) return false;
   if (rightClock[item] !== rightClock[last]) return false;
   const after = next[last]!;
   if (after === NONE) {
@@ -268,9 +265,7 @@ function scan(
     const ordinal = ordinals.size;
     ordinals.set(other, ordinal);
     if (--store.passes < 0) throw tooManyPasses();
-    const sameOrigin =
-      originClient[other] === fromClient &&
-      (fromClient === NONE || originClock[other] === fromClock);
+    const sameOrigin = originClient[other] === fromClient && (fromClient === NONE || originClock[other] === fromClock);
     // Decide whether `other` goes before the new item. If both have the same origin, the lower client id goes first.
     // Otherwise `other` goes on the same side of the new item as its own origin. If its origin lies before the new
     // item's origin, the scan ends.

@@ -314,13 +314,7 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
  * `until` contains the clock `enough`. If an item lacks a dependency, returns that dependency's client index and leaves
  * its clock in `store.offset`.
  */
-function advance(
-  store: Store,
-  placement: Placement,
-  section: Section,
-  until: number,
-  enough: number,
-): number {
+function advance(store: Store, placement: Placement, section: Section, until: number, enough: number): number {
   const { log, end } = section;
   const { logs } = store;
   while (section.at < end) {

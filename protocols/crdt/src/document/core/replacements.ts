@@ -44,9 +44,7 @@ export class Replacements {
     if (parts === null) return [span];
     const { client, clock, length } = span;
     // Keep the parts whose ids still lie within `span`. Content that undo has re-inserted always has ids outside of it.
-    return parts.filter(
-      (part) => part.client === client && part.clock >= clock && part.clock < clock + length,
-    );
+    return parts.filter((part) => part.client === client && part.clock >= clock && part.clock < clock + length);
   }
 
   /** Follows one level of replacement for each unit of the span. Returns null if no unit was replaced. */

@@ -17,12 +17,7 @@ import { type Store } from "./store.ts";
  * Clears `flag` on the units in `spans`, except on items for which `isNeeded` is true. Deleted content with neither
  * `KEPT` nor `UNSEEN` is freed at the end of the transaction.
  */
-export function release(
-  store: Store,
-  spans: readonly Span[],
-  flag: number,
-  isNeeded: (item: number) => boolean,
-): void {
+export function release(store: Store, spans: readonly Span[], flag: number, isNeeded: (item: number) => boolean): void {
   /** The shared types that may no longer be needed. Outer types come after the types nested in them. */
   const types = new Set<number>();
   for (const span of spans) {
@@ -112,8 +107,7 @@ function touchBelow(store: Store, type: number): void {
 function flagsBelow(store: Store, type: number): number {
   let flags = 0;
   for (const list of listsOf(store.content[type] as Branch)) {
-    for (let item = list.first; item !== NONE; item = store.next[item]!)
-      flags |= store.flags[item]!;
+    for (let item = list.first; item !== NONE; item = store.next[item]!) flags |= store.flags[item]!;
   }
   return flags & (KEPT | UNSEEN);
 }

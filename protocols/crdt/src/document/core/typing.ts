@@ -23,10 +23,7 @@ export function sequenceOf(doc: Doc, branch: Branch): Sequence {
 /** @throws DocumentError `out-of-range` unless `index` is between 0 and the length. */
 export function checkIndex(index: number, length: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= length) return;
-  throw new DocumentError(
-    "out-of-range",
-    `position ${index} is out of range for a length of ${length}`,
-  );
+  throw new DocumentError("out-of-range", `position ${index} is out of range for a length of ${length}`);
 }
 
 /** @throws DocumentError `out-of-range` unless the list contains the range. */
@@ -75,8 +72,7 @@ export function typeOn(doc: Doc, branch: Branch, position: number, text: string)
   if (children === null || !doc.isQuiet) return false;
   const { store, log } = doc;
   const { typing } = store;
-  if (typing === NONE || store.typingAt !== position || store.list[typing] !== children.id)
-    return false;
+  if (typing === NONE || store.typingAt !== position || store.list[typing] !== children.id) return false;
   if (log.items[log.count - 1] !== typing) return false;
   const units = text.length;
   store.content[typing] = (store.content[typing] as string) + text;
@@ -92,16 +88,10 @@ export function typeOn(doc: Doc, branch: Branch, position: number, text: string)
  * Appends the text to the item that this replica typed last, within a transaction, so the text gets that item's
  * attributes. Returns false and changes nothing unless `position` is right after that item.
  */
-export function continueText(
-  doc: Doc,
-  sequence: Sequence,
-  position: number,
-  text: string,
-): boolean {
+export function continueText(doc: Doc, sequence: Sequence, position: number, text: string): boolean {
   const { store, log } = doc;
   const { typing } = store;
-  if (typing === NONE || store.typingAt !== position || store.list[typing] !== sequence.id)
-    return false;
+  if (typing === NONE || store.typingAt !== position || store.list[typing] !== sequence.id) return false;
   if (log.items[log.count - 1] !== typing) return false;
   appendTo(store, log, typing, text, text.length);
   typedTo(doc, typing, position + text.length);
@@ -137,22 +127,12 @@ export function typeText(doc: Doc, sequence: Sequence, position: number, text: s
  * Inserts text between two adjacent items, and returns the item that holds it. If `left` is this replica's last item
  * and has the same right origin, the text is appended to it.
  */
-export function typeBetween(
-  doc: Doc,
-  sequence: Sequence,
-  left: number,
-  right: number,
-  text: string,
-): number {
+export function typeBetween(doc: Doc, sequence: Sequence, left: number, right: number, text: string): number {
   const { store, log } = doc;
   if (left !== NONE && log.count > 0 && log.items[log.count - 1] === left) {
     const client = right === NONE ? NONE : store.client[right]!;
     const clock = right === NONE ? NONE : store.clock[right]!;
-    if (
-      store.flags[left] === STRING &&
-      store.rightClient[left] === client &&
-      store.rightClock[left] === clock
-    ) {
+    if (store.flags[left] === STRING && store.rightClient[left] === client && store.rightClock[left] === clock) {
       appendTo(store, log, left, text, text.length);
       return left;
     }
@@ -176,8 +156,7 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
     }
     if (offset === store.length[item]) item = store.next[item]!;
     else if (offset > 0) {
-      if (left === store.length[item]! - offset && doc.isPlain && backspace(store, item, left))
-        return;
+      if (left === store.length[item]! - offset && doc.isPlain && backspace(store, item, left)) return;
       item = cutForGood(store, item, offset);
     }
   }

@@ -50,13 +50,7 @@ export class Reversal {
   /** Deleted types that were inserted again. */
   readonly replacedTypes: Span[] = [];
 
-  constructor(
-    doc: Doc,
-    step: Step,
-    covers: (branch: Branch) => boolean,
-    borrowed: Ranges,
-    isLate: boolean,
-  ) {
+  constructor(doc: Doc, step: Step, covers: (branch: Branch) => boolean, borrowed: Ranges, isLate: boolean) {
     this.doc = doc;
     this.store = doc.store;
     this.step = step;
@@ -125,8 +119,7 @@ export class Reversal {
     for (const [log, ranges] of this.inserted) {
       for (const span of spansOf(log, ranges)) {
         for (const item of store.itemsIn(span)) {
-          if (!store.isDeleted(item) && this.covers(store.sequenceOf(item).branch))
-            found.push(item);
+          if (!store.isDeleted(item) && this.covers(store.sequenceOf(item).branch)) found.push(item);
         }
       }
     }
@@ -206,12 +199,10 @@ export class Reversal {
       if (!sameValue(now, value)) changes.push([key, value, now]);
     }
     let at = left;
-    for (const [key, value] of changes)
-      at = this.insert(list, FORMAT, { key, value }, 1, at, right);
+    for (const [key, value] of changes) at = this.insert(list, FORMAT, { key, value }, 1, at, right);
     at = this.insertCopy(list, item, at, right);
     this.untidy.push(at);
-    for (const [key, , value] of changes)
-      at = this.insert(list, FORMAT, { key, value }, 1, at, right);
+    for (const [key, , value] of changes) at = this.insert(list, FORMAT, { key, value }, 1, at, right);
   }
 
   /** Inserts a copy of a deleted item. For a shared type, it also copies the nested items that are in `wanted`. */
@@ -259,14 +250,7 @@ export class Reversal {
     return this.insert(list, kind, content, span.length, left, right);
   }
 
-  private insert(
-    list: Sequence,
-    kind: number,
-    content: Content,
-    length: number,
-    left: number,
-    right: number,
-  ): number {
+  private insert(list: Sequence, kind: number, content: Content, length: number, left: number, right: number): number {
     const { doc, store } = this;
     const item = compose(store, doc.log, kind, content, length, left, right);
     integrate(store, list, item, left, right);
@@ -406,11 +390,7 @@ export class Reversal {
   private isContinued({ list, end, last }: FormattedRange, after: FormattedRange): boolean {
     const { store } = this;
     if (list !== after.list || end > after.start) return false;
-    for (
-      let item = store.next[last]!;
-      item !== NONE && item !== after.last;
-      item = store.next[item]!
-    ) {
+    for (let item = store.next[last]!; item !== NONE && item !== after.last; item = store.next[item]!) {
       if (store.visible(item) > 0 && store.logs[store.client[item]!]!.isOwn) return false;
     }
     return true;

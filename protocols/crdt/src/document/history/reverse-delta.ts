@@ -82,8 +82,7 @@ export function docBefore(present: Doc, delta: Uint8Array, options: DocOptions):
 function overlay({ clocks, update }: Delta, later: Uint8Array): Uint8Array {
   const { structs } = idsIn([update]);
   const rest = new Map<number, number[]>();
-  for (const [client, next] of clocks)
-    rest.set(client, without([0, next], [...(structs.get(client) ?? [])]));
+  for (const [client, next] of clocks) rest.set(client, without([0, next], [...(structs.get(client) ?? [])]));
   return mergeUpdates([update, partOf(later, rest)]);
 }
 
@@ -99,9 +98,7 @@ function changedRanges(past: Store, log: ClientLog, present: Store): number[] {
       const next = Math.min(end, present.clock[now]! + present.length[now]!);
       // If a surrogate pair has been split since, both halves have become U+FFFD and so count as changed.
       if (halvesPair(past, item, clock - start)) ranges.push(clock - 1, 2);
-      const isSame =
-        past.isDeleted(item) === present.isDeleted(now) &&
-        isOrphan(past, item) === isOrphan(present, now);
+      const isSame = past.isDeleted(item) === present.isDeleted(now) && isOrphan(past, item) === isOrphan(present, now);
       if (!isSame) ranges.push(clock, next - clock);
       clock = next;
     }
@@ -130,8 +127,7 @@ function encodeDelta({ clocks, update }: Delta): Uint8Array {
 
 function decodeDelta(bytes: Uint8Array): Delta {
   const reader = new Reader(bytes);
-  if (reader.byte() === TAG)
-    return { clocks: takeClocks(reader), update: bytes.subarray(reader.offset) };
+  if (reader.byte() === TAG) return { clocks: takeClocks(reader), update: bytes.subarray(reader.offset) };
   const whole = load(bytes, { client: 0, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER });
   return { clocks: clocksOf(whole.store), update: whole.encode() };
 }

@@ -58,8 +58,7 @@ test("concurrent edits stay in paragraphs that an earlier revert has inserted ag
     element.insert(0, [new Y.XmlText(text)]);
     return element;
   };
-  const textOf = (doc: Y.Doc, at: number) =>
-    (doc.getXmlFragment("x").get(at) as Y.XmlElement).get(0) as Y.XmlText;
+  const textOf = (doc: Y.Doc, at: number) => (doc.getXmlFragment("x").get(at) as Y.XmlElement).get(0) as Y.XmlText;
   const root = ann.getXmlFragment("x");
   root.insert(0, ["one", "two"].map(paragraph));
   const past = Y.encodeStateAsUpdate(ann);

@@ -9,30 +9,12 @@
 
 import { type Branch, type Sequence } from "../core/branch.ts";
 import { NONE } from "../core/items.ts";
-import {
-  type Content,
-  copyOf,
-  headOf,
-  isDivisible,
-  lengthOf,
-  STRING,
-  tailOf,
-  TYPE,
-} from "../core/content.ts";
+import { type Content, copyOf, headOf, isDivisible, lengthOf, STRING, tailOf, TYPE } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { compose, erase, integrate } from "../core/integrate.ts";
 import { type Store } from "../core/store.ts";
 import { commonSubsequence } from "./common-subsequence.ts";
-import {
-  addToRuns,
-  commonEnds,
-  contentHash,
-  liveItems,
-  type Run,
-  runsOf,
-  sameRun,
-  shapeHash,
-} from "./runs.ts";
+import { addToRuns, commonEnds, contentHash, liveItems, type Run, runsOf, sameRun, shapeHash } from "./runs.ts";
 
 /**
  * Edits `doc` in one transaction, so that every root has the content that it has in `past`, an earlier state of the
@@ -104,8 +86,7 @@ class ListEditor {
     let next = 0;
     const missing: Run[] = [];
     for (const [item, survivors] of parts) {
-      const slice = (from: number, to: number): Content =>
-        sliceOf(past.kind(item), past.content[item]!, from, to);
+      const slice = (from: number, to: number): Content => sliceOf(past.kind(item), past.content[item]!, from, to);
       let done = 0;
       for (const survivor of survivors) {
         const start = store.clock[survivor]! - past.clock[item]!;
@@ -208,8 +189,7 @@ class ListEditor {
 
   private keep(item: number, former: Content): void {
     const { store } = this;
-    if (store.kind(item) === TYPE)
-      this.types.push([store.content[item] as Branch, former as Branch]);
+    if (store.kind(item) === TYPE) this.types.push([store.content[item] as Branch, former as Branch]);
     this.left = item;
   }
 }

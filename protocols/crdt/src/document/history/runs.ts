@@ -5,15 +5,7 @@ import { crc32c, utf8 } from "@quorate/kernel";
 import { sameBytes } from "../../same-bytes.ts";
 import { type Branch, type Sequence } from "../core/branch.ts";
 import { NONE } from "../core/items.ts";
-import {
-  type Content,
-  isDivisible,
-  joined,
-  STRING,
-  tailOf,
-  TYPE,
-  writeContent,
-} from "../core/content.ts";
+import { type Content, isDivisible, joined, STRING, tailOf, TYPE, writeContent } from "../core/content.ts";
 import { type Store } from "../core/store.ts";
 import { type Value } from "../wire/any.ts";
 import { written } from "../wire/encode.ts";

@@ -124,9 +124,6 @@ function checkContent(store: Store, log: ClientLog, { clocks, deletes }: Snapsho
     if (kind !== GC && kind !== TOMBSTONE) continue;
     const length = Math.min(store.length[item]!, end - clock);
     if (contains(ranges, clock, length)) continue;
-    throw new DocumentError(
-      "collected",
-      "another replica has garbage-collected content of this version",
-    );
+    throw new DocumentError("collected", "another replica has garbage-collected content of this version");
   }
 }

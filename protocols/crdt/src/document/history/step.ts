@@ -56,9 +56,7 @@ function merge(into: Ranges, from: Ranges): void {
  * same step had inserted.
  */
 export function restorable({ inserted, deleted }: Step): Span[] {
-  return [...deleted].flatMap(([log, ranges]) =>
-    spansOf(log, without(ranges, inserted.get(log)?.slice())),
-  );
+  return [...deleted].flatMap(([log, ranges]) => spansOf(log, without(ranges, inserted.get(log)?.slice())));
 }
 
 /** Whether undoing the step inserts this unit again. */

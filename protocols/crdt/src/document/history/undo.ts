@@ -303,13 +303,7 @@ export class UndoManager implements Tracker {
 
   private run(step: Step, isLate: boolean): boolean {
     const { doc } = this;
-    const reversal = new Reversal(
-      doc,
-      step,
-      (branch) => this.covers(branch),
-      this.borrowed,
-      isLate,
-    );
+    const reversal = new Reversal(doc, step, (branch) => this.covers(branch), this.borrowed, isLate);
     const hasChanged = reversal.run();
     for (const { client, clock, length } of reversal.replacedTypes) {
       addRange(this.replaced, doc.store.logs[client]!, clock, length);

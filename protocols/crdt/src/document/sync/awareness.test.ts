@@ -80,8 +80,7 @@ for (const hasSaidGoodbye of [false, true]) {
       const behind = new awarenessProtocol.Awareness(new Y.Doc());
       t.after(() => behind.destroy());
       const bob = new Awareness({ client: 9 });
-      const relay = (): void =>
-        awarenessProtocol.applyAwarenessUpdate(behind, bob.encode([1]), "net");
+      const relay = (): void => awarenessProtocol.applyAwarenessUpdate(behind, bob.encode([1]), "net");
       let ann = new Awareness({ client: 1 });
       for (let x = 0; x < 5; x++) ann.show({ x }, x);
       bob.apply(ann.encode(), 5);

@@ -138,8 +138,7 @@ export class Awareness {
     const change: Collected = { added: [], updated: [], changed: [], removed: [], ignored: [] };
     for (const entry of entries) {
       if (entry.client === this.client) this.receiveOwn(entry, now, change);
-      else if (entries.length === 1 && this.acceptReturn(entry, now))
-        change.added.push(entry.client);
+      else if (entries.length === 1 && this.acceptReturn(entry, now)) change.added.push(entry.client);
       else this.receive(entry, now, change);
     }
     return change;
@@ -163,17 +162,12 @@ export class Awareness {
   private acceptReturn(entry: Entry, now: number): boolean {
     const { client, clock, state } = entry;
     const meta = this.metas.get(client);
-    if (state === null || meta === undefined || clock > meta.clock || this.known.has(client))
-      return false;
+    if (state === null || meta === undefined || clock > meta.clock || this.known.has(client)) return false;
     const { comeback } = meta;
     const count = comeback !== undefined && now - comeback.at < RETURN_MS ? comeback.count + 1 : 1;
     if (count > RETURNS || sentClock(meta) >= MAX_CLOCK) return false;
     this.known.set(client, state);
-    this.metas.set(client, {
-      clock,
-      at: now,
-      comeback: { clock: sentClock(meta) + 1, at: now, count },
-    });
+    this.metas.set(client, { clock, at: now, comeback: { clock: sentClock(meta) + 1, at: now, count } });
     return true;
   }
 

@@ -15,15 +15,7 @@ import { Nested } from "../types/nested.ts";
 import { type Store } from "../core/store.ts";
 import { checkIndex } from "../core/typing.ts";
 import { type SharedType } from "../types/view.ts";
-import {
-  takeInt,
-  takeSmall,
-  takeText,
-  takeUint,
-  writeInt,
-  writeText,
-  writeUint,
-} from "../wire/wire.ts";
+import { takeInt, takeSmall, takeText, takeUint, writeInt, writeText, writeUint } from "../wire/wire.ts";
 
 interface Id {
   readonly client: number;
@@ -90,10 +82,7 @@ export function resolveCursor(
   const { branch } = store.sequenceOf(found);
   const inside = store.offset + (cursor.side === "left" ? 1 : 0);
   const isGone = (store.flags[found]! & (DELETED | UNCOUNTED)) !== 0;
-  return {
-    target: new Nested(doc, branch),
-    index: store.positionOf(found) + (isGone ? 0 : inside),
-  };
+  return { target: new Nested(doc, branch), index: store.positionOf(found) + (isGone ? 0 : inside) };
 }
 
 function endOf(doc: Doc, branch: Branch, side: Side): { target: Nested; index: number } {

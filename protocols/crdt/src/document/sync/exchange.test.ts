@@ -49,11 +49,7 @@ test("merged updates equal those of Yjs, gaps included", () => {
     const { updates, random } = someUpdates(seed);
     const some = updates.filter(() => random.chance(3, 4));
     const merged = mergeUpdates(some);
-    assert.deepEqual(
-      merged,
-      Y.mergeUpdates(some.length === 1 ? [...some, some[0]!] : some),
-      `seed ${seed}`,
-    );
+    assert.deepEqual(merged, Y.mergeUpdates(some.length === 1 ? [...some, some[0]!] : some), `seed ${seed}`);
     assert.deepEqual(stateVectorOf(merged), Y.encodeStateVectorFromUpdate(merged), `seed ${seed}`);
     const partly = mergeUpdates(updates.slice(0, updates.length / 2));
     const known = stateVectorOf(partly);
@@ -106,10 +102,7 @@ test("cursors stay valid and have the same encoding in both", () => {
       const bytes = encodeCursor(cursor);
       assert.deepEqual(decodeCursor(bytes), cursor);
       const here = resolveCursor(ours.doc, cursor);
-      const there = Y.createAbsolutePositionFromRelativePosition(
-        Y.decodeRelativePosition(bytes),
-        yjs.doc,
-      );
+      const there = Y.createAbsolutePositionFromRelativePosition(Y.decodeRelativePosition(bytes), yjs.doc);
       assert.equal(here?.index, there?.index, `seed ${seed}`);
     }
   }
@@ -132,10 +125,7 @@ test("a version restores the old document", () => {
     assert.deepEqual(past.state(), state, `seed ${seed}`);
     assert.deepEqual(peer.encode(), after, "looking back changes nothing");
   }
-  assert.throws(
-    () => docAt(new Doc({ client: 1 }), snapshotOf(new Doc({ client: 2 })), 3),
-    DocumentError,
-  );
+  assert.throws(() => docAt(new Doc({ client: 1 }), snapshotOf(new Doc({ client: 2 })), 3), DocumentError);
 });
 
 test("a version with content that another replica has freed is rejected", () => {

@@ -22,10 +22,7 @@ export interface Ids {
 export function idsOf(doc: Doc): Ids {
   const waiting = idsIn(doc.waiting());
   const structs = new Map([...clocksOf(doc.store)].map(([client, next]) => [client, [0, next]]));
-  return {
-    structs: union(structs, waiting.structs),
-    deletes: union(deletedRanges(doc.store), waiting.deletes),
-  };
+  return { structs: union(structs, waiting.structs), deletes: union(deletedRanges(doc.store), waiting.deletes) };
 }
 
 /**

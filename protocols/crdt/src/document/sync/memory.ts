@@ -25,9 +25,7 @@ const STRUCT_BYTES = 2;
  * @param storedBytes - Size of the document as last encoded by `save`, plus the size of all updates since.
  */
 export function memoryOf({ store }: Doc, storedBytes: number): number {
-  return (
-    store.used * ITEM_BYTES + store.sequences.length * LIST_BYTES + storedBytes * CONTENT_RATIO
-  );
+  return store.used * ITEM_BYTES + store.sequences.length * LIST_BYTES + storedBytes * CONTENT_RATIO;
 }
 
 /**

@@ -65,10 +65,7 @@ export class DocumentReplica<R extends Roots> implements Crdt<RootValues<R>, Roo
   constructor(roots: R, options: ReplicaOptions, state?: Uint8Array) {
     this.roots = roots;
     this.doc = new Doc({ ...options, cleansUp: false });
-    const views = Object.entries(roots).map(([name, { View }]) => [
-      name,
-      this.doc.root(name, View),
-    ]);
+    const views = Object.entries(roots).map(([name, { View }]) => [name, this.doc.root(name, View)]);
     this.root = Object.fromEntries(views) as RootViews<R>;
     if (state !== undefined) this.apply(state);
     this.doc.claim();
@@ -80,17 +77,12 @@ export class DocumentReplica<R extends Roots> implements Crdt<RootValues<R>, Roo
   }
 
   get value(): RootValues<R> {
-    const values = Object.entries(this.roots).map(([name, root]) => [
-      name,
-      root.read(this.root[name] as object),
-    ]);
+    const values = Object.entries(this.roots).map(([name, root]) => [name, root.read(this.root[name] as object)]);
     return Object.fromEntries(values) as RootValues<R>;
   }
 
   get version(): VersionVector {
-    return VersionVector.of(
-      [...clocksOf(this.doc.store)].map(([client, clock]) => [String(client), clock]),
-    );
+    return VersionVector.of([...clocksOf(this.doc.store)].map(([client, clock]) => [String(client), clock]));
   }
 
   mutate(edit: (views: RootViews<R>) => void): void {

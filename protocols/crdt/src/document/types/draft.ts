@@ -3,15 +3,7 @@
 import { copyValue, type Value } from "../wire/any.ts";
 import { Branch, type Sequence, XML_ELEMENT, XML_HOOK } from "../core/branch.ts";
 import { NONE } from "../core/items.ts";
-import {
-  BINARY,
-  type Content,
-  copyOf,
-  Subdocument,
-  SUBDOCUMENT,
-  tailOf,
-  TYPE,
-} from "../core/content.ts";
+import { BINARY, type Content, copyOf, Subdocument, SUBDOCUMENT, tailOf, TYPE } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import { compose, integrate } from "../core/integrate.ts";
@@ -55,13 +47,7 @@ export function copyOfInput(input: Input): Input {
  * Inserts a draft, a subdocument or bytes as one item, and returns that item. The caller must already have copied the
  * input.
  */
-export function placeOne(
-  doc: Doc,
-  sequence: Sequence,
-  input: SingleInput,
-  left: number,
-  right: number,
-): number {
+export function placeOne(doc: Doc, sequence: Sequence, input: SingleInput, left: number, right: number): number {
   if (input instanceof Uint8Array) return place(doc, sequence, BINARY, input, 1, left, right);
   if (input instanceof Subdocument) return place(doc, sequence, SUBDOCUMENT, input, 1, left, right);
   const branch = new Branch(input.kind, input.name);

@@ -7,25 +7,8 @@
  * an object. `write-json.ts` goes the other way.
  */
 
-import {
-  ARRAY,
-  type Branch,
-  MAP,
-  TEXT,
-  XML_ELEMENT,
-  XML_FRAGMENT,
-  XML_HOOK,
-  XML_TEXT,
-} from "../core/branch.ts";
-import {
-  EMBED,
-  FORMAT,
-  STRING,
-  type Subdocument,
-  SUBDOCUMENT,
-  TYPE,
-  valueAt,
-} from "../core/content.ts";
+import { ARRAY, type Branch, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT } from "../core/branch.ts";
+import { EMBED, FORMAT, STRING, type Subdocument, SUBDOCUMENT, TYPE, valueAt } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import { type Mark, NONE } from "../core/items.ts";
@@ -209,27 +192,19 @@ function childrenOf(store: Store, branch: Branch, depth: number): TreeNode[] {
 
 function addText(nodes: TreeNode[], text: string, marks: readonly JsonObject[]): void {
   const last = nodes.at(-1);
-  const isSame =
-    last?.marks === marks || JSON.stringify(last?.marks ?? []) === JSON.stringify(marks);
+  const isSame = last?.marks === marks || JSON.stringify(last?.marks ?? []) === JSON.stringify(marks);
   if (last?.text !== undefined && isSame) last.text += text;
   else nodes.push({ type: "text", text, ...(marks.length > 0 && { marks }) });
 }
 
-function addType(
-  nodes: TreeNode[],
-  store: Store,
-  child: Branch,
-  marks: readonly JsonObject[],
-  depth: number,
-): void {
+function addType(nodes: TreeNode[], store: Store, child: Branch, marks: readonly JsonObject[], depth: number): void {
   if (child.kind === XML_TEXT && keysOf(store, child).length === 0) {
     for (const node of childrenOf(store, child, depth)) nodes.push(node);
     return;
   }
   const node = { ...elementOf(store, child, depth), ...(marks.length > 0 && { marks }) };
   // Lexical stores the attributes of a text in a map that comes before the text.
-  if (child.kind === MAP && node.attrs?.["__type"] !== undefined && !BREAK.test(node.type))
-    node.text = "";
+  if (child.kind === MAP && node.attrs?.["__type"] !== undefined && !BREAK.test(node.type)) node.text = "";
   nodes.push(node);
 }
 

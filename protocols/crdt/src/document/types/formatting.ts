@@ -166,13 +166,9 @@ export class TextCursor {
    * Inserts content with exactly these attributes. `content` is either text or a function that inserts an embed between
    * two items. Returns the item that holds the content, which may be an existing item that the text was appended to.
    */
-  insert(
-    content: string | ((left: number, right: number) => number),
-    attributes: Attributes,
-  ): number {
+  insert(content: string | ((left: number, right: number) => number), attributes: Attributes): number {
     const wanted: Record<string, Value> = { ...attributes };
-    for (const key of this.attributes.keys())
-      if (wanted[key] === undefined) setOwn(wanted, key, null);
+    for (const key of this.attributes.keys()) if (wanted[key] === undefined) setOwn(wanted, key, null);
     this.skipRedundant(wanted);
     const former = this.openMarks(wanted);
     this.isInPair = false;

@@ -33,10 +33,7 @@ export function align<Old extends Piece, New extends Piece>(
   pass: number = 0,
 ): readonly Pair<Old, New>[] {
   if (old[0]?.keys[pass] === undefined || wanted.length === 0) {
-    return [
-      ...wanted.map((each) => [undefined, each] as const),
-      ...old.map((each) => [each, undefined] as const),
-    ];
+    return [...wanted.map((each) => [undefined, each] as const), ...old.map((each) => [each, undefined] as const)];
   }
   const parts: (readonly Pair<Old, New>[])[] = [];
   let [nextOld, nextNew] = [0, 0];
@@ -118,15 +115,12 @@ export function checkedNode(value: Json, path: string): TreeNode {
   const fail = (fault: string): never => {
     throw new DocumentError("malformed", `${path} ${fault}`);
   };
-  if (!isTyped(value))
-    return fail('must be an object with a "type", and "attrs" only as an object');
+  if (!isTyped(value)) return fail('must be an object with a "type", and "attrs" only as an object');
   const { type, text, marks = [], content = [] } = value;
   const unknown = Object.keys(value).find((key) => !NODE_FIELDS.has(key));
   if (unknown !== undefined) fail(`has the field "${unknown}", which belongs into "attrs"`);
-  if (typeof text !== "string" && (type === "text" || text !== undefined))
-    fail('needs a string as its "text"');
-  if (!Array.isArray(marks) || !marks.every(isTyped))
-    fail('needs a list of objects with a "type" as its "marks"');
+  if (typeof text !== "string" && (type === "text" || text !== undefined)) fail('needs a string as its "text"');
+  if (!Array.isArray(marks) || !marks.every(isTyped)) fail('needs a list of objects with a "type" as its "marks"');
   if (!Array.isArray(content)) return fail('needs a list as its "content"');
   if (content.length > 0 && (text !== undefined || type === "embed")) fail('cannot have "content"');
   content.forEach((child: Json, at) => checkedNode(child, `${path}.content[${at}]`));

@@ -1,15 +1,7 @@
 /** Shared types as plain values, at any level of nesting. Text becomes a string, XML its source. */
 
 import { setOwn, type Value } from "../wire/any.ts";
-import {
-  type Branch,
-  MAP,
-  TEXT,
-  XML_ELEMENT,
-  XML_FRAGMENT,
-  XML_HOOK,
-  XML_TEXT,
-} from "../core/branch.ts";
+import { type Branch, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT } from "../core/branch.ts";
 import { NONE, DELETED, type Mark, UNCOUNTED } from "../core/items.ts";
 import { FORMAT, STRING, type Subdocument, SUBDOCUMENT, TYPE, valueAt } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
@@ -97,9 +89,7 @@ export function xmlSource(store: Store, branch: Branch, depth: number): string {
     if (store.kind(item) === TYPE) {
       const child = store.content[item] as Branch;
       const isXml = child.kind >= XML_ELEMENT && child.kind <= XML_TEXT;
-      inner += isXml
-        ? xmlSource(store, child, depth + 1)
-        : shown(branchJson(store, child, depth + 1));
+      inner += isXml ? xmlSource(store, child, depth + 1) : shown(branchJson(store, child, depth + 1));
     } else if (store.kind(item) === STRING) {
       // Yjs 14 writes text as a child of the element, without a type of its own.
       inner += store.content[item] as string;
@@ -111,10 +101,7 @@ export function xmlSource(store: Store, branch: Branch, depth: number): string {
   const attributes = [...(branch.keys ?? [])]
     .filter(([, { last }]) => last !== NONE && !store.isDeleted(last))
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(
-      ([key, { last }]) =>
-        ` ${key}="${shown(unitJson(store, last, store.length[last]! - 1, depth))}"`,
-    );
+    .map(([key, { last }]) => ` ${key}="${shown(unitJson(store, last, store.length[last]! - 1, depth))}"`);
   const name = branch.name.toLowerCase();
   return `<${name}${attributes.join("")}>${inner}</${name}>`;
 }

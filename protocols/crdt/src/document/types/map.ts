@@ -75,9 +75,7 @@ export class SharedMap extends SharedKeys {
 
   /** A new map to be inserted into an array, a map or a text. */
   static draft(entries: Readonly<Record<string, Input>> = {}): Draft {
-    const copies = Object.entries(entries).map(
-      ([key, input]) => [key, copyOfInput(input)] as const,
-    );
+    const copies = Object.entries(entries).map(([key, input]) => [key, copyOfInput(input)] as const);
     return new Draft(MAP, "", (doc, branch) => {
       const map = new SharedMap(doc, branch);
       for (const [key, input] of copies) map.set(key, input);

@@ -62,8 +62,7 @@ export class SharedText extends SharedType {
     const { store } = this.doc;
     const parts: string[] = [];
     for (let item = this.branch.children?.first ?? NONE; item !== NONE; item = store.next[item]!) {
-      if ((store.flags[item]! & (KIND | DELETED)) === STRING)
-        parts.push(store.content[item] as string);
+      if ((store.flags[item]! & (KIND | DELETED)) === STRING) parts.push(store.content[item] as string);
     }
     return parts.join("");
   }
@@ -282,10 +281,7 @@ function checkDelta(delta: Delta, length: number): void {
     if ("retain" in step) checkedAttributes(step.attributes);
     const count = "retain" in step ? step.retain : step.delete;
     if (!Number.isInteger(count) || count < 0 || count > left) {
-      throw new DocumentError(
-        "out-of-range",
-        `the delta extends beyond the end by ${count - left}`,
-      );
+      throw new DocumentError("out-of-range", `the delta extends beyond the end by ${count - left}`);
     }
     left -= count;
   }

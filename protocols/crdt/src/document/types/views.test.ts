@@ -184,9 +184,7 @@ test("subdocuments are created, read and set again, as in Yjs", () => {
     assert.equal(page.autoLoad, true);
   }
   assert.equal((yjs.getArray("a").get(0) as Y.Doc).guid, "page-2");
-  assert.throws(() => doc.root("t", SharedText).embed(0, new Subdocument("x")), {
-    code: "unsupported-value",
-  });
+  assert.throws(() => doc.root("t", SharedText).embed(0, new Subdocument("x")), { code: "unsupported-value" });
 });
 
 test("typing continues where it was inserted, behind a surrogate pair", () => {

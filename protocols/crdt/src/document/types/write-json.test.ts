@@ -24,11 +24,7 @@ function read(editor: Y.Doc): Json {
   return contentOf(doc);
 }
 
-const text = (value: string, ...marks: Json[]) => ({
-  type: "text",
-  text: value,
-  ...(marks.length > 0 && { marks }),
-});
+const text = (value: string, ...marks: Json[]) => ({ type: "text", text: value, ...(marks.length > 0 && { marks }) });
 const paragraph = (...content: Json[]) => ({ type: "paragraph", content });
 const page = (...content: Json[]) => ({ default: { type: "doc", content } });
 
@@ -66,9 +62,7 @@ test("shared types, bytes and formatting stay what they are, and new elements fo
   const wanted = { title: "Big new plan", meta: { picture: "AQL/" }, todos: rows };
   write(editor, wanted);
   assert.deepEqual(read(editor), wanted);
-  assert.deepEqual(editor.getText("title").toDelta(), [
-    { insert: "Big new plan", attributes: { bold: true } },
-  ]);
+  assert.deepEqual(editor.getText("title").toDelta(), [{ insert: "Big new plan", attributes: { bold: true } }]);
   assert.deepEqual(editor.getMap("meta").get("picture"), Uint8Array.of(1, 2, 255));
   assert.ok(todos.get(1) === first && todos.get(0).get("note") instanceof Y.Text);
 });
@@ -76,24 +70,16 @@ test("shared types, bytes and formatting stay what they are, and new elements fo
 test("any sequence of writes reads back as it was written", () => {
   let seed = 1;
   const below = (count: number): number => (seed = (seed * 48_271) % 2_147_483_647) % count;
-  const some = <T>(make: (at: number) => T): T[] =>
-    Array.from({ length: 1 + below(4) }, (_, at) => make(at));
+  const some = <T>(make: (at: number) => T): T[] => Array.from({ length: 1 + below(4) }, (_, at) => make(at));
   const words = (): string => some(() => ["a ", "ab", " ", "😀", "😁", "abc "][below(6)]).join("");
   const inline = (at: number): Json => {
     if (below(5) === 0) return { type: "image", attrs: { src: words() } };
-    return at % 2 === 0
-      ? text(words())
-      : text(words(), { type: "link", attrs: { href: below(2) } });
+    return at % 2 === 0 ? text(words()) : text(words(), { type: "link", attrs: { href: below(2) } });
   };
-  const block = (): Json =>
-    below(4) === 0 ? { type: "quote", content: [block()] } : paragraph(...some(inline));
+  const block = (): Json => (below(4) === 0 ? { type: "quote", content: [block()] } : paragraph(...some(inline)));
   const editor = new Y.Doc();
   for (let round = 0; round < 150; round++) {
-    const wanted = {
-      ...page(...some(block)),
-      title: words(),
-      list: some(() => [below(3), words(), [1]][below(3)]!),
-    };
+    const wanted = { ...page(...some(block)), title: words(), list: some(() => [below(3), words(), [1]][below(3)]!) };
     write(editor, wanted);
     assert.deepEqual(read(editor), wanted);
   }
@@ -117,10 +103,7 @@ test("JSON of the wrong form is refused with its place", () => {
   editor.getText("title").insert(0, "Plan");
   assert.throws(() => write(editor, { title: [] }), /"title" must be a string/);
   assert.throws(() => write(editor, page().default), /needs the name of its root/);
-  assert.throws(
-    () => write(editor, page({ type: "p", level: 1 })),
-    /default.content\[0\] has the field "level"/,
-  );
+  assert.throws(() => write(editor, page({ type: "p", level: 1 })), /default.content\[0\] has the field "level"/);
 });
 
 /** An update written by @y/y 14.0.0-rc.29, which has one kind of shared type for everything. */
@@ -150,9 +133,5 @@ test("a document of Yjs 14 is read with all of its values, and written in its ow
   assert.deepEqual(contentOf(doc), wanted);
   const editor = new Y.Doc();
   Y.applyUpdate(editor, doc.encode());
-  assert.deepEqual((editor.getXmlFragment("default").get(1) as Y.XmlElement).toArray(), [
-    "B",
-    "y",
-    "e",
-  ]);
+  assert.deepEqual((editor.getXmlFragment("default").get(1) as Y.XmlElement).toArray(), ["B", "y", "e"]);
 });

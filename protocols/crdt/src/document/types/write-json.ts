@@ -7,15 +7,7 @@
  * content around it.
  */
 
-import {
-  ARRAY,
-  type Branch,
-  MAP,
-  TEXT,
-  XML_ELEMENT,
-  XML_FRAGMENT,
-  XML_TEXT,
-} from "../core/branch.ts";
+import { ARRAY, type Branch, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_TEXT } from "../core/branch.ts";
 import { BINARY, STRING, TYPE } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
@@ -35,16 +27,7 @@ import {
   type TreeNode,
   unitJson,
 } from "./export.ts";
-import {
-  align,
-  canonical,
-  checkedNode,
-  isObject,
-  nodeKeys,
-  type Piece,
-  valueKeys,
-  wordsOf,
-} from "./json-pieces.ts";
+import { align, canonical, checkedNode, isObject, nodeKeys, type Piece, valueKeys, wordsOf } from "./json-pieces.ts";
 import { live } from "./json.ts";
 import { SharedArray } from "./list.ts";
 import { SharedMap } from "./map.ts";
@@ -79,9 +62,7 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 export function writeContent(doc: Doc, content: Json): void {
   if (!isObject(content)) throw malformed("the content must be an object with the roots by name");
   if (content["type"] === "doc" && Array.isArray(content["content"])) {
-    throw malformed(
-      'the content needs the name of its root, such as { "default": { "type": "doc", … } }',
-    );
+    throw malformed('the content needs the name of its root, such as { "default": { "type": "doc", … } }');
   }
   checkNesting(content, 0);
   const { store } = doc;
@@ -136,10 +117,7 @@ class JsonWriter {
 
   private holdsText(branch: Branch): boolean {
     const { store } = this;
-    return (
-      branch.kind === TEXT ||
-      Array.from(live(store, branch)).some((item) => store.kind(item) === STRING)
-    );
+    return branch.kind === TEXT || Array.from(live(store, branch)).some((item) => store.kind(item) === STRING);
   }
 
   /**
@@ -202,12 +180,9 @@ class JsonWriter {
     const form = like && formOf(store, like);
     const draft = (kind: number, fill: (branch: Branch) => void): Draft =>
       new Draft(like!.kind === XML_FRAGMENT ? XML_FRAGMENT : kind, "", (_, branch) => fill(branch));
-    if (form === "map" && isObject(json))
-      return draft(MAP, (map) => this.writeKeys(map, json, like));
-    if (form === "array" && Array.isArray(json))
-      return draft(ARRAY, (array) => this.writeArray(array, json, like));
-    if (form === "text" && typeof json === "string")
-      return draft(TEXT, (text) => this.write(text, json));
+    if (form === "map" && isObject(json)) return draft(MAP, (map) => this.writeKeys(map, json, like));
+    if (form === "array" && Array.isArray(json)) return draft(ARRAY, (array) => this.writeArray(array, json, like));
+    if (form === "text" && typeof json === "string") return draft(TEXT, (text) => this.write(text, json));
     if (form === "node" && isObject(json) && json["type"] === "doc")
       return draft(XML_FRAGMENT, (fragment) => this.write(fragment, json));
     return json;
@@ -252,8 +227,7 @@ class JsonWriter {
   private nodeOf(item: number, offset: number): TreeNode {
     const { store } = this;
     const child = this.branchIn(item);
-    if (child === undefined)
-      return { type: "embed", attrs: { value: unitJson(store, item, offset, 0) } };
+    if (child === undefined) return { type: "embed", attrs: { value: unitJson(store, item, offset, 0) } };
     const node = elementOf(store, child, 0);
     return child.kind === XML_TEXT && node.attrs === undefined ? { ...node, type: WRAPPER } : node;
   }
@@ -263,16 +237,12 @@ class JsonWriter {
     const { type, attrs = {} } = node;
     if (type === "embed" && attrs["value"] !== undefined) return attrs["value"];
     const kind = kindOf(node);
-    return new Draft(kind, kind === XML_ELEMENT ? type : "", (_, branch) =>
-      this.writeNode(branch, node),
-    );
+    return new Draft(kind, kind === XML_ELEMENT ? type : "", (_, branch) => this.writeNode(branch, node));
   }
 
   private branchIn(item: number | undefined): Branch | undefined {
     const { store } = this;
-    return item !== undefined && store.kind(item) === TYPE
-      ? (store.content[item] as Branch)
-      : undefined;
+    return item !== undefined && store.kind(item) === TYPE ? (store.content[item] as Branch) : undefined;
   }
 }
 

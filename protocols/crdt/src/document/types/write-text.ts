@@ -77,12 +77,7 @@ export class TextEditor {
   private kept = 0;
   private inserted = "";
 
-  constructor(
-    view: SharedText,
-    formats: readonly Formats[],
-    marks: readonly Marks[],
-    hasOnlyObjects: boolean,
-  ) {
+  constructor(view: SharedText, formats: readonly Formats[], marks: readonly Marks[], hasOnlyObjects: boolean) {
     this.view = view;
     this.formats = formats;
     this.marks = marks;

@@ -48,14 +48,8 @@ export class XmlFragment extends SharedList<Draft> {
 export class XmlElement extends SharedList<Draft> {
   static readonly kind: number = XML_ELEMENT;
 
-  static draft(
-    name: string,
-    attributes: Readonly<Record<string, Input>> = {},
-    nodes: readonly Draft[] = [],
-  ): Draft {
-    const copies = Object.entries(attributes).map(
-      ([key, input]) => [key, copyOfInput(input)] as const,
-    );
+  static draft(name: string, attributes: Readonly<Record<string, Input>> = {}, nodes: readonly Draft[] = []): Draft {
+    const copies = Object.entries(attributes).map(([key, input]) => [key, copyOfInput(input)] as const);
     return new Draft(XML_ELEMENT, name, (doc, branch) => {
       const element = new XmlElement(doc, branch);
       for (const [key, input] of copies) element.setAttribute(key, input);

@@ -233,10 +233,7 @@ function asJson(value: Value): Value {
       break;
   }
   const name = value instanceof Uint8Array ? "bytes" : String(value);
-  throw new DocumentError(
-    "unsupported-value",
-    `an embed or attribute must be a JSON value, not ${name}`,
-  );
+  throw new DocumentError("unsupported-value", `an embed or attribute must be a JSON value, not ${name}`);
 }
 
 /** Deep equality of JSON values. */

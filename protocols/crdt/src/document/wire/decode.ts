@@ -10,15 +10,7 @@
 import { Reader } from "@quorate/kernel";
 
 import { NONE } from "../core/items.ts";
-import {
-  flagsOf,
-  GC,
-  lengthOf,
-  SKIP,
-  takeContent,
-  takeLength,
-  TOMBSTONE,
-} from "../core/content.ts";
+import { flagsOf, GC, lengthOf, SKIP, takeContent, takeLength, TOMBSTONE } from "../core/content.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { OF_NEIGHBOURS, OF_PARENT } from "../core/integrate.ts";
 import type { Store } from "../core/store.ts";
@@ -47,12 +39,7 @@ export interface Staged {
  * yet, and are appended to `keys`.
  * @throws DocumentError; `store` is then unchanged.
  */
-export function stage(
-  store: Store,
-  bytes: Uint8Array,
-  keys: string[] = [],
-  mark: Mark = markOf(store),
-): Staged {
+export function stage(store: Store, bytes: Uint8Array, keys: string[] = [], mark: Mark = markOf(store)): Staged {
   try {
     const reader = new Reader(bytes);
     const staged: Staged = { sections: [], keys, deletes: [] };
@@ -109,13 +96,7 @@ function takeSection(store: Store, reader: Reader, staged: Staged): void {
 }
 
 /** Decodes one struct and returns the number of its clocks. */
-function takeStruct(
-  store: Store,
-  reader: Reader,
-  log: ClientLog,
-  clock: number,
-  keys: string[],
-): number {
+function takeStruct(store: Store, reader: Reader, log: ClientLog, clock: number, keys: string[]): number {
   const info = reader.byte();
   const kind = info & 0x1f;
   if (kind === SKIP) return takeLength(reader);
@@ -141,13 +122,7 @@ function takeStruct(
   return length;
 }
 
-function takeOrigins(
-  store: Store,
-  reader: Reader,
-  item: number,
-  info: number,
-  keys: string[],
-): void {
+function takeOrigins(store: Store, reader: Reader, item: number, info: number, keys: string[]): void {
   const client = store.client[item]!;
   const clock = store.clock[item]!;
   let from = NONE;
@@ -172,13 +147,7 @@ function takeOrigins(
   else store.list[item] = OF_NEIGHBOURS;
 }
 
-function takeParent(
-  store: Store,
-  reader: Reader,
-  item: number,
-  info: number,
-  keys: string[],
-): void {
+function takeParent(store: Store, reader: Reader, item: number, info: number, keys: string[]): void {
   const isRoot = takeUint(reader);
   if (isRoot === 1) {
     const root = store.root(takeText(reader));
@@ -202,8 +171,7 @@ function takeDeletes(store: Store, reader: Reader, deletes: number[]): void {
     for (let left = takeCount(reader); left > 0; left--) {
       const clock = takeSmall(reader);
       const length = takeSmall(reader);
-      if (clock + length > MAX_CLOCK)
-        throw new DocumentError("too-large", "a clock of more than 2^31");
+      if (clock + length > MAX_CLOCK) throw new DocumentError("too-large", "a clock of more than 2^31");
       if (length > 0) deletes.push(index, clock, length);
     }
   }

@@ -55,13 +55,7 @@ export function encodeChanges(store: Store): Uint8Array {
 }
 
 /** Writes a client's structs from `clock` up to `end`, which must be the end of an item. */
-export function writeLog(
-  store: Store,
-  writer: Writer,
-  log: ClientLog,
-  clock: number,
-  end: number,
-): void {
+export function writeLog(store: Store, writer: Writer, log: ClientLog, clock: number, end: number): void {
   const at = store.at(log, clock);
   const last = end === log.next ? log.count - 1 : store.at(log, end - 1);
   writer.reserve(32);
@@ -76,13 +70,7 @@ export function writeLog(
 const NO_KEYS: readonly string[] = [];
 
 /** Writes one struct from its unit `offset` on. */
-export function writeStruct(
-  store: Store,
-  writer: Writer,
-  item: number,
-  offset: number,
-  keys: readonly string[],
-): void {
+export function writeStruct(store: Store, writer: Writer, item: number, offset: number, keys: readonly string[]): void {
   const kind = store.flags[item]! & KIND;
   writer.reserve(48);
   if (kind === GC) {
@@ -92,15 +80,9 @@ export function writeStruct(
   const originClient = offset > 0 ? store.client[item]! : store.originClient[item]!;
   const rightClient = store.rightClient[item]!;
   const list = store.list[item]!;
-  const isKeyed =
-    list >= 0
-      ? store.sequences[list]!.key !== null
-      : list === OF_PARENT && store.block[item] !== NONE;
+  const isKeyed = list >= 0 ? store.sequences[list]!.key !== null : list === OF_PARENT && store.block[item] !== NONE;
   writer.bytes[writer.length++] =
-    kind |
-    (originClient === NONE ? 0 : 0x80) |
-    (rightClient === NONE ? 0 : 0x40) |
-    (isKeyed ? 0x20 : 0);
+    kind | (originClient === NONE ? 0 : 0x80) | (rightClient === NONE ? 0 : 0x40) | (isKeyed ? 0x20 : 0);
   if (originClient !== NONE) {
     putUint(writer, store.logs[originClient]!.id);
     putUint(writer, offset > 0 ? store.clock[item]! + offset - 1 : store.originClock[item]!);

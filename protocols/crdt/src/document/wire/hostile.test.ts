@@ -153,10 +153,7 @@ test("another client with the same client id is rejected, and become() solves th
   const stranger = new Doc({ client: 1 });
   stranger.root("t", SharedText).insert(0, "strangers");
   const before = mine.encode();
-  assert.throws(() => mine.apply(stranger.encode()), {
-    name: "DocumentError",
-    code: "duplicate-client",
-  });
+  assert.throws(() => mine.apply(stranger.encode()), { name: "DocumentError", code: "duplicate-client" });
   assert.deepEqual(mine.encode(), before);
   stranger.root("elsewhere", SharedText).insert(0, "x");
   assert.throws(() => mine.apply(stranger.encode()), { code: "duplicate-client" });

@@ -5,17 +5,7 @@ import { crc32c, Reader } from "@quorate/kernel";
 import { BlockIndex, INDEXED_FROM } from "../core/block-index.ts";
 import type { Branch, Sequence } from "../core/branch.ts";
 import { NONE, DELETED, KIND } from "../core/items.ts";
-import {
-  flagsOf,
-  FORMAT,
-  GC,
-  isDivisible,
-  lengthOf,
-  STRING,
-  takeContent,
-  TOMBSTONE,
-  TYPE,
-} from "../core/content.ts";
+import { flagsOf, FORMAT, GC, isDivisible, lengthOf, STRING, takeContent, TOMBSTONE, TYPE } from "../core/content.ts";
 import { tidy } from "../core/collect.ts";
 import { Doc, type DocOptions, type StoredDoc } from "../core/doc.ts";
 import { copyOfBytes } from "./any.ts";
@@ -237,20 +227,13 @@ class ColumnReader {
     if (count > INDEXED_FROM && list.key === null) this.indexed.push(list);
   }
 
-  private readItem(
-    item: number,
-    open: Continuations,
-    state: number,
-    i: number,
-    count: number,
-  ): number {
+  private readItem(item: number, open: Continuations, state: number, i: number, count: number): number {
     const { store, bits, models } = this;
     const isContinuation = bits.number(models.isContinuation[state & 3]!) === 1;
     let client: number;
     let rank: number;
     if (isContinuation) {
-      if (!open.close(bits.number(models.depth)))
-        throw damaged("a continuation without its first part");
+      if (!open.close(bits.number(models.depth))) throw damaged("a continuation without its first part");
       ({ client, rank } = open);
     } else {
       client = this.readClient();
@@ -259,8 +242,7 @@ class ColumnReader {
     this.take(item, client, rank);
     open.open(client, rank);
     const flags = bits.number(models.flags[state >> 2]!);
-    if (flags > (KIND | DELETED) || (flags & KIND) === GC)
-      throw damaged("invalid flags of an item");
+    if (flags > (KIND | DELETED) || (flags & KIND) === GC) throw damaged("invalid flags of an item");
     store.flags[item] = flagsOf(flags & KIND) | flags;
     store.length[item] = isDivisible(flags & KIND) ? bits.number(models.length[flags]!) : 1;
     const isShown = (flags & DELETED) === 0 ? 0 : 1;
@@ -325,8 +307,7 @@ class ColumnReader {
       return;
     }
     const content = takeContent(plain, kind);
-    if (lengthOf(kind, content) !== store.length[item])
-      throw damaged("a content with another length");
+    if (lengthOf(kind, content) !== store.length[item]) throw damaged("a content with another length");
     store.content[item] = content;
     if (kind !== TYPE) return;
     (content as Branch).item = item;
@@ -382,8 +363,7 @@ class ColumnReader {
       const origin = item - originClock[item]!;
       if (originClient[item] !== NONE) {
         originClient[item] = client[origin]!;
-        originClock[item] =
-          clock[origin]! + length[origin]! - 1 - (this.behindOrigin.get(item) ?? 0);
+        originClock[item] = clock[origin]! + length[origin]! - 1 - (this.behindOrigin.get(item) ?? 0);
         if (originClock[item]! < clock[origin]!) throw damaged("an origin outside its item");
       } else originClock[item] = NONE;
       if (rightClient[item] === CONTINUES) {

@@ -116,8 +116,7 @@ class ColumnWriter {
       writeText(plain, root.name);
       plain.byte(this.texts.has(root) ? 1 : 0);
     }
-    for (let i = 0; i < this.branches.length; i++)
-      if (!this.writeBranch(this.branches[i]!)) return null;
+    for (let i = 0; i < this.branches.length; i++) if (!this.writeBranch(this.branches[i]!)) return null;
     this.writeCollected();
     writeText(plain, this.hidden.join(""));
     this.bits.finish();
@@ -143,8 +142,7 @@ class ColumnWriter {
   private writeList(list: Sequence): boolean {
     const { store } = this;
     let ordinal = 0;
-    for (let item = list.first; item !== NONE; item = store.next[item]!)
-      this.ordinal[item] = ordinal++;
+    for (let item = list.first; item !== NONE; item = store.next[item]!) this.ordinal[item] = ordinal++;
     const open = new Continuations();
     let state = 0;
     for (let item = list.first; item !== NONE; item = store.next[item]!) {
@@ -201,10 +199,7 @@ class ColumnWriter {
 
   private sameRight(a: number, b: number): boolean {
     const { rightClient, rightClock } = this.store;
-    return (
-      rightClient[a] === rightClient[b] &&
-      (rightClient[a] === NONE || rightClock[a] === rightClock[b])
-    );
+    return rightClient[a] === rightClient[b] && (rightClient[a] === NONE || rightClock[a] === rightClock[b]);
   }
 
   private writeOrigin(item: number): boolean {

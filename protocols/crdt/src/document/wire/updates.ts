@@ -203,10 +203,7 @@ type RangesById = ReadonlyMap<number, readonly number[]>;
  * Returns the id ranges of the structs in some updates, and the ranges that the updates delete. Both are sorted by
  * clock.
  */
-export function idsIn(updates: readonly Bytes[]): {
-  readonly structs: RangesById;
-  readonly deletes: RangesById;
-} {
+export function idsIn(updates: readonly Bytes[]): { readonly structs: RangesById; readonly deletes: RangesById } {
   const { store, items, deletes } = new Loose(updates);
   const structs = new Map<number, number[]>();
   for (const [log, own] of items) {

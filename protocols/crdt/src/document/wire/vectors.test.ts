@@ -54,10 +54,7 @@ test("maps, arrays and nested types are encoded as in Yjs", () => {
 test("bold text is encoded as in Yjs", () => {
   const { doc, last } = watched();
   doc.root("t", SharedText).insert(0, "hi", { bold: true });
-  assert.equal(
-    last(),
-    "010301000601017404626f6c64047472756584010002686986010204626f6c64046e756c6c00",
-  );
+  assert.equal(last(), "010301000601017404626f6c64047472756584010002686986010204626f6c64046e756c6c00");
 });
 
 test("an empty document and an empty update are two zero bytes", () => {

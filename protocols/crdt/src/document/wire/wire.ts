@@ -27,12 +27,8 @@ interface TextDecoding {
 const host: TextDecoding | null = hostDecoder();
 
 function hostDecoder(): TextDecoding | null {
-  const { TextDecoder } = globalThis as {
-    TextDecoder?: new (label: string, options: object) => TextDecoding;
-  };
-  return TextDecoder === undefined
-    ? null
-    : new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  const { TextDecoder } = globalThis as { TextDecoder?: new (label: string, options: object) => TextDecoding };
+  return TextDecoder === undefined ? null : new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 }
 
 /** Writes an unsigned variable-length integer. The caller must have reserved ten bytes. */

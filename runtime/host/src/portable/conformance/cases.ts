@@ -45,8 +45,7 @@ export function pattern(seed: number, length: number): Uint8Array {
 }
 
 export function areEqual(actual: unknown, expected: Uint8Array): boolean {
-  if (!ArrayBuffer.isView(actual) || !("length" in actual) || actual.length !== expected.length)
-    return false;
+  if (!ArrayBuffer.isView(actual) || !("length" in actual) || actual.length !== expected.length) return false;
   // The cast is safe because this is a typed array, though perhaps from another realm, as in Jest.
   const bytes = actual as Uint8Array;
   for (let i = 0; i < expected.length; i++) if (bytes[i] !== expected[i]) return false;

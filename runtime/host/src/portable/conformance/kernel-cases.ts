@@ -28,14 +28,10 @@ export interface Parts {
 
 /** Returns the kernel's test cases for the given rules of `PROTOCOL.md`, such as K4. */
 export function kernelCases(rules: readonly string[], parts: Parts): readonly ConformanceCase[] {
-  const open = (names: readonly NodeId[], create: Create) =>
-    PortableCluster.open(names, create, parts);
+  const open = (names: readonly NodeId[], create: Create) => PortableCluster.open(names, create, parts);
   return conformance
     .filter(({ rule }) => rules.includes(rule))
-    .map((one) => ({
-      title: `${one.rule}: ${one.title}`,
-      run: () => one.run({ holdsDisk: true, open }),
-    }));
+    .map((one) => ({ title: `${one.rule}: ${one.title}`, run: () => one.run({ holdsDisk: true, open }) }));
 }
 
 type Create = (name: NodeId) => Process<ScriptVocabulary>;
@@ -43,9 +39,7 @@ type Create = (name: NodeId) => Process<ScriptVocabulary>;
 interface Member {
   readonly seen: Seen[];
   /** Everything that a crash destroys. */
-  run?:
-    | { readonly node: PortableNode; readonly driver: Driver<ScriptVocabulary>; isOver: boolean }
-    | undefined;
+  run?: { readonly node: PortableNode; readonly driver: Driver<ScriptVocabulary>; isOver: boolean } | undefined;
   isHeld: boolean;
   /** Resumes the write that is blocked while the test stalls the disk. */
   resume?: () => void;
@@ -80,8 +74,7 @@ class PortableCluster implements Cluster {
     const storage = await this.parts.storage(name, this.id);
     const onError = (error: unknown): void => void this.errors.push(error);
     const write: Storage["write"] = async (index, block) => {
-      if (member.isHeld && !run.isOver)
-        await new Promise<void>((resolve) => (member.resume = resolve));
+      if (member.isHeld && !run.isOver) await new Promise<void>((resolve) => (member.resume = resolve));
       if (run.isOver) throw new Error("the member has crashed");
       await storage.write(index, block);
     };
@@ -120,9 +113,7 @@ class PortableCluster implements Cluster {
     await node.start();
     // Wait for the members' handshakes before the test begins. A handshake writes to disk, so it could not finish once
     // a test stalls the disk.
-    const running = [...this.members]
-      .filter(([, each]) => each.run !== undefined)
-      .map(([each]) => each);
+    const running = [...this.members].filter(([, each]) => each.run !== undefined).map(([each]) => each);
     await this.until(() => running.every((peer) => peer === name || node.isConnectedTo(peer)));
   }
 

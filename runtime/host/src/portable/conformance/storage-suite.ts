@@ -67,9 +67,7 @@ const CASES: Readonly<Record<string, (session: Session) => Promise<void>>> = {
     await session((storage) => expectBlocks(storage, [1], size));
   },
 
-  "deleteBefore frees exactly the blocks before its index, and may be repeated": async (
-    session,
-  ) => {
+  "deleteBefore frees exactly the blocks before its index, and may be repeated": async (session) => {
     await session(async (storage) => {
       await writeAll(storage, range(1, 12));
       for (const index of [1, 10, 10]) await storage.deleteBefore(index);
@@ -88,21 +86,14 @@ async function writeAll(storage: Storage, indexes: readonly number[]): Promise<v
   for (const index of indexes) await storage.write(index, pattern(index, 300));
 }
 
-async function expectBlocks(
-  storage: Storage,
-  expected: readonly number[],
-  size = 300,
-): Promise<void> {
+async function expectBlocks(storage: Storage, expected: readonly number[], size = 300): Promise<void> {
   const found: number[] = [];
   for await (const [index, block] of storage.read()) {
     expect(
       typeof index === "number",
       `read() returned the index ${String(index)} as a ${typeof index}, not as a number`,
     );
-    expect(
-      areEqual(block, pattern(index, size)),
-      `block ${index} is not the Uint8Array that was written`,
-    );
+    expect(areEqual(block, pattern(index, size)), `block ${index} is not the Uint8Array that was written`);
     found.push(index);
   }
   expect(

@@ -53,9 +53,7 @@ const storageOf = cached(memoryStorage);
 
 const SUITES: Record<string, readonly ConformanceCase[]> = {
   memoryStorage: storageConformance(cached(memoryStorage)),
-  broadcastChannelTransport: transportConformance((_, cluster) =>
-    broadcastChannelTransport(cluster),
-  ),
+  broadcastChannelTransport: transportConformance((_, cluster) => broadcastChannelTransport(cluster)),
   messagePortTransport: transportConformance((name, cluster) => {
     const portTo = (peer: string) =>
       channelOf(cluster + [name, peer].toSorted().join())[name < peer ? "port1" : "port2"];
@@ -72,24 +70,14 @@ const SUITES: Record<string, readonly ConformanceCase[]> = {
   ),
   TCP: transportConformance(
     (name, cluster) =>
-      tcpTransport({
-        name,
-        cluster,
-        members: new Map(Object.entries(addresses)),
-        founders: [],
-        logger,
-        onFatal() {},
-      }),
+      tcpTransport({ name, cluster, members: new Map(Object.entries(addresses)), founders: [], logger, onFatal() {} }),
     { addresses },
   ),
-  "the other rules of the kernel": kernelCases(
-    ["K1", "K6", "K8", "K9", "K10", "K15", "K16", "K17"],
-    {
-      transport: (_, cluster) => broadcastChannelTransport(cluster),
-      storage: (name, cluster) => storageOf(cluster + name),
-      address: () => "",
-    },
-  ),
+  "the other rules of the kernel": kernelCases(["K1", "K6", "K8", "K9", "K10", "K15", "K16", "K17"], {
+    transport: (_, cluster) => broadcastChannelTransport(cluster),
+    storage: (name, cluster) => storageOf(cluster + name),
+    address: () => "",
+  }),
 };
 
 describe("the suites", { concurrency: true }, () => {
@@ -132,25 +120,17 @@ async function firstFault(cases: readonly ConformanceCase[]): Promise<string> {
 }
 
 test("the suite for storages finds planted bugs", async () => {
-  const bugs: readonly (readonly [
-    RegExp,
-    (sound: Storage, blocks: Map<number, Uint8Array>) => Partial<Storage>,
-  ])[] = [
+  const bugs: readonly (readonly [RegExp, (sound: Storage, blocks: Map<number, Uint8Array>) => Partial<Storage>])[] = [
     [
       /blocks \[1,10,100/,
-      (_, blocks) => ({
-        read: () => [...blocks].toSorted(([x], [y]) => `${x}`.localeCompare(`${y}`)),
-      }),
+      (_, blocks) => ({ read: () => [...blocks].toSorted(([x], [y]) => `${x}`.localeCompare(`${y}`)) }),
     ],
     [
       /\[11,12\] instead of \[10,11,12\]/,
       (sound) => ({ deleteBefore: (index) => sound.deleteBefore(index === 1 ? 1 : index + 1) }),
     ],
     [/blocks \[\] instead of \[1,2,3\]/, (_, blocks) => ({ close: () => blocks.clear() })],
-    [
-      /block 1 is not/,
-      (sound) => ({ write: (index, block) => sound.write(index, block.subarray(0, 1 << 20)) }),
-    ],
+    [/block 1 is not/, (sound) => ({ write: (index, block) => sound.write(index, block.subarray(0, 1 << 20)) })],
   ];
   for (const [fault, plant] of bugs) {
     const blocksOf = cached(() => new Map<number, Uint8Array>());
@@ -168,28 +148,19 @@ test("the suite for transports finds planted bugs", async () => {
     [
       /with the sender c/,
       (sound) => ({
-        open: ({ name, receive }) =>
-          sound.open({ name, receive: (_, message) => receive("c", message) }),
+        open: ({ name, receive }) => sound.open({ name, receive: (_, message) => receive("c", message) }),
       }),
     ],
     [
       /received a message for/,
-      (sound) => ({
-        send: (_, message) => ["a", "b", "c"].forEach((to) => sound.send(to, message)),
-      }),
+      (sound) => ({ send: (_, message) => ["a", "b", "c"].forEach((to) => sound.send(to, message)) }),
     ],
-    [
-      /nobody sent/,
-      (sound) => ({ send: (to, message) => sound.send(to, message.slice(0, 65_535)) }),
-    ],
+    [/nobody sent/, (sound) => ({ send: (to, message) => sound.send(to, message.slice(0, 65_535)) })],
     [
       /received a message (for|of)/,
       (sound) => ({
         open: ({ name, receive }) =>
-          sound.open({
-            name,
-            receive: (from, message) => (buffer.set(message), receive(from, buffer)),
-          }),
+          sound.open({ name, receive: (from, message) => (buffer.set(message), receive(from, buffer)) }),
       }),
     ],
   ];

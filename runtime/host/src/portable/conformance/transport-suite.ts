@@ -1,13 +1,6 @@
 import { memoryStorage } from "../memory-storage.ts";
 import type { Storage, Transport } from "../options.ts";
-import {
-  areEqual,
-  type ConformanceCase,
-  eventually,
-  expect,
-  pattern,
-  uniqueName,
-} from "./cases.ts";
+import { areEqual, type ConformanceCase, eventually, expect, pattern, uniqueName } from "./cases.ts";
 import { kernelCases } from "./kernel-cases.ts";
 
 type CreateTransport = (name: string, cluster: string) => Transport | Promise<Transport>;
@@ -31,8 +24,7 @@ export function transportConformance(
   create: CreateTransport,
   { addresses }: TransportSuiteOptions = {},
 ): readonly ConformanceCase[] {
-  const address = (name: string): string =>
-    new Map(Object.entries(addresses ?? {})).get(name) ?? "";
+  const address = (name: string): string => new Map(Object.entries(addresses ?? {})).get(name) ?? "";
   const own = Object.entries(CASES).map(([title, test]) => ({
     title,
     async run() {
@@ -74,9 +66,7 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
     await network.deliver(a!, b!);
   },
 
-  "a member opens alone, drops what it cannot send, and reaches a member that opens later": async (
-    network,
-  ) => {
+  "a member opens alone, drops what it cannot send, and reaches a member that opens later": async (network) => {
     const a = await network.open("a");
     for (const to of ["c", "nobody"]) a.transport.send(to, network.message(a, { name: to }, 10));
     const b = await network.open("b");
@@ -136,10 +126,7 @@ class Network {
   async open(name: string, known: readonly string[] = NAMES): Promise<Member> {
     const member: Member = { name, transport: await this.create(name, this.cluster), received: [] };
     this.members.push(member);
-    await member.transport.open({
-      name,
-      receive: (from, message) => member.received.push({ from, message }),
-    });
+    await member.transport.open({ name, receive: (from, message) => member.received.push({ from, message }) });
     member.transport.setMembers?.(this.addresses(known));
     return member;
   }
@@ -180,16 +167,12 @@ class Network {
   }
 
   async close(): Promise<void> {
-    for (const member of this.members)
-      if (member.closedAt === undefined) await this.closeOne(member);
+    for (const member of this.members) if (member.closedAt === undefined) await this.closeOne(member);
   }
 
   private check(): void {
     for (const { name, received, closedAt = received.length } of this.members) {
-      expect(
-        received.length === closedAt,
-        `${name} received a message after its transport was closed`,
-      );
+      expect(received.length === closedAt, `${name} received a message after its transport was closed`);
       for (const { from, message } of received) {
         const original = this.sent.find((each) => areEqual(message, each.message));
         expect(
@@ -197,10 +180,7 @@ class Network {
           `${name} holds a message that nobody sent: it was changed, cut or overwritten, or is no Uint8Array`,
         );
         expect(original.to === name, `${name} received a message for ${original.to}`);
-        expect(
-          original.from === from,
-          `${name} received a message of ${original.from} with the sender ${from}`,
-        );
+        expect(original.from === from, `${name} received a message of ${original.from} with the sender ${from}`);
       }
     }
   }

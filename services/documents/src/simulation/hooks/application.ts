@@ -23,22 +23,12 @@ export const GUARANTEES: readonly Guarantee[] = [
   { name: "load-once", sentence: "all synced copies have the same first content, exactly once" },
   {
     name: "delivery",
-    sentence:
-      "each stored edit reaches the hook with its user, and a higher version has all of a lower one",
+    sentence: "each stored edit reaches the hook with its user, and a higher version has all of a lower one",
   },
   { name: "revocation", sentence: "an edit that a user makes after a revocation is not stored" },
-  {
-    name: "recheck",
-    sentence: "a client that is checked again and keeps its access loses no edit",
-  },
-  {
-    name: "context",
-    sentence: "`load` gets a user's context, and `change` that of the last editor",
-  },
-  {
-    name: "reload",
-    sentence: "a document that was dropped and loaded again has all of its stored edits",
-  },
+  { name: "recheck", sentence: "a client that is checked again and keeps its access loses no edit" },
+  { name: "context", sentence: "`load` gets a user's context, and `change` that of the last editor" },
+  { name: "reload", sentence: "a document that was dropped and loaded again has all of its stored edits" },
 ];
 
 const DENIED: Permission = { type: "denied", reason: "banned" };
@@ -109,8 +99,7 @@ export class Application {
   checkReloaded(name: string, doc: Doc, dropped: string): void {
     const text = textOf(doc);
     this.run.mark("reloaded");
-    for (const letter of dropped)
-      if (!text.includes(letter)) this.run.violated("reload", `${name} has lost ${letter}`);
+    for (const letter of dropped) if (!text.includes(letter)) this.run.violated("reload", `${name} has lost ${letter}`);
   }
 
   nextLetter(user: string, document: string): string {
@@ -159,8 +148,7 @@ export class Application {
       this.run.violated("context", `a change of ${change.document} has another context`);
     const known = this.received.get(change.document);
     if (known?.version === change.version) this.run.mark("delivered-again");
-    const [older, newer] =
-      known !== undefined && known.version > change.version ? [change, known] : [known, change];
+    const [older, newer] = known !== undefined && known.version > change.version ? [change, known] : [known, change];
     if (older !== undefined && !includes(docOf(newer), older.update)) {
       this.run.violated("delivery", `a version of ${change.document} lacks edits of a lower one`);
     }

@@ -75,8 +75,7 @@ export const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "recheck-drops-edits",
-    sentence:
-      "edits that a revocation has overtaken are stored once their client is admitted again",
+    sentence: "edits that a revocation has overtaken are stored once their client is admitted again",
     breaks: ["recheck"],
     ...SEARCH,
     inGateway({ editing }) {
@@ -86,9 +85,7 @@ export const BUGS: readonly PlantedBug[] = [
           edits.map(({ edit, onOutcome }) => ({
             edit,
             onOutcome: (outcome) =>
-              onOutcome(
-                outcome.type === "refused" ? { type: "stored", isWaiting: false } : outcome,
-              ),
+              onOutcome(outcome.type === "refused" ? { type: "stored", isWaiting: false } : outcome),
           })),
         );
     },
@@ -100,10 +97,7 @@ export const BUGS: readonly PlantedBug[] = [
     ...SEARCH,
     inStore(store) {
       const context = undefined;
-      alterEdits(store, (edit) => ({
-        ...edit,
-        author: edit.author && { ...edit.author, context },
-      }));
+      alterEdits(store, (edit) => ({ ...edit, author: edit.author && { ...edit.author, context } }));
     },
   },
 ];

@@ -35,10 +35,7 @@ export class Visitor {
     this.visit = visit;
     this.doc = new Doc({ client });
     this.hasAddress = client % 2 === 0;
-    this.link = run.connect(node, {
-      onMessage: (down) => this.onFrames(down),
-      onClose: () => (this.isOpen = false),
-    });
+    this.link = run.connect(node, { onMessage: (down) => this.onFrames(down), onClose: () => (this.isOpen = false) });
     const send = (message: Uint8Array): void =>
       this.link.send(this.hasAddress ? concat([addressOf(name), message]) : message);
     this.provider = providerOf(this.hasAddress ? "hocuspocus" : "y-websocket", this.doc, send, 0);
@@ -48,9 +45,7 @@ export class Visitor {
 
   type(): void {
     const stop = this.doc.onUpdate((update) => this.provider.sendEdit(update));
-    this.doc
-      .root("text", SharedText)
-      .insert(0, this.application.nextLetter(this.visit.user, this.visit.name));
+    this.doc.root("text", SharedText).insert(0, this.application.nextLetter(this.visit.user, this.visit.name));
     stop();
   }
 

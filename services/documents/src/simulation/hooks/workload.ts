@@ -11,14 +11,7 @@ import { DocumentStore } from "../../state/document-store.ts";
 import type { PlantedBug } from "../bugs.ts";
 import type { Down, Up } from "../link-channel.ts";
 import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
-import {
-  Application,
-  type Host,
-  type Request,
-  type Revoke,
-  type Run,
-  textOf,
-} from "./application.ts";
+import { Application, type Host, type Request, type Revoke, type Run, textOf } from "./application.ts";
 import { BUGS } from "./bugs.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -52,10 +45,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
   gateway(host: Host): (link: Link<Down>) => LinkHandler<Request> {
     const { application, run } = this;
     const { machine } = host;
-    const gateway = simulatedGateway(host, run, {
-      ...application.hooks(host),
-      changeMs: CHANGE_MS,
-    });
+    const gateway = simulatedGateway(host, run, { ...application.hooks(host), changeMs: CHANGE_MS });
     this.bug?.inGateway?.(gateway);
     const { onUpdate, onUnload } = machine;
     /** The letters of each document after its last update on this node, and the documents that were dropped since. */
@@ -65,8 +55,7 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
       onUnload(name);
     };
     machine.onUpdate = (name, update) => {
-      if (dropped.delete(name))
-        application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
+      if (dropped.delete(name)) application.checkReloaded(name, machine.read(name), letters.get(name) ?? "");
       letters.set(name, textOf(machine.read(name)));
       application.checkTemplate(name, machine.read(name));
       application.checkRevoked(name, machine.read(name));

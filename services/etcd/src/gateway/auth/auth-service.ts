@@ -48,13 +48,7 @@ export class AuthService {
   private readonly tokens: Tokens;
   private readonly passwords: Passwords;
 
-  constructor(
-    store: EtcdStore,
-    calls: Calls,
-    headers: Headers,
-    tokens: Tokens,
-    passwords: Passwords,
-  ) {
+  constructor(store: EtcdStore, calls: Calls, headers: Headers, tokens: Tokens, passwords: Passwords) {
     this.store = store;
     this.calls = calls;
     this.headers = headers;
@@ -63,26 +57,19 @@ export class AuthService {
   }
 
   register(gate: LeaderGate, operations: Operations): void {
-    const on = (method: string, handler: UnaryHandler): void =>
-      gate.unary(`/etcdserverpb.Auth/${method}`, handler);
+    const on = (method: string, handler: UnaryHandler): void => gate.unary(`/etcdserverpb.Auth/${method}`, handler);
     const operation = (method: string, handler: UnaryHandler): void =>
       operations.unary(`/etcdserverpb.Auth/${method}`, handler);
     const changes = (method: string, changeIn: (message: Buffer) => AuthChange): void =>
       operation(method, (call, message) => this.change(call, changeIn(message)));
     on("Authenticate", (call, message) => this.authenticate(call, message));
     on("AuthStatus", (call) => this.status(call));
-    changes("AuthEnable", () => ({
-      type: "enable",
-      secret: randomBytes(32).toString("base64url"),
-    }));
+    changes("AuthEnable", () => ({ type: "enable", secret: randomBytes(32).toString("base64url") }));
     changes("AuthDisable", () => ({ type: "disable" }));
     operation("UserAdd", (call, message) => this.addUser(call, message));
     on("UserGet", (call, message) => this.getUser(call, message));
     on("UserList", (call) => this.listUsers(call));
-    changes("UserDelete", (message) => ({
-      type: "deleteUser",
-      ...authNameRequest.decode(message),
-    }));
+    changes("UserDelete", (message) => ({ type: "deleteUser", ...authNameRequest.decode(message) }));
     operation("UserChangePassword", (call, message) => this.changePassword(call, message));
     changes("UserGrantRole", (message) => {
       const { user: name, role } = authUserGrantRoleRequest.decode(message);
@@ -110,15 +97,11 @@ export class AuthService {
     const { name, password } = authenticateRequest.decode(message);
     const { store, tokens, passwords } = this;
     this.calls.whenReadable(call, undefined, () => {
-      this.calls.follow(
-        call,
-        logIn({ store, tokens, passwords }, call, name, password),
-        (token) => {
-          if (token === undefined) return busy(call);
-          if (typeof token !== "string") return fail(call, token);
-          call.respond(authenticateResponse.toBytes({ header: this.header(), token }));
-        },
-      );
+      this.calls.follow(call, logIn({ store, tokens, passwords }, call, name, password), (token) => {
+        if (token === undefined) return busy(call);
+        if (typeof token !== "string") return fail(call, token);
+        call.respond(authenticateResponse.toBytes({ header: this.header(), token }));
+      });
     });
   }
 
@@ -198,11 +181,7 @@ export class AuthService {
     this.calls.whenReadable(call, need, respond);
   }
 
-  private withHash(
-    call: ServerCall,
-    password: string,
-    changeWith: (hash: string) => AuthChange,
-  ): void {
+  private withHash(call: ServerCall, password: string, changeWith: (hash: string) => AuthChange): void {
     if (password === "") return this.change(call, changeWith(""));
     this.calls.follow(call, this.passwords.hash(call, password), (hash) => {
       if (hash === undefined) busy(call);

@@ -40,10 +40,7 @@ before(async () => {
   await leader.put("a", "1");
   await leader.put("x", "secret");
   for (const name of ["root", "ann"]) {
-    await follower.call("Auth/UserAdd", authUserAddRequest, headerResponse, {
-      name,
-      password: `${name}'s`,
-    });
+    await follower.call("Auth/UserAdd", authUserAddRequest, headerResponse, { name, password: `${name}'s` });
   }
   await leader.call("Auth/RoleAdd", authNameRequest, headerResponse, { name: "team" });
   await grantKeys("a", {});
@@ -57,10 +54,7 @@ before(async () => {
 after(() => cluster.close());
 
 function grantRole(user: string, role: string) {
-  return leader.call("Auth/UserGrantRole", authUserGrantRoleRequest, headerResponse, {
-    user,
-    role,
-  });
+  return leader.call("Auth/UserGrantRole", authUserGrantRoleRequest, headerResponse, { user, role });
 }
 
 /** Lets the role `team` read and write all keys that begin with `prefix`, which must be a single letter. */
@@ -122,16 +116,14 @@ test("only the role root may administer the cluster", async () => {
     const request = { peerUrls: ["http://127.0.0.1:1"] };
     return leader.call("Cluster/MemberAdd", memberAddRequest, memberAddResponse, request, metadata);
   };
-  const hash = (metadata: Metadata) =>
-    leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {}, metadata);
+  const hash = (metadata: Metadata) => leader.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, {}, metadata);
   for (const call of [add, hash]) {
     await fails(call(ann), ...denied);
     await fails(call({}), ...anonymous);
   }
   assert.ok((await hash(root)).hash > 0);
   await fails(grantKeys("x", ann), ...denied);
-  const about = (name: string) =>
-    follower.call("Auth/UserGet", authNameRequest, authUserGetResponse, { name }, ann);
+  const about = (name: string) => follower.call("Auth/UserGet", authNameRequest, authUserGetResponse, { name }, ann);
   assert.deepEqual((await about("ann")).roles, ["team"]);
   await fails(about("root"), ...denied);
 });

@@ -34,11 +34,7 @@ export class Callers {
    */
   private readonly names = new WeakMap<Socket, string>();
 
-  constructor(
-    store: EtcdStore,
-    tokens: Pick<Tokens, "callerOf">,
-    certificatesNameUsers: boolean = true,
-  ) {
+  constructor(store: EtcdStore, tokens: Pick<Tokens, "callerOf">, certificatesNameUsers: boolean = true) {
     this.store = store;
     this.tokens = tokens;
     this.certificatesNameUsers = certificatesNameUsers;
@@ -80,9 +76,7 @@ export class Callers {
 function commonNameOf(socket: Socket): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   // The certificate is null once the connection is closed. `CN` is an array if the subject has several common names.
-  const certificate = socket.getPeerCertificate() as {
-    readonly subject?: { readonly CN?: unknown };
-  } | null;
+  const certificate = socket.getPeerCertificate() as { readonly subject?: { readonly CN?: unknown } } | null;
   const name = certificate?.subject?.CN;
   return typeof name === "string" && name !== "" ? name : undefined;
 }

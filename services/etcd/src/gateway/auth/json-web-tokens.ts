@@ -7,15 +7,7 @@
  * that handles its call. `jose` also requires a PSS salt as long as the hash, while etcd signs with longer salts.
  */
 
-import {
-  constants,
-  createHmac,
-  createPublicKey,
-  type KeyObject,
-  sign,
-  timingSafeEqual,
-  verify,
-} from "node:crypto";
+import { constants, createHmac, createPublicKey, type KeyObject, sign, timingSafeEqual, verify } from "node:crypto";
 
 import { BoundedMap } from "@quorate/kernel";
 
@@ -59,11 +51,7 @@ interface Claims {
 
 /** Number of verified tokens to cache, because verifying a signature takes longer than most requests. */
 const REMEMBERED = 10_000;
-const VERIFY_ONLY: Failure = {
-  type: "error",
-  code: 2,
-  message: "auth: token signing attempted with verify-only key",
-};
+const VERIFY_ONLY: Failure = { type: "error", code: 2, message: "auth: token signing attempted with verify-only key" };
 
 export class JsonWebTokens implements Tokens {
   private readonly accounts: () => Accounts;

@@ -47,9 +47,7 @@ export class Passwords {
    * `call` has ended.
    */
   hash(call: Call, password: string): Promise<string | undefined> {
-    return this.inTurn(call, password, async () =>
-      String(await this.ask({ password, hash: this.cost })),
-    );
+    return this.inTurn(call, password, async () => String(await this.ask({ password, hash: this.cost })));
   }
 
   /**
@@ -76,11 +74,7 @@ export class Passwords {
     await this.worker?.terminate();
   }
 
-  private async inTurn<T>(
-    call: Call,
-    password: string,
-    task: () => Promise<T>,
-  ): Promise<T | undefined> {
+  private async inTurn<T>(call: Call, password: string, task: () => Promise<T>): Promise<T | undefined> {
     const bytes = CALL_BYTES + password.length;
     if (this.waitingBytes + bytes > WAITING_BYTES) return undefined;
     this.waitingBytes += bytes;

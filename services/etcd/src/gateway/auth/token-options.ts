@@ -4,12 +4,7 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { readFileSync } from "node:fs";
 
 import { type EtcdStore } from "../../state/store.ts";
-import {
-  JsonWebTokens,
-  type JwtOptions,
-  SIGN_METHODS,
-  type SignMethod,
-} from "./json-web-tokens.ts";
+import { JsonWebTokens, type JwtOptions, SIGN_METHODS, type SignMethod } from "./json-web-tokens.ts";
 import { SimpleTokens, type Tokens } from "./tokens.ts";
 
 export type TokenOptions =
@@ -28,11 +23,7 @@ const SIMPLE: TokenOptions = { type: "simple", ttlMs: 5 * MINUTES };
  * Creates the configured kind of tokens.
  * @param wallMs - Returns the wall-clock time, on which all members must agree.
  */
-export function tokensFor(
-  store: EtcdStore,
-  wallMs: () => number,
-  options: TokenOptions = SIMPLE,
-): Tokens {
+export function tokensFor(store: EtcdStore, wallMs: () => number, options: TokenOptions = SIMPLE): Tokens {
   const accounts = () => store.accounts;
   return options.type === "jwt"
     ? new JsonWebTokens(accounts, wallMs, options)
@@ -59,8 +50,7 @@ export function readTokenOptions(text: string): TokenOptions {
     }),
   );
   const method = SIGN_METHODS.find((each) => each === given.get("sign-method"));
-  if (method === undefined)
-    throw new Error(`sign-method must be one of ${SIGN_METHODS.join(", ")}`);
+  if (method === undefined) throw new Error(`sign-method must be one of ${SIGN_METHODS.join(", ")}`);
   const ttlMs = durationOf(given.get("ttl") ?? "5m");
   return { type, method, key: keyFor(method, given), ttlMs };
 }
@@ -74,8 +64,7 @@ function durationOf(text: string): number {
 
 function keyFor(method: SignMethod, given: ReadonlyMap<string, string>): KeyObject {
   const file = given.get("priv-key") ?? given.get("pub-key");
-  if (file === undefined)
-    throw new Error("jwt needs priv-key=FILE, or pub-key=FILE to only verify tokens");
+  if (file === undefined) throw new Error("jwt needs priv-key=FILE, or pub-key=FILE to only verify tokens");
   const content = readFileSync(file);
   if (method.startsWith("HS")) return createSecretKey(content);
   const key = given.has("priv-key") ? createPrivateKey(content) : createPublicKey(content);

@@ -79,17 +79,9 @@ test("JSON web tokens are valid until they expire, for the key and the method th
   for (const [method, { privateKey, publicKey }] of pairs) {
     const begin = `jwt,sign-method=${method},ttl=1m30s`;
     const key = file(`${method}.pem`, pem(privateKey));
-    const signing = tokensFor(
-      store,
-      () => Date.now(),
-      readTokenOptions(`${begin},priv-key=${key}`),
-    );
+    const signing = tokensFor(store, () => Date.now(), readTokenOptions(`${begin},priv-key=${key}`));
     const shown = file(`${method}-public.pem`, pem(publicKey));
-    const checking = tokensFor(
-      store,
-      () => Date.now(),
-      readTokenOptions(`${begin},pub-key=${shown}`),
-    );
+    const checking = tokensFor(store, () => Date.now(), readTokenOptions(`${begin},pub-key=${shown}`));
     const token = signing.issue(user);
     assert.ok(typeof token === "string");
     assert.ok(typeof checking.issue(user) !== "string", "a public key signs nothing");
@@ -97,19 +89,10 @@ test("JSON web tokens are valid until they expire, for the key and the method th
     for (const tokens of [signing, checking]) assert.deepEqual(tokens.callerOf(token), expected);
     const [header, payload, signature] = token.split(".");
     const none = Buffer.from('{"alg":"none"}').toString("base64url");
-    const secret = tokensFor(
-      store,
-      () => Date.now(),
-      readTokenOptions(`jwt,sign-method=HS256,priv-key=${shown}`),
-    );
+    const secret = tokensFor(store, () => Date.now(), readTokenOptions(`jwt,sign-method=HS256,priv-key=${shown}`));
     const forged = secret.issue(user);
     assert.ok(typeof forged === "string");
-    for (const other of [
-      `${none}.${payload}.`,
-      `${header}.${payload}.AA`,
-      `x${signature}`,
-      forged,
-    ]) {
+    for (const other of [`${none}.${payload}.`, `${header}.${payload}.AA`, `x${signature}`, forged]) {
       assert.equal(checking.callerOf(other), undefined, `${method} ${other}`);
     }
     t.mock.timers.tick(90_000);

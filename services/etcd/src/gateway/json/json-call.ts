@@ -99,8 +99,7 @@ export class JsonCall implements ServerCall {
 
   metadata(name: string): string | undefined {
     const { headers } = this.request;
-    const value =
-      headers[`grpc-metadata-${name}`] ?? (PASSED.has(name) ? headers[name] : undefined);
+    const value = headers[`grpc-metadata-${name}`] ?? (PASSED.has(name) ? headers[name] : undefined);
     return Array.isArray(value) ? value[0] : value;
   }
 

@@ -190,11 +190,7 @@ test("calls are counted like those over gRPC, unless their JSON is invalid", asy
 
   const body = JSON.stringify({ name: base64("election") });
   const client = new AbortController();
-  const observed = fetch(`${url}/election/observe`, {
-    method: "POST",
-    body,
-    signal: client.signal,
-  });
+  const observed = fetch(`${url}/election/observe`, { method: "POST", body, signal: client.signal });
   while (!("started" in (await countsOf("Observe"))));
   client.abort();
   await assert.rejects(observed, { name: "AbortError" });

@@ -84,13 +84,7 @@ export class JsonGateway {
   /** Answers a request for a method. */
   async handle(method: JsonMethod, request: HttpRequest, response: HttpResponse): Promise<void> {
     const { stream } = this.server.routeAt(method.path)!;
-    const call = new JsonCall(
-      request,
-      response,
-      method.response,
-      stream !== undefined,
-      this.server.queuedResponses,
-    );
+    const call = new JsonCall(request, response, method.response, stream !== undefined, this.server.queuedResponses);
     // Refuse foreign origins, because any web page could otherwise write to a node on its visitor's machine.
     const { origin } = request.headers;
     if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
@@ -133,12 +127,7 @@ export class JsonGateway {
   private async serve(method: JsonMethod, call: JsonCall, body: HttpRequest): Promise<void> {
     const { path } = method;
     const { unary, stream } = this.server.routeAt(path)!;
-    const texts = requestsIn(
-      body,
-      takesStream(method),
-      this.requestBytes,
-      this.server.partialMessages,
-    );
+    const texts = requestsIn(body, takesStream(method), this.requestBytes, this.server.partialMessages);
     let handler: CallHandler | undefined;
     let count = 0;
     const isOpen = (): boolean => !call.done;

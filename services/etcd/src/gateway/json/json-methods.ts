@@ -112,24 +112,15 @@ const AUTH = [
   ["auth/user/get", method("Auth/UserGet", authNameRequest, authUserGetResponse)],
   ["auth/user/list", method("Auth/UserList", emptyMessage, authUserListResponse)],
   ["auth/user/delete", method("Auth/UserDelete", authNameRequest, headerResponse)],
-  [
-    "auth/user/changepw",
-    method("Auth/UserChangePassword", authUserChangePasswordRequest, headerResponse),
-  ],
+  ["auth/user/changepw", method("Auth/UserChangePassword", authUserChangePasswordRequest, headerResponse)],
   ["auth/user/grant", method("Auth/UserGrantRole", authUserGrantRoleRequest, headerResponse)],
   ["auth/user/revoke", method("Auth/UserRevokeRole", authUserRevokeRoleRequest, headerResponse)],
   ["auth/role/add", method("Auth/RoleAdd", authNameRequest, headerResponse)],
   ["auth/role/get", method("Auth/RoleGet", authRoleRequest, authRoleGetResponse)],
   ["auth/role/list", method("Auth/RoleList", emptyMessage, authRoleListResponse)],
   ["auth/role/delete", method("Auth/RoleDelete", authRoleRequest, headerResponse)],
-  [
-    "auth/role/grant",
-    method("Auth/RoleGrantPermission", authRoleGrantPermissionRequest, headerResponse),
-  ],
-  [
-    "auth/role/revoke",
-    method("Auth/RoleRevokePermission", authRoleRevokePermissionRequest, headerResponse),
-  ],
+  ["auth/role/grant", method("Auth/RoleGrantPermission", authRoleGrantPermissionRequest, headerResponse)],
+  ["auth/role/revoke", method("Auth/RoleRevokePermission", authRoleRevokePermissionRequest, headerResponse)],
 ] as const;
 
 const lock = "v3lockpb";
@@ -149,18 +140,12 @@ export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ["kv/range", method("KV/Range", rangeRequestMessage, rangeResponseMessage)],
   ["kv/rangestream", method("KV/RangeStream", rangeRequestMessage, rangeStreamResponse)],
   ["kv/put", method("KV/Put", putRequestMessage, putResponseMessage)],
-  [
-    "kv/deleterange",
-    method("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage),
-  ],
+  ["kv/deleterange", method("KV/DeleteRange", deleteRangeRequestMessage, deleteRangeResponseMessage)],
   ["kv/txn", method("KV/Txn", txnRequestMessage, txnResponseMessage)],
   ["kv/compaction", method("KV/Compact", compactionRequestMessage, compactionResponseMessage)],
   ["watch", method("Watch/Watch", watchRequest, watchResponse)],
   ["lease/grant", method("Lease/LeaseGrant", leaseGrantRequest, leaseGrantResponse)],
-  [
-    "lease/keepalive",
-    method("Lease/LeaseKeepAlive", leaseKeepAliveRequest, leaseKeepAliveResponse),
-  ],
+  ["lease/keepalive", method("Lease/LeaseKeepAlive", leaseKeepAliveRequest, leaseKeepAliveResponse)],
   ["lease/revoke", revoke],
   ["kv/lease/revoke", revoke],
   ["lease/timetolive", timeToLive],
@@ -169,18 +154,9 @@ export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ["kv/lease/leases", leases],
   ["cluster/member/list", method("Cluster/MemberList", memberListRequest, memberListResponse)],
   ["cluster/member/add", method("Cluster/MemberAdd", memberAddRequest, memberAddResponse)],
-  [
-    "cluster/member/remove",
-    method("Cluster/MemberRemove", memberRemoveRequest, memberListResponse),
-  ],
-  [
-    "cluster/member/update",
-    method("Cluster/MemberUpdate", memberUpdateRequest, memberListResponse),
-  ],
-  [
-    "cluster/member/promote",
-    method("Cluster/MemberPromote", memberPromoteRequest, memberListResponse),
-  ],
+  ["cluster/member/remove", method("Cluster/MemberRemove", memberRemoveRequest, memberListResponse)],
+  ["cluster/member/update", method("Cluster/MemberUpdate", memberUpdateRequest, memberListResponse)],
+  ["cluster/member/promote", method("Cluster/MemberPromote", memberPromoteRequest, memberListResponse)],
   ["maintenance/status", method("Maintenance/Status", emptyMessage, statusResponse)],
   ["maintenance/alarm", method("Maintenance/Alarm", alarmRequest, alarmResponse)],
   ["maintenance/defragment", method("Maintenance/Defragment", emptyMessage, defragmentResponse)],
@@ -188,10 +164,7 @@ export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ["maintenance/snapshot", method("Maintenance/Snapshot", emptyMessage, snapshotResponse)],
   ["maintenance/downgrade", method("Maintenance/Downgrade", downgradeRequest, downgradeResponse)],
   ["maintenance/hashkv", method("Maintenance/HashKV", hashKvRequest, hashKvResponse)],
-  [
-    "maintenance/transfer-leadership",
-    method("Maintenance/MoveLeader", moveLeaderRequest, moveLeaderResponse),
-  ],
+  ["maintenance/transfer-leadership", method("Maintenance/MoveLeader", moveLeaderRequest, moveLeaderResponse)],
   ...AUTH,
   ...LOCKS,
 ]);
@@ -224,10 +197,7 @@ const ENUMS: ReadonlyMap<string, readonly string[]> = new Map([
   ["etcdserverpb.AlarmRequest.alarm", ALARM],
   ["etcdserverpb.DowngradeRequest.action", ["VALIDATE", "ENABLE", "CANCEL"]],
   ["etcdserverpb.AlarmMember.alarm", ALARM],
-  [
-    "grpc.health.v1.HealthCheckResponse.status",
-    ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"],
-  ],
+  ["grpc.health.v1.HealthCheckResponse.status", ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"]],
   ["mvccpb.Event.type", ["PUT", "DELETE"]],
   ["authpb.Permission.permType", ["READ", "WRITE", "READWRITE"]],
 ]);

@@ -36,10 +36,7 @@ export function exchangeOver(
     response.destroy();
     body.destroy();
   });
-  return [
-    Object.assign(body, { method: "POST", url, headers: headersOf(upgrade), socket }),
-    response,
-  ];
+  return [Object.assign(body, { method: "POST", url, headers: headersOf(upgrade), socket }), response];
 }
 
 function headersOf(upgrade: IncomingMessage): IncomingHttpHeaders {
@@ -78,9 +75,7 @@ class Messages extends Writable implements HttpResponse {
   override _write(bytes: Buffer, _encoding: string, onSent: () => void): void {
     const fin = bytes.at(-1) === NEWLINE;
     this.isInLine = !fin;
-    this.connection.send(fin ? bytes.subarray(0, -1) : bytes, { binary: false, fin }, () =>
-      onSent(),
-    );
+    this.connection.send(fin ? bytes.subarray(0, -1) : bytes, { binary: false, fin }, () => onSent());
   }
 
   override _final(done: () => void): void {

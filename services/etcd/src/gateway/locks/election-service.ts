@@ -36,14 +36,7 @@ export class ElectionService {
   private readonly callers: Callers;
   private readonly headers: Headers;
 
-  constructor(
-    store: EtcdStore,
-    hub: WatchHub,
-    queue: Queue,
-    calls: Calls,
-    callers: Callers,
-    headers: Headers,
-  ) {
+  constructor(store: EtcdStore, hub: WatchHub, queue: Queue, calls: Calls, callers: Callers, headers: Headers) {
     this.store = store;
     this.hub = hub;
     this.queue = queue;

@@ -6,12 +6,7 @@ import { requestCommand } from "../../state/commands.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
 import { deleteRangeRequestMessage } from "../../wire/kv-messages.ts";
-import {
-  lockRequest,
-  lockResponse,
-  unlockRequest,
-  unlockResponse,
-} from "../../wire/lock-messages.ts";
+import { lockRequest, lockResponse, unlockRequest, unlockResponse } from "../../wire/lock-messages.ts";
 import { type Calls } from "../calls.ts";
 import { type Headers } from "../headers.ts";
 import { type LeaderGate } from "../leader-gate.ts";

@@ -93,10 +93,7 @@ test("a lock is not given to a client after its lease has ended", async () => {
   const owner = await lock(one, "late");
   const waiting = lock(other, "late", id);
   await keysBelow("late", 2);
-  const lost = assert.rejects(waiting, {
-    code: Status.unknown,
-    details: "mutex: session is expired",
-  });
+  const lost = assert.rejects(waiting, { code: Status.unknown, details: "mutex: session is expired" });
   await revoke(id);
   await lost;
   await unlock(one, owner.key);
@@ -195,12 +192,7 @@ test("a cancelled call that was executed after its retry does not free the lock 
   await unlock(one, first.key);
   await retry;
   const targetUnion = { type: "modRevision", value: header!.revision } as const;
-  const compare = [
-    compareMessage.create({ key: Buffer.from(key), target: COMPARE_TARGET.mod, targetUnion }),
-  ];
-  await one.call("KV/Txn", txnRequestMessage, txnResponseMessage, {
-    compare,
-    success: [deletionOf(key)],
-  });
+  const compare = [compareMessage.create({ key: Buffer.from(key), target: COMPARE_TARGET.mod, targetUnion })];
+  await one.call("KV/Txn", txnRequestMessage, txnResponseMessage, { compare, success: [deletionOf(key)] });
   assert.equal((await one.range(key)).kvs[0]?.lease, lease);
 });

@@ -177,9 +177,7 @@ export class Queue {
     const key = bytesOf(place.key);
     const put = putRequestMessage.create({ key, ignoreValue: true, ignoreLease: true });
     const command = requestCommand("txn", changeOf(key, place.revision, opOf("requestPut", put)));
-    this.calls.execute(call, command, (result) =>
-      answer(result.type === "txn" && result.succeeded),
-    );
+    this.calls.execute(call, command, (result) => answer(result.type === "txn" && result.succeeded));
   }
 
   /** Deletes the key of a participant that has stopped waiting, unless a later call has put the key again. */
@@ -199,9 +197,7 @@ export class Queue {
 
   private keyOf({ key, revision }: LockTicket): KeyValue | undefined {
     const found = this.store.range({ ...ALL, key });
-    return found.type === "range" && found.kvs[0]?.createRevision === revision
-      ? found.kvs[0]
-      : undefined;
+    return found.type === "range" && found.kvs[0]?.createRevision === revision ? found.kvs[0] : undefined;
   }
 
   /**
@@ -225,20 +221,12 @@ export class Queue {
 function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array {
   const put = opOf("requestPut", putRequestMessage.create({ key, value, lease }));
   const read = opOf("requestRange", rangeRequestMessage.create({ key }));
-  return txnRequestMessage.toBytes({
-    compare: [createdAt(key, 0)],
-    success: [put],
-    failure: [put, read],
-  });
+  return txnRequestMessage.toBytes({ compare: [createdAt(key, 0)], success: [put], failure: [put, read] });
 }
 
 /** Encodes a transaction that performs `op` only if the key's create revision is still `revision`. */
 export function changeOf(key: Uint8Array, revision: number, op: RequestOpMessage): Uint8Array {
-  return txnRequestMessage.toBytes({
-    compare: [createdAt(key, revision)],
-    success: [op],
-    failure: [],
-  });
+  return txnRequestMessage.toBytes({ compare: [createdAt(key, revision)], success: [op], failure: [] });
 }
 
 export function deletionOf(key: Binary): RequestOpMessage {
@@ -247,10 +235,7 @@ export function deletionOf(key: Binary): RequestOpMessage {
 
 type Request = NonNullable<RequestOpMessage["request"]>;
 
-function opOf<T extends Request["type"]>(
-  type: T,
-  value: Extract<Request, { type: T }>["value"],
-): RequestOpMessage {
+function opOf<T extends Request["type"]>(type: T, value: Extract<Request, { type: T }>["value"]): RequestOpMessage {
   // The cast is safe because `type` and `value` belong to the same member of the union.
   return { request: { type, value } as Request };
 }

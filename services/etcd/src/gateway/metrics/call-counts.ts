@@ -23,10 +23,7 @@ export interface MethodCounts {
 /** Upper bounds of the duration histogram's buckets in seconds, as in etcd. */
 const DURATION_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** The buckets of `etcd_server_request_duration_seconds`: from 1 ms, doubled 13 times. */
-export const REQUEST_BOUNDS: readonly number[] = Array.from(
-  { length: 14 },
-  (_, i) => 2 ** i / 1000,
-);
+export const REQUEST_BOUNDS: readonly number[] = Array.from({ length: 14 }, (_, i) => 2 ** i / 1000);
 
 /** Names of status codes by number, as in gRPC for Go and in etcd's metrics. */
 export const CODE_NAMES: readonly string[] = [

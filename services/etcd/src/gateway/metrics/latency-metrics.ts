@@ -92,10 +92,7 @@ function observeRequests(metrics: SampledMetrics, counts: CallCounts): void {
  * Counts the times that a leader's heartbeats were late. They are sent from the event loop, so they are late exactly
  * when a timer with the same interval is. As in etcd, late means that two intervals have passed.
  */
-function observeHeartbeats(
-  metrics: SampledMetrics,
-  { group, clock, heartbeatMs }: LatencySources,
-): () => void {
+function observeHeartbeats(metrics: SampledMetrics, { group, clock, heartbeatMs }: LatencySources): () => void {
   const intervalMs = Math.max(heartbeatMs, LEAST_SAMPLE_MS);
   let [late, sampledMs] = [0, clock.now()];
   metrics.counter(

@@ -28,25 +28,12 @@ export function observeMember(metrics: SampledMetrics, sources: MemberSources): 
   labelled("etcd_cluster_version", "The etcd version that the cluster reports.", () =>
     CLUSTER_VERSION.replace(/\.0$/, ""),
   );
-  metrics.gauge("etcd_server_is_learner", "Whether this member is a learner.", () =>
-    Number(self().isLearner),
-  );
-  metrics.counter(
-    "etcd_server_health_success",
-    "Health checks that passed.",
-    () => healthChecks.success,
-  );
-  metrics.counter(
-    "etcd_server_health_failures",
-    "Health checks that failed.",
-    () => healthChecks.failures,
-  );
+  metrics.gauge("etcd_server_is_learner", "Whether this member is a learner.", () => Number(self().isLearner));
+  metrics.counter("etcd_server_health_success", "Health checks that passed.", () => healthChecks.success);
+  metrics.counter("etcd_server_health_failures", "Health checks that failed.", () => healthChecks.failures);
 }
 
-function observeMembership(
-  metrics: SampledMetrics,
-  { self, members, node, counts }: MemberSources,
-): void {
+function observeMembership(metrics: SampledMetrics, { self, members, node, counts }: MemberSources): void {
   const labels = ["Local", "Remote"];
   const readKnown = (report: Report): void => {
     for (const { id } of members()) report(1, { Local: self().id, Remote: id });

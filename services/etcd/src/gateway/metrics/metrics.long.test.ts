@@ -41,8 +41,7 @@ test("leases, requests and hashes are counted", async (t) => {
   const { revision } = (await client.put("key", "value")).header!;
   await assert.rejects(client.put("", ""));
   await client.compact(revision, true);
-  const hashAt = (at: number) =>
-    client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, { revision: at });
+  const hashAt = (at: number) => client.call("Maintenance/HashKV", hashKvRequest, hashKvResponse, { revision: at });
   // The compacted revision itself is still readable, so it has a hash.
   assert.equal((await hashAt(revision)).hash, (await hashAt(0)).hash);
   await assert.rejects(hashAt(revision - 1), /has been compacted/);

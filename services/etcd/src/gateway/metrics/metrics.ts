@@ -25,11 +25,7 @@ export interface MetricSources extends MemberSources, LatencySources {
   /** Number of commands that the group rejected, or whose outcome is unknown. */
   readonly failed: () => number;
   /** Numbers of all watchers, of lagging watchers, and of watch streams. */
-  readonly watching: () => {
-    readonly watchers: number;
-    readonly slow: number;
-    readonly streams: number;
-  };
+  readonly watching: () => { readonly watchers: number; readonly slow: number; readonly streams: number };
   /** Bytes received from and sent to clients. */
   readonly traffic: () => { readonly received: number; readonly sent: number };
 }
@@ -82,9 +78,7 @@ export class GatewayMetrics {
     this.metrics.gauge("etcd_server_has_leader", "Whether this member has a leader.", () =>
       group.log.leader === undefined ? 0 : 1,
     );
-    this.metrics.gauge("etcd_server_is_leader", "Whether this member is the leader.", () =>
-      group.isLeader ? 1 : 0,
-    );
+    this.metrics.gauge("etcd_server_is_leader", "Whether this member is the leader.", () => (group.isLeader ? 1 : 0));
     this.metrics.counter(
       "etcd_server_leader_changes_seen_total",
       "Number of leader changes seen.",
@@ -127,16 +121,8 @@ export class GatewayMetrics {
       "Size of all versions of all keys in memory and on disk, without the free space. The quota limits this.",
       () => store.sizes().total,
     );
-    this.metrics.gauge(
-      "etcd_debugging_mvcc_keys_total",
-      "Number of existing keys.",
-      () => store.sizes().keys,
-    );
-    this.metrics.gauge(
-      "etcd_debugging_mvcc_current_revision",
-      "The current revision.",
-      () => store.revision,
-    );
+    this.metrics.gauge("etcd_debugging_mvcc_keys_total", "Number of existing keys.", () => store.sizes().keys);
+    this.metrics.gauge("etcd_debugging_mvcc_current_revision", "The current revision.", () => store.revision);
     this.metrics.gauge(
       "etcd_debugging_mvcc_compact_revision",
       "The last compacted revision.",
@@ -168,26 +154,14 @@ export class GatewayMetrics {
 
   private observeClients({ watching, traffic }: MetricSources): void {
     this.metrics.gauge("etcd_debugging_mvcc_watcher_total", "Watchers.", () => watching().watchers);
-    this.metrics.gauge(
-      "etcd_debugging_mvcc_slow_watcher_total",
-      "Number of lagging watchers.",
-      () => watching().slow,
-    );
-    this.metrics.gauge(
-      "etcd_debugging_mvcc_watch_stream_total",
-      "Number of watch streams.",
-      () => watching().streams,
-    );
+    this.metrics.gauge("etcd_debugging_mvcc_slow_watcher_total", "Number of lagging watchers.", () => watching().slow);
+    this.metrics.gauge("etcd_debugging_mvcc_watch_stream_total", "Number of watch streams.", () => watching().streams);
     this.metrics.counter(
       "etcd_network_client_grpc_received_bytes_total",
       "Bytes received from clients.",
       () => traffic().received,
     );
-    this.metrics.counter(
-      "etcd_network_client_grpc_sent_bytes_total",
-      "Bytes sent to clients.",
-      () => traffic().sent,
-    );
+    this.metrics.counter("etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.", () => traffic().sent);
   }
 
   private observeCalls(counts: CallCounts): void {
@@ -203,10 +177,7 @@ export class GatewayMetrics {
     };
     const labels = ["grpc_type", "grpc_service", "grpc_method"];
     this.metrics.counter("grpc_server_started_total", "Calls begun.", readStarted, labels);
-    this.metrics.counter("grpc_server_handled_total", "Ended calls by status.", readHandled, [
-      ...labels,
-      "grpc_code",
-    ]);
+    this.metrics.counter("grpc_server_handled_total", "Ended calls by status.", readHandled, [...labels, "grpc_code"]);
     const help = "Duration of unary calls.";
     this.metrics.histogram("grpc_server_handling_seconds", help, () => {
       return [...counts.methods]

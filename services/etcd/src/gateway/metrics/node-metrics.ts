@@ -32,11 +32,7 @@ export function observeNode(
   }
   const observe = (seconds: number): void => syncs.observe(seconds);
   node.syncListeners.add(observe);
-  sampled.gauge(
-    "etcd_disk_wal_write_bytes_total",
-    "Bytes written to the write-ahead log.",
-    () => node.log?.bytes ?? 0,
-  );
+  sampled.gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the write-ahead log.", () => node.log?.bytes ?? 0);
   observePeers(sampled, node);
   const roundTrips = new Map<string, Buckets>();
   sampled.histogram(ROUND_TRIP, "Round-trip time of a probe to a peer.", () => {
@@ -64,11 +60,7 @@ function observePeers(sampled: SampledMetrics, node: Pick<Measured, "traffic">):
   sampled.counter("etcd_network_peer_sent_bytes_total", sent, eachPeer("sentBytes"), to);
   const lost = "Messages that could not be sent to a peer.";
   sampled.counter("etcd_network_peer_sent_failures_total", lost, eachPeer("droppedMessages"), to);
-  sampled.counter(
-    "etcd_network_peer_received_bytes_total",
-    "Bytes received from all peers.",
-    () => {
-      return node.traffic?.receivedBytes ?? 0;
-    },
-  );
+  sampled.counter("etcd_network_peer_received_bytes_total", "Bytes received from all peers.", () => {
+    return node.traffic?.receivedBytes ?? 0;
+  });
 }

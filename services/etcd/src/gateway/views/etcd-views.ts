@@ -35,8 +35,7 @@ interface ViewParts extends LoginParts {
 export function etcdViews(parts: ViewParts): readonly View[] {
   const { group, calls } = parts;
   const ofKeys = storeViews<VisibleKeys>(group.name, {
-    whenReadable: (then) =>
-      calls.read("local", ({ type }) => then(type === "done" && group.fault === "")),
+    whenReadable: (then) => calls.read("local", ({ type }) => then(type === "done" && group.fault === "")),
     readerOf: (client) => keysOf(parts, client),
     list: (keys, prefix, from) => keys.list(keyOf(prefix), keyOf(from)),
     details: (keys, path) => withKey(keys, path, (put) => keys.detailsAt(put)),

@@ -6,16 +6,7 @@ import { PAGE } from "@quorate/service";
 import type { KeyPermission } from "../../state/auth/auth-changes.ts";
 import { authCommand } from "../../state/commands.ts";
 import { KeyTable } from "../../state/key-table.ts";
-import {
-  compact,
-  grant,
-  put,
-  remove,
-  restored,
-  revoke,
-  run,
-  snapshotOf,
-} from "../../state/requests.fixture.ts";
+import { compact, grant, put, remove, restored, revoke, run, snapshotOf } from "../../state/requests.fixture.ts";
 import { EtcdStore } from "../../state/store.ts";
 import { keyOf, textOf } from "./key-text.ts";
 import { VisibleKeys } from "./visible-keys.ts";
@@ -44,9 +35,7 @@ function protect(store: EtcdStore, ...permissions: readonly KeyPermission[]): vo
     { type: "grantRole", name: "root", role: "root" },
     { type: "addUser", name: "ann", password: "hash" },
     { type: "addRole", name: "team" },
-    ...permissions.map(
-      (permission) => ({ type: "grantPermission", name: "team", permission }) as const,
-    ),
+    ...permissions.map((permission) => ({ type: "grantPermission", name: "team", permission }) as const),
     { type: "grantRole", name: "ann", role: "team" },
     { type: "enable", secret: "secret" },
   ] as const;
@@ -72,21 +61,14 @@ function locksOf(store: EtcdStore): readonly string[] {
   return visible(store)
     .locks(ALL_LOCKS)
     .locks.map(({ name, mode, holders, waiters }) => {
-      const lists = [holders, waiters].map((all) =>
-        all.map((each) => each.name || each.owner).join(" "),
-      );
+      const lists = [holders, waiters].map((all) => all.map((each) => each.name || each.owner).join(" "));
       return [name, mode, ...lists].join(", ");
     });
 }
 
 test("a list folds the prefixes of more than ten keys, and shows the others with their values", () => {
   const store = storeWith([...numbered("many/", 11), "few/a"]);
-  run(
-    store,
-    put("binary", "\0\xff"),
-    put("large", "x".repeat(5000)),
-    put("long", keyOf("€".repeat(100))),
-  );
+  run(store, put("binary", "\0\xff"), put("large", "x".repeat(5000)), put("long", keyOf("€".repeat(100))));
   const { entries, total } = visible(store).list("", "");
   assert.equal(total, 15);
   assert.deepEqual(entries, [
@@ -100,32 +82,13 @@ test("a list folds the prefixes of more than ten keys, and shows the others with
 
 test("the text of a key names exactly that key", () => {
   const keys = ["a\\x41", "\0\n", "\xff\xfe/", keyOf("größe"), keyOf("\u202e")];
-  assert.deepEqual(keys.map(textOf), [
-    "a\\\\x41",
-    "\\x00\\x0a",
-    "\\xff\\xfe/",
-    "größe",
-    "\\xe2\\x80\\xae",
-  ]);
+  assert.deepEqual(keys.map(textOf), ["a\\\\x41", "\\x00\\x0a", "\\xff\\xfe/", "größe", "\\xe2\\x80\\xae"]);
   assert.deepEqual(keys.map(textOf).map(keyOf), keys);
 });
 
 test("lists, counts and changes contain exactly the keys that the user may read", () => {
-  const all = [
-    "\0",
-    "a",
-    ...numbered("a/", 120),
-    ...numbered("b/", 30),
-    "c",
-    "c\0",
-    "d/e",
-    "\xff\xff",
-  ];
-  const read = (key: string, rangeEnd: string): KeyPermission => ({
-    key,
-    rangeEnd,
-    allows: "read",
-  });
+  const all = ["\0", "a", ...numbered("a/", 120), ...numbered("b/", 30), "c", "c\0", "d/e", "\xff\xff"];
+  const read = (key: string, rangeEnd: string): KeyPermission => ({ key, rangeEnd, allows: "read" });
   for (const permissions of [
     [],
     [read("c", "")],
@@ -137,9 +100,7 @@ test("lists, counts and changes contain exactly the keys that the user may read"
     protect(store, ...permissions);
     const ann = store.accessOf({ user: "ann", authRevision: store.accounts.revision });
     for (const prefix of ["", "a", "b/0002", "c", "\xff"]) {
-      const allowed = all.filter(
-        (key) => key.startsWith(prefix) && ann.read(key, "") === undefined,
-      );
+      const allowed = all.filter((key) => key.startsWith(prefix) && ann.read(key, "") === undefined);
       const keys = visible(store);
       assert.deepEqual(browsed(keys, prefix), allowed);
       assert.equal(keys.list(prefix, "").total, allowed.length);
@@ -155,15 +116,9 @@ test("lists, counts and changes contain exactly the keys that the user may read"
 
 test("the work of a page does not grow with the keys, be they deleted, folded or hidden", (t) => {
   const workWith = (count: number): number => {
-    const store = storeWith(
-      ["deleted/", "folded/", "hidden/", "shown-"].flatMap((prefix) => numbered(prefix, count)),
-    );
+    const store = storeWith(["deleted/", "folded/", "hidden/", "shown-"].flatMap((prefix) => numbered(prefix, count)));
     run(store, remove("deleted/", "deleted0"));
-    protect(
-      store,
-      { key: "a", rangeEnd: "g", allows: "read" },
-      { key: "s", rangeEnd: "t", allows: "read" },
-    );
+    protect(store, { key: "a", rangeEnd: "g", allows: "read" }, { key: "s", rangeEnd: "t", allows: "read" });
     const spy = t.mock.method(KeyTable.prototype, "newestOf");
     const { entries, total } = visible(store).list("", "");
     assert.deepEqual([entries.length, total], [PAGE, 2 * count]);
@@ -227,8 +182,7 @@ test("the end of a lease or the deletion of a key ends its part in the lock", ()
 
 test("shared keys hold a lock together, and other keys under a lease are no locks", () => {
   const store = new EtcdStore();
-  for (const lease of ["a1", "b2"])
-    run(store, grant(lease), put(`job/quorate-lock-shared-${lease}`, lease, { lease }));
+  for (const lease of ["a1", "b2"]) run(store, grant(lease), put(`job/quorate-lock-shared-${lease}`, lease, { lease }));
   run(store, put("services/web", "", { lease: "a1" }), put("other/a1"));
   assert.deepEqual(locksOf(store), ["job, shared, a1 b2, "]);
 });

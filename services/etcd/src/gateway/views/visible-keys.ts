@@ -4,15 +4,7 @@
  */
 
 import { lockPage, type LockQuery, NAME_LENGTH, PAGE, previewOf } from "@quorate/service";
-import type {
-  Change,
-  Changes,
-  Details,
-  Entry,
-  Listing,
-  LockListing,
-  Preview,
-} from "@quorate/service/things";
+import type { Change, Changes, Details, Entry, Listing, LockListing, Preview } from "@quorate/service/things";
 
 import type { Access } from "../../state/auth/access.ts";
 import type { Span } from "../../state/auth/key-ranges.ts";
@@ -158,8 +150,7 @@ export class VisibleKeys {
 
   private count(spans: readonly Span[]): number {
     const { tree } = this.keyspace;
-    const rank = (key: Binary | undefined): number =>
-      key === undefined ? tree.live : tree.rank(key);
+    const rank = (key: Binary | undefined): number => (key === undefined ? tree.live : tree.rank(key));
     return spans.reduce((sum, { start, end }) => sum + rank(end) - rank(start), 0);
   }
 

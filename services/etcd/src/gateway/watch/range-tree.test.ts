@@ -16,8 +16,7 @@ test("the tree finds the ranges around a key while ranges come and go", () => {
   const all: Interval[] = [];
   const anyKey = (): string => String(random.below(200));
   for (let step = 0; step < 2000; step++) {
-    if (all.length > 0 && random.chance(2, 5))
-      tree.remove(all.splice(random.below(all.length), 1)[0]!);
+    if (all.length > 0 && random.chance(2, 5)) tree.remove(all.splice(random.below(all.length), 1)[0]!);
     else {
       const key = anyKey();
       all.push({ id: String(step), key, end: random.chance(1, 2) ? `${key}\0` : anyKey() });

@@ -230,8 +230,7 @@ export class Cohort {
     };
     for (place of this.pin.keyspace.log.from(this.next)) {
       const mod = place.segment.modAt(place.slot);
-      if (mod > revision && (isFull || changes >= BATCH_CHANGES))
-        this.limit = Math.min(mod, this.limit);
+      if (mod > revision && (isFull || changes >= BATCH_CHANGES)) this.limit = Math.min(mod, this.limit);
       if (mod >= this.limit) break;
       revision = mod;
       changes++;

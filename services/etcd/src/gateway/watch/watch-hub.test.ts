@@ -8,11 +8,7 @@ import { requestCommand } from "../../state/commands.ts";
 import { Segment } from "../../state/segment.ts";
 import { EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
-import {
-  compactionRequestMessage,
-  deleteRangeRequestMessage,
-  putRequestMessage,
-} from "../../wire/index.ts";
+import { compactionRequestMessage, deleteRangeRequestMessage, putRequestMessage } from "../../wire/index.ts";
 import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
 import { WatchHub } from "./watch-hub.ts";
 
@@ -66,10 +62,7 @@ function setUp(store = new EtcdStore()) {
       apply("put", putRequestMessage.toBytes(request));
     },
     remove: (key: string, rangeEnd = "") => {
-      const request = deleteRangeRequestMessage.create({
-        key: bytesOf(key),
-        rangeEnd: bytesOf(rangeEnd),
-      });
+      const request = deleteRangeRequestMessage.create({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) });
       apply("deleteRange", deleteRangeRequestMessage.toBytes(request));
     },
     compact: (revision: number) => {

@@ -13,12 +13,7 @@ import { type Events } from "../../state/changes.ts";
 import { FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { binaryOf, NO_END } from "../../wire/binary.ts";
-import {
-  type WatchCreateRequest,
-  watchRequest,
-  type WatchResponse,
-  watchResponse,
-} from "../../wire/watch-messages.ts";
+import { type WatchCreateRequest, watchRequest, type WatchResponse, watchResponse } from "../../wire/watch-messages.ts";
 import { type Callers } from "../auth/callers.ts";
 import { StreamUser } from "../auth/stream-user.ts";
 import { CODE_NAMES } from "../metrics/call-counts.ts";

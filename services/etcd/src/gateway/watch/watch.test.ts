@@ -191,10 +191,7 @@ function txnOf(count: number, bytes: number) {
   const value = Buffer.alloc(bytes, "v");
   return {
     success: Array.from({ length: count }, (_, i) => ({
-      request: {
-        type: "requestPut" as const,
-        value: putRequestMessage.create({ key: bytesOf(`big${i}`), value }),
-      },
+      request: { type: "requestPut" as const, value: putRequestMessage.create({ key: bytesOf(`big${i}`), value }) },
     })),
   };
 }
@@ -227,11 +224,7 @@ test("a progress request is answered at once with the revision if no events are 
   const { header } = await client.put("progress", "");
   watch.create("progress");
   watch.requestProgress();
-  const [first, created, second] = [
-    await watch.response(),
-    await watch.response(),
-    await watch.response(),
-  ];
+  const [first, created, second] = [await watch.response(), await watch.response(), await watch.response()];
   assert.equal(first.watchId, -1);
   assert.equal(created.created, true);
   assert.deepEqual(outcome(second), [-1, false, false, ""]);
@@ -318,9 +311,7 @@ test("watchers are removed with their stream, however it ends", async () => {
   await cancelled.response();
   const broken = client.open("Watch/Watch", { ...watchRequest, toBytes }, watchResponse);
   function toBytes(request: Parameters<typeof watchRequest.toBytes>[0]): Buffer {
-    return request.requestUnion === undefined
-      ? Buffer.of(0x0a, 0x7f)
-      : watchRequest.toBytes(request);
+    return request.requestUnion === undefined ? Buffer.of(0x0a, 0x7f) : watchRequest.toBytes(request);
   }
   const failed = new Promise((resolve) => broken.on("error", resolve));
   const created = new Promise((resolve) => broken.once("data", resolve));

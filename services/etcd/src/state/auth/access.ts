@@ -7,12 +7,7 @@
 import { unreachable } from "@quorate/kernel";
 
 import { type Binary } from "../../wire/binary.ts";
-import {
-  type DeleteRangeRequest,
-  type PutRequest,
-  type RequestOp,
-  type TxnRequest,
-} from "../../wire/kv.ts";
+import { type DeleteRangeRequest, type PutRequest, type RequestOp, type TxnRequest } from "../../wire/kv.ts";
 import { type Failure, FAILURES } from "../errors.ts";
 import { type LeaseTable } from "../leases.ts";
 import { type AuthTable, ROOT, type User } from "./auth-table.ts";
@@ -91,17 +86,12 @@ export class Access {
 
   put({ key, lease, prevKv }: PutRequest): Failure | undefined {
     return (
-      this.check("writes", key, "") ??
-      this.writeLease(lease) ??
-      (prevKv ? this.check("reads", key, "") : undefined)
+      this.check("writes", key, "") ?? this.writeLease(lease) ?? (prevKv ? this.check("reads", key, "") : undefined)
     );
   }
 
   deleteRange({ key, rangeEnd, prevKv }: DeleteRangeRequest): Failure | undefined {
-    return (
-      this.check("writes", key, rangeEnd) ??
-      (prevKv ? this.check("reads", key, rangeEnd) : undefined)
-    );
+    return this.check("writes", key, rangeEnd) ?? (prevKv ? this.check("reads", key, rangeEnd) : undefined);
   }
 
   txn({ compare, success, failure }: TxnRequest): Failure | undefined {

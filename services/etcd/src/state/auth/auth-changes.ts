@@ -40,8 +40,5 @@ export const authChangeCodec: Codec<AuthChange> = union<AuthChange>({
   addRole: [8, { name: text }],
   deleteRole: [9, { name: text }],
   grantPermission: [10, { name: text, permission: permissionCodec }],
-  revokePermission: [
-    11,
-    { name: text, range: struct<KeyRange>({ key: binaryCodec, rangeEnd: binaryCodec }) },
-  ],
+  revokePermission: [11, { name: text, range: struct<KeyRange>({ key: binaryCodec, rangeEnd: binaryCodec }) }],
 });

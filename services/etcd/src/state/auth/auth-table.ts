@@ -232,9 +232,7 @@ export class AuthTable {
     if (granted !== undefined && !isRange(granted)) return FAILURES.invalidAuthChange;
     const role = this.roles.get(name);
     if (role === undefined) return FAILURES.roleNotFound;
-    const others = role.permissions.filter(
-      ({ key, rangeEnd }) => key !== range.key || rangeEnd !== range.rangeEnd,
-    );
+    const others = role.permissions.filter(({ key, rangeEnd }) => key !== range.key || rangeEnd !== range.rangeEnd);
     if (granted === undefined && others.length === role.permissions.length) {
       return FAILURES.permissionNotGranted;
     }

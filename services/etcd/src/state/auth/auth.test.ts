@@ -39,11 +39,7 @@ function guarded(): EtcdStore {
     { type: "addUser", name: "ann", password: "hash" },
     { type: "addRole", name: "team" },
     { type: "grantPermission", name: "team", permission },
-    {
-      type: "grantPermission",
-      name: "team",
-      permission: { key: "b", rangeEnd: "e", allows: "write" },
-    },
+    { type: "grantPermission", name: "team", permission: { key: "b", rangeEnd: "e", allows: "write" } },
     { type: "grantRole", name: "ann", role: "team" },
     { type: "enable", secret: "secret" },
   );
@@ -144,11 +140,7 @@ test("changes of users and roles have etcd's errors", () => {
     [{ type: "addRole", name: "r" }, "role name already exists"],
     [{ type: "deleteRole", name: "none" }, "role name not found"],
     [
-      {
-        type: "grantPermission",
-        name: "r",
-        permission: { key: "b", rangeEnd: "a", allows: "read" },
-      },
+      { type: "grantPermission", name: "r", permission: { key: "b", rangeEnd: "a", allows: "read" } },
       "invalid auth management",
     ],
     [
