@@ -30,7 +30,10 @@ const SOURCE_LINK = /\[([^\]]+)\]\(\.(?![^)]*\.md[#)])[^)\s]*\)/g;
 const IMAGE = /\.(png|svg)$/;
 const LANGUAGES = { ".json": "json", ".mjs": "js", ".sh": "sh", ".ts": "ts", ".tsx": "tsx", ".yaml": "yaml" };
 /** Maps each entry point's source file to its API reference page, to which links to that file are redirected. */
-const API = new Map([["package/src", "api/index.md"], ...entryPoints().map(({ source, page }) => [source, page])]);
+const API = new Map([
+  ["package/src/entries", "api/index.md"],
+  ...entryPoints().map(({ source, page }) => [source, page]),
+]);
 
 /**
  * Writes every page of the site into `directory`.

@@ -21,7 +21,7 @@ import { workspaces } from "./workspaces.mjs";
 
 const DIRECTORY = "apps/cli/dist/bundle";
 const MAIN = 'export * from "./apps/cli/dist/main.js";';
-const TEST_NODE = 'export { runNode } from "./package/dist/testing/node-worker.js";';
+const TEST_NODE = 'export { runNode } from "./package/dist/cluster/node-worker.js";';
 const THREAD = "apps/server/dist/threads/service-worker.js";
 /**
  * The bundles to build. `included` matches the dynamically imported modules that go into a bundle. All other dynamic

@@ -45,7 +45,10 @@ const WINDOWS_FILES = [
  */
 const SUITES = {
   // The same files as `npm test`, but each simulation runs its full number of seeds.
-  seeds: { kind: "unit", sample: { only: [".sim.", "/simulation/", "specs/"], env: { QUORATE_SEEDS: "10" } } },
+  seeds: {
+    kind: "unit",
+    sample: { only: [".sim.", "/simulation/", "package/dist/simulate/", "specs/"], env: { QUORATE_SEEDS: "10" } },
+  },
   // If QUORATE_SEEDS is set, each fault test runs on one engine in rotation, instead of on all three.
   long: {
     kind: "long",

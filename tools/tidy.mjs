@@ -2,6 +2,7 @@
  * Rules of this repository that no off-the-shelf tool checks:
  *
  * - layers: packages depend downwards only, and manifests, tsconfig references and imports agree;
+ * - the folders of the host import each other in one direction only;
  * - pure packages (kernel, protocols, lab) never import `node:*`;
  * - no chain of more than three classes (class-depth.mjs);
  * - every workspace has a README with an example; the root has the standard files;
@@ -153,6 +154,11 @@ const LAYERS = {
   ],
 };
 
+/** The folders of `runtime/host/src` that each of them may import. */
+const HOST_FOLDERS = { core: ["core"], server: ["core", "server"], portable: ["core", "portable"] };
+/** The one file that joins the two hosts: it gives the portable host the server's TCP and write-ahead log. */
+const HOST_BRIDGE = "runtime/host/src/portable/node-defaults.ts";
+
 const PURE = ["kernel", "protocols/", "lab", "specs"];
 const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", ".ci/run"];
 
@@ -162,6 +168,7 @@ const names = new Map(directories.map((directory) => [manifestOf(directory).name
 
 for (const directory of directories) checkWorkspace(directory);
 for (const file of ROOT_FILES) if (!existsSync(file)) problem(file, "is missing");
+checkHostFolders();
 checkTracked();
 for (const [file, text] of guaranteeProblems()) problem(file, text);
 const links = spawnSync(process.execPath, ["tools/link.mjs", "--check"], { encoding: "utf8" });
@@ -207,6 +214,19 @@ function checkImports(directory, declared, forTests) {
       }
     }
     if (pure && !isTest && /from "node:/.test(text)) problem(file, "is pure and imports node:*");
+  }
+}
+
+function checkHostFolders() {
+  const root = "runtime/host/src";
+  for (const [folder, allowed] of Object.entries(HOST_FOLDERS)) {
+    for (const file of walk(path.join(root, folder))) {
+      if (/\.(test|fixture)\.ts$/.test(file) || file === path.normalize(HOST_BRIDGE)) continue;
+      for (const [, specifier] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)"/g)) {
+        const [target] = path.relative(root, path.join(path.dirname(file), specifier)).split(path.sep);
+        if (!allowed.includes(target)) problem(file, `must not import ${specifier}`);
+      }
+    }
   }
 }
 

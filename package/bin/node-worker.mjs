@@ -4,5 +4,5 @@
  */
 import { loadBundle } from "../../apps/cli/bin/bundle.mjs";
 
-const { runNode } = loadBundle("node") ?? (await import("../dist/testing/node-worker.js"));
+const { runNode } = loadBundle("node") ?? (await import("../dist/cluster/node-worker.js"));
 await runNode();

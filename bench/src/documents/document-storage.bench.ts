@@ -125,7 +125,7 @@ const databaseUrl = postgres.url.replace("@", `:${postgres.password}@`);
 const db = new pg.Pool({ connectionString: databaseUrl });
 const dataDir = mkdtempSync(path.join(tmpdir(), "documents-"));
 try {
-  const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
+  const entry = new URL("../../../package/dist/entries/node.js", import.meta.url).href;
   const peer = await measure(HOCUSPOCUS);
   const results = {
     Hocuspocus: peer,

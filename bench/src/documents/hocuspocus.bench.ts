@@ -57,7 +57,7 @@ import(entry).then(async ({ Documents }) => {
 async function startEmbedded(): Promise<Server> {
   const data = mkdtempSync(path.join(tmpdir(), "documents-"));
   const port = nextPortBase();
-  const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
+  const entry = new URL("../../../package/dist/entries/node.js", import.meta.url).href;
   const child = new Program(process.execPath, ["-e", EMBEDDED, entry, data, HOST, `${port}`]);
   const stop = async (): Promise<void> => {
     await child.killed();

@@ -69,7 +69,7 @@ function apply(state: State, command: Command): void {
 }
 
 const [checkout = "", name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
-const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/node/index.js`).href)) as Library;
+const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/entries/node.js`).href)) as Library;
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const flags = { host: members[name]!.split(":")[0], httpPort: 0, etcdPort: 0, logLevel: "fatal" };
 

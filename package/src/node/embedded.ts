@@ -10,7 +10,7 @@ import {
   withoutLostData,
 } from "@quorate/server";
 
-import { QuorateError } from "../index.ts";
+import { QuorateError } from "../entries/index.ts";
 
 export interface NodeOptions {
   /** This instance's name, which must be one of those in `cluster`. */

@@ -7,8 +7,8 @@ import { test, type TestContext } from "node:test";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { open } from "../consensus/index.ts";
-import { Documents, Node } from "./index.ts";
+import { open } from "../entries/consensus.ts";
+import { Documents, Node } from "../entries/node.ts";
 
 const flags = { logLevel: "silent" };
 

@@ -4,13 +4,13 @@ import { createHash } from "node:crypto";
 
 import type { RunningNode } from "@quorate/server";
 
-import { connect, type Quorate } from "../index.ts";
+import { connect, type Quorate } from "../entries/index.ts";
 import { checkOptionNames } from "../option-names.ts";
 import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
-import { type ChangeEvent, ChangeListeners } from "./change-events.ts";
-import { hostForwarding } from "./forwarding.ts";
-import { checkedMachine, type Machine } from "./machine.ts";
-import { Replication, type ReplicationOptions } from "./replication.ts";
+import { type ChangeEvent, ChangeListeners } from "../replicate/change-events.ts";
+import { hostForwarding } from "../replicate/forwarding.ts";
+import { checkedMachine, type Machine } from "../replicate/machine.ts";
+import { Replication, type ReplicationOptions } from "../replicate/replication.ts";
 
 /** A state machine that all nodes replicate. */
 export interface Replicated<State, Command, Result> {

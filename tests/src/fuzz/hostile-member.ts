@@ -22,7 +22,7 @@ import {
   virtualLogMessageCodec,
 } from "../../../protocols/consensus/dist/index.js";
 import { Node } from "../../../runtime/host/dist/index.js";
-import { helloCodec, MAGIC, NEWEST_VERSION } from "../../../runtime/host/dist/transport/handshake.js";
+import { helloCodec, MAGIC, NEWEST_VERSION } from "../../../runtime/host/dist/server/transport/handshake.js";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { NAMES } from "@quorate/testkit/cluster";
 import { damagedChunk, type Session } from "./bytes.ts";

@@ -12,7 +12,7 @@ import { bytes, type Codec, crc32c, MalformedInput, Reader, uint, union, Writer 
 import { soon } from "@quorate/net/turn";
 import type { CheckpointItem, Visitor } from "@quorate/storage";
 
-import { HostError } from "../errors.ts";
+import { HostError } from "../core/errors.ts";
 import type { CheckpointSource, MemberLog, OpenLog } from "./member-log.ts";
 import type { Storage } from "./options.ts";
 

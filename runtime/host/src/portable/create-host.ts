@@ -5,14 +5,15 @@
 
 import type { Vocabulary } from "@quorate/kernel";
 
-import type { Driver } from "../driver.ts";
-import { HostError } from "../errors.ts";
-import type { Group } from "../group/group.ts";
-import type { GroupOptions } from "../group/hosted-group.ts";
-import type { ProcessOptions } from "../node.ts";
+import type { Log } from "../core/log.ts";
+import type { Driver } from "../core/driver.ts";
+import { HostError } from "../core/errors.ts";
+import type { Group } from "../core/group/group.ts";
+import type { GroupOptions } from "../core/group/hosted-group.ts";
+import type { ProcessOptions } from "../core/hosted-process.ts";
 import { blockLog } from "./block-log.ts";
 import { memoryStorage } from "./memory-storage.ts";
-import type { HostOptions, Log } from "./options.ts";
+import type { HostOptions } from "./options.ts";
 import { PortableNode } from "./portable-node.ts";
 
 /** What `Node` and `PortableNode` have in common. Groups and processes are added before the start. */

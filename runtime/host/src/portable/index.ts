@@ -2,14 +2,15 @@
 
 export { soon, unref } from "@quorate/net/turn";
 
-export type { Driver } from "../driver.ts";
-export { HostError, type HostErrorData } from "../errors.ts";
-export type { Group, GroupStatus, Member, ReadLevel } from "../group/group.ts";
-export type { GroupOptions } from "../group/hosted-group.ts";
+export type { Driver } from "../core/driver.ts";
+export { HostError, type HostErrorData } from "../core/errors.ts";
+export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";
+export type { GroupOptions } from "../core/group/hosted-group.ts";
+export type { Log } from "../core/log.ts";
 export { createHost, createPortableNode, type Host } from "./create-host.ts";
 export { indexedDbStorage } from "./indexed-db-storage.ts";
 export { memoryStorage } from "./memory-storage.ts";
-export { type Endpoint, HOST_OPTIONS, type HostOptions, type Log, type Storage, type Transport } from "./options.ts";
+export { type Endpoint, HOST_OPTIONS, type HostOptions, type Storage, type Transport } from "./options.ts";
 export { broadcastChannelTransport, messagePortTransport, type Port } from "./port-transports.ts";
 export {
   type WebSocketLike,

@@ -19,9 +19,9 @@ import {
   text,
 } from "@quorate/kernel";
 
-import { HostError } from "../errors.ts";
-import { decodeRecord } from "../group/records.ts";
-import { diskIdOf, TAG_BYTES } from "../members/disk-ids.ts";
+import { HostError } from "../core/errors.ts";
+import { decodeRecord } from "../core/group/records.ts";
+import { diskIdOf, TAG_BYTES } from "../core/disk-ids.ts";
 import type { MemberLog } from "./member-log.ts";
 
 /** The group id that marks this class's own records in the log. Protocol processes have higher ids. */

@@ -5,7 +5,7 @@
 
 import type { CheckpointItem, Visitor } from "@quorate/storage";
 
-import type { SharedLog } from "../driver.ts";
+import type { SharedLog } from "../core/driver.ts";
 
 /**
  * The records of a checkpoint. An item may be a promise instead of a record: wait for it before reading the next item.

@@ -6,7 +6,7 @@ import { Journal } from "@quorate/consensus/conformance";
 import { utf8 } from "@quorate/kernel";
 import { atEnd } from "@quorate/testkit/cleanup";
 
-import type { Group } from "../group/group.ts";
+import type { Group } from "../core/group/group.ts";
 import { createHost } from "./create-host.ts";
 import type { HostOptions, Storage } from "./options.ts";
 

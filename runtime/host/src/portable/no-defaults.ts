@@ -1,6 +1,6 @@
 /** Stands in for `node-defaults.ts` in a browser, which has neither TCP nor files. */
 
-import { HostError } from "../errors.ts";
+import { HostError } from "../core/errors.ts";
 
 function unavailable(): never {
   const reason =

@@ -9,10 +9,10 @@ import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quo
 import { forwardingLogger } from "@quorate/net/logging";
 import { DataDirectory } from "@quorate/storage";
 
-import { clusterIdOf } from "../cluster-id.ts";
-import { Node } from "../node.ts";
-import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../transport/certificates.ts";
-import { Transport as TcpLinks } from "../transport/transport.ts";
+import { clusterIdOf } from "../server/cluster-id.ts";
+import { Node } from "../server/node.ts";
+import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../server/transport/certificates.ts";
+import { Transport as TcpLinks } from "../server/transport/transport.ts";
 import { check, type Settings } from "./create-host.ts";
 import type { OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";

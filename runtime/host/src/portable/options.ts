@@ -1,5 +1,7 @@
 /** The options of a member inside an application, and the two interfaces through which it reaches the outside world. */
 
+import type { Log } from "../core/log.ts";
+
 /**
  * Carries messages between members. It may lose, repeat, delay and reorder them, because the protocols send again
  * whatever must arrive. It must never change a message or name the wrong sender, so authentication and encryption are
@@ -80,19 +82,6 @@ export interface Storage {
   deleteBefore(index: number): void | Promise<void>;
   close?(): void | Promise<void>;
 }
-
-/**
- * Receives the log lines of a member. Both `console` and a pino logger fit.
- *
- * @example
- * const quiet = { debug() {}, info() {}, warn: console.warn, error: console.error };
- */
-export type Log = {
-  readonly [Level in "debug" | "info" | "warn" | "error"]: {
-    (text: string): void;
-    (facts: object, text: string): void;
-  };
-};
 
 export interface HostOptions {
   /** The name of this member, which is one of `members`. */

@@ -9,7 +9,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { HostError } from "../errors.ts";
+import { HostError } from "../core/errors.ts";
 import { createHost } from "./create-host.ts";
 import { NAMES, startMember, storageIn, type TestMember } from "./members.fixture.ts";
 import { memoryStorage } from "./memory-storage.ts";

@@ -11,18 +11,18 @@ import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
 import { soon, Turn, unref } from "@quorate/net/turn";
 
-import type { Driver, SharedLog } from "../driver.ts";
-import { HostError } from "../errors.ts";
-import type { Group } from "../group/group.ts";
-import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
-import { type Hosted, HostedProcess } from "../hosted-process.ts";
-import { isReplaced, nameOf, replacementIn } from "../members/disk-ids.ts";
-import { departureOf, isJoining, otherVoters } from "../members/membership.ts";
-import { Refusals } from "../members/refusals.ts";
-import type { ProcessOptions } from "../node.ts";
+import type { Log } from "../core/log.ts";
+import type { Driver, SharedLog } from "../core/driver.ts";
+import { HostError } from "../core/errors.ts";
+import type { Group } from "../core/group/group.ts";
+import { type GroupOptions, hostGroup } from "../core/group/hosted-group.ts";
+import { type Hosted, HostedProcess, type ProcessOptions } from "../core/hosted-process.ts";
+import { isReplaced, nameOf, replacementIn } from "../core/disk-ids.ts";
+import { departureOf, isJoining, otherVoters } from "../core/membership.ts";
+import { Refusals } from "../core/refusals.ts";
 import { BOOK, MemberBook } from "./member-book.ts";
 import type { MemberLog, OpenLog } from "./member-log.ts";
-import type { Log, Transport } from "./options.ts";
+import type { Transport } from "./options.ts";
 import { type Refusal, Sessions, TICK_MS } from "./sessions.ts";
 
 export interface PortableNodeOptions {

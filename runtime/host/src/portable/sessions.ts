@@ -33,9 +33,9 @@ import {
   lineageFields,
 } from "@quorate/kernel";
 
-import type { SharedTransport } from "../driver.ts";
-import { diskIdOf } from "../members/disk-ids.ts";
-import { isConfirmed } from "../members/first-start.ts";
+import type { SharedTransport } from "../core/driver.ts";
+import { diskIdOf } from "../core/disk-ids.ts";
+import { isConfirmed } from "../core/first-start.ts";
 import type { MemberBook } from "./member-book.ts";
 
 /** How often {@link Sessions.tick} is called. */

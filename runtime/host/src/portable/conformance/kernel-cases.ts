@@ -10,7 +10,7 @@ import {
   type Seen,
 } from "@quorate/kernel/conformance";
 
-import type { Driver } from "../../driver.ts";
+import type { Driver } from "../../core/driver.ts";
 import { blockLog } from "../block-log.ts";
 import type { Storage, Transport } from "../options.ts";
 import { PortableNode } from "../portable-node.ts";

@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { operatorHeaders } from "@quorate/http";
+
+import { connect, type Quorate } from "../entries/index.ts";
+import { Cluster, type ClusterOptions } from "../entries/testing.ts";
+
+async function start(
+  t: TestContext,
+  options?: ClusterOptions,
+): Promise<{ readonly cluster: Cluster; readonly q: Quorate }> {
+  const cluster = await Cluster.start(options);
+  t.after(() => cluster.stop());
+  return { cluster, q: cluster.connect() };
+}
+
+test("a cluster serves, and leaves nothing behind", async (t) => {
+  // Use a private temporary directory, because other tests are using the default one at the same time.
+  const { TMPDIR: usual } = process.env;
+  const own = mkdtempSync(path.join(os.tmpdir(), "quorate-empty-"));
+  process.env["TMPDIR"] = own;
+  t.after(() => {
+    if (usual === undefined) delete process.env["TMPDIR"];
+    else process.env["TMPDIR"] = usual;
+    rmSync(own, { recursive: true });
+  });
+  const began = performance.now();
+  const cluster = await Cluster.start();
+  console.log(`# served after ${Math.round(performance.now() - began)} ms`);
+  assert.deepEqual(cluster.nodes, ["n1", "n2", "n3"]);
+  const q = connect(cluster.endpoints);
+  await q.put("a", "1");
+  assert.equal((await q.members()).length, 3);
+  await q.close();
+  await cluster.stop();
+  assert.deepEqual(readdirSync(own), []);
+});
+
+test("a crashed node is replaced, and comes back with its data and its addresses", async (t) => {
+  const { cluster, q } = await start(t);
+  await q.put("a", "1");
+  const first = await cluster.leader();
+  const { endpoints } = cluster;
+  await cluster.crash(first);
+  const second = await cluster.leader();
+  assert.notEqual(second, first);
+  assert.equal(await q.get("a"), "1");
+  await cluster.restart(first);
+  assert.deepEqual(cluster.endpoints, endpoints);
+  await cluster.crash(second);
+  assert.equal(await q.get("a"), "1");
+});
+
+test("a paused, a separated and a stalled leader are replaced, and continue after it", async (t) => {
+  const { cluster } = await start(t);
+  for (const fault of ["pause", "cut", "stallDisk"] as const) {
+    const leader = await cluster.leader();
+    const others = connect(cluster.endpoints.filter((each) => each !== cluster.address(leader)));
+    await cluster[fault](leader);
+    await others.put(fault, leader);
+    await others.close();
+    if (fault !== "stallDisk") assert.notEqual(await cluster.leader(), leader);
+    await cluster.heal();
+    const own = connect(cluster.address(leader));
+    assert.equal(await own.get(fault), leader);
+    await own.close();
+  }
+});
+
+test("nodes that are cut off together reach each other", async (t) => {
+  const { cluster } = await start(t);
+  const first = await cluster.leader();
+  const others = cluster.nodes.filter((name) => name !== first);
+  await cluster.cut(...others);
+  const leader = await cluster.leader();
+  assert.ok(others.includes(leader));
+  const q = connect(cluster.address(leader));
+  t.after(() => q.close());
+  await q.put("a", "1");
+});
+
+test("a node stops when its disk is full, and starts again when there is space", async (t) => {
+  const { cluster, q } = await start(t);
+  const leader = await cluster.leader();
+  await cluster.fillDisk(leader);
+  await q.put("a", "1").catch(() => q.put("a", "1"));
+  await cluster.restart(leader);
+  const own = connect(cluster.address(leader));
+  assert.equal(await own.get("a"), "1");
+  await own.close();
+});
+
+test("a cluster without a majority refuses calls with the reason, and serves again after it has one", async () => {
+  await using cluster = await Cluster.start();
+  const q = cluster.connect();
+  await q.put("a", "1");
+  const live = await q.live("a");
+  const crashed = cluster.nodes.slice(1);
+  await Promise.all(crashed.map((name) => cluster.crash(name)));
+  const impatient = connect(cluster.endpoints, { timeoutMs: 3000 });
+  const reason = /no leader|no answer in time/;
+  await assert.rejects(impatient.get("a"), { code: "unavailable", message: reason });
+  await impatient.close();
+  await Promise.all(crashed.map((name) => cluster.restart(name)));
+  assert.equal(await q.get("a"), "1");
+  await q.put("a", "2");
+  while (live.get("") !== "2") await new Promise((resolve) => setTimeout(resolve, 5));
+});
+
+test("a cluster that cannot start says why", async () => {
+  await assert.rejects(Cluster.start({ services: ["etc"] }), /n\d: .*etcd/);
+  await assert.rejects(Cluster.start({ nodes: 0 }), RangeError);
+  const misplaced = { nodes: 1, quotaBytes: 1000 };
+  await assert.rejects(Cluster.start(misplaced), /quotaBytes is not an option/);
+});
+
+test("a cluster starts if its first service has no leader", { timeout: 20_000 }, async (t) => {
+  const { cluster } = await start(t, { nodes: 1, services: ["serf", "etcd"] });
+  assert.equal(await cluster.leader(), "n1");
+});
+
+test("all key spaces keep their addresses when a node restarts", async (t) => {
+  const flags = { keyspaces: "a,b,c" };
+  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
+  const addresses = () => ["a", "b", "c"].map((name) => cluster.address("n1", `keyspace-${name}`));
+  const before = addresses();
+  await cluster.restart("n1");
+  assert.deepEqual(addresses(), before);
+});
+
+test("a key space can be moved to another consensus protocol", async (t) => {
+  const flags = { keyspaces: "a" };
+  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
+  await cluster.leader("keyspace-a");
+  const response = await fetch(`http://${cluster.address("n1", "http")}/consensus/move`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", ...operatorHeaders(cluster.address("n1", "http")) },
+    body: JSON.stringify({ group: "keyspace-a", to: "zab" }),
+  });
+  const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };
+  assert.deepEqual(await response.json(), moved);
+});

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer, get, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { Doc, SharedText } from "../entries/crdt.ts";
+import { DocumentClient, SharedDocument } from "../entries/documents.ts";
+import { type DocumentChange, Documents } from "../entries/node.ts";
+
+test("documents are served at a path of the application's server, with its hooks", async (t) => {
+  const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-documents-"));
+  const template = new Doc({ client: 1 });
+  template.root("text", SharedText).insert(0, "Dear ");
+  const users = new Set(["ann"]);
+  const changes: DocumentChange[] = [];
+  const documents = await Documents.start({
+    dataDir,
+    authenticate: ({ token }) => (users.has(token) ? { user: token, access: "write" } : undefined),
+    load: () => template.encode(),
+    change: (change) => changes.push(change),
+    flags: { documentsChangeMs: 10 },
+  });
+  const server = createServer(documents.handler("/app/documents")).listen(0, "127.0.0.1");
+  documents.mount(server, "/app/documents");
+  t.after(async () => {
+    await documents.stop();
+    server.close();
+    await rm(dataDir, { recursive: true });
+  });
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/app`;
+  const doc = new Doc({ client: 2 });
+  const letter = new SharedDocument({ endpoints: [url], name: "letter", doc, token: "ann" });
+  t.after(() => letter.close());
+  const text = doc.root("text", SharedText);
+  await until(() => text.toString() === "Dear ");
+  text.insert(5, "Bob");
+  await until(() => changes.length > 0);
+  assert.deepEqual([changes[0]!.document, changes[0]!.users], ["letter", ["ann"]]);
+  assert.deepEqual([changes[0]!.json, changes[0]!.text], [{ text: "Dear Bob" }, "Dear Bob"]);
+
+  await documents.keep("letter", "first");
+  const content = new DocumentClient({ endpoints: [url], token: "ann" });
+  const version = (await content.versions("letter"))!.at(-1)!;
+  template.root("text", SharedText).insert(0, "My ");
+  await documents.content("bob").apply("letter", template.encode());
+  assert.equal(await content.text("letter"), "My Dear Bob");
+  await documents.restore("letter", version.timeMs);
+  assert.equal(await documents.content().text("letter"), "Dear Bob");
+
+  await documents.delete("letter");
+  await until(() => text.toString() === "" && changes.at(-1)!.isDeleted);
+  assert.equal(await content.text("letter"), undefined);
+
+  const express = Object.assign(new EventEmitter(), { listen() {} });
+  assert.throws(() => documents.mount(express as never), /app\.listen/);
+
+  assert.throws(() => documents.accept({} as never, {} as never), /WebSocket of the ws package/);
+  await assert.rejects(documents.revoke({ user: "ann", document: "letter" } as never), /not both/);
+  await assert.rejects(documents.revoke({ name: "letter" } as never), /non-empty string/);
+  assert.deepEqual(await documents.users("letter"), [{ user: "ann", access: "write", connections: 1 }]);
+
+  users.clear();
+  await documents.revoke("ann");
+  await until(() => letter.status === "refused");
+
+  const other = get(`${url}/documents2`, { headers: { connection: "upgrade", upgrade: "websocket" } });
+  const [response] = (await once(other, "response")) as [IncomingMessage];
+  assert.equal(response.resume().statusCode, 404);
+});
+
+test("a misspelled or doubled hook is an error", async () => {
+  const dataDir = path.join(os.tmpdir(), "quorate-never-created");
+  const misspelled = { dataDir, onAuthenticate: () => {} };
+  await assert.rejects(Documents.start(misspelled), /onAuthenticate is not an option/);
+  const flags = { documentsLoadUrl: "http://127.0.0.1:1/" };
+  await assert.rejects(Documents.start({ dataDir, flags }), /needs --documents-hook-key-file/);
+  await assert.rejects(Documents.start({ dataDir, flags, load: () => null }), /already provides that hook/);
+});

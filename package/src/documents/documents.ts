@@ -1,0 +1,298 @@
+/**
+ * Serves shared documents from the application's own HTTP server, using a node that runs in the application's thread.
+ */
+
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+
+import { DocumentContent } from "@quorate/documents/client";
+import type { Hooks } from "@quorate/documents/hooks";
+import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
+
+import { QuorateError } from "../entries/index.ts";
+import { Embedded, type NodeOptions } from "../node/embedded.ts";
+import { type Scratch, scratchFor } from "./scratch.ts";
+import { interceptUpgrades } from "./upgrades.ts";
+
+export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services" | "dataDir"> {
+  /**
+   * Directory for this node's data, on a disk that lasts. Without it, your database is the only storage: the `load` and
+   * `change` hooks are required, and a crash loses the edits that `change` has not stored yet.
+   */
+  readonly dataDir?: string | undefined;
+  /** This instance's name, which must be one of those in `cluster`. Default `n1`. */
+  readonly name?: string;
+}
+
+const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
+const HOOKS = ["authenticate", "load", "change", "stateless"];
+
+/** Serves shared documents from your application's HTTP server. */
+export class Documents {
+  private readonly node: Embedded;
+  /** The temporary directory of an instance without a `dataDir`. */
+  private readonly scratch: Scratch | undefined;
+  /** The document server. It is set at startup, and again when the service restarts after a failure. */
+  private server!: DocumentServer;
+  /** The functions that undo each {@link mount}. */
+  private readonly unmounts: (() => void)[] = [];
+
+  /**
+   * Starts a node that serves documents. Without `cluster`, it is a cluster of one.
+   * @throws TypeError or Error that names an invalid option, or the error of a port or data directory that is in use.
+   * @example
+   * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
+   */
+  static async start(options: DocumentsOptions): Promise<Documents> {
+    checkOptions(options);
+    const { prepareWith } = await import("@quorate/documents/server");
+    const scratch = options.dataDir === undefined ? scratchFor(options) : undefined;
+    try {
+      const documents = new Documents(options, scratch);
+      const prepare = prepareWith(options, (server) => (documents.server = server));
+      await documents.node.start({ ownServices: { documents: prepare } });
+      return documents;
+    } catch (error) {
+      scratch?.remove();
+      throw error;
+    }
+  }
+
+  private constructor({ name = "n1", dataDir = "", ...options }: DocumentsOptions, scratch: Scratch | undefined) {
+    this.scratch = scratch;
+    this.node = new Embedded({ ...options, dataDir, ...scratch?.options, name, services: ["documents"] });
+  }
+
+  /**
+   * Serves WebSocket clients at a path on your server. Hocuspocus clients connect to `path`, and y-websocket clients to
+   * `path/NAME`. The server's other WebSocket handlers never see these connections, and keep all other paths.
+   * @example
+   * documents.mount(app.listen(3000));
+   */
+  mount(server: Pick<Server, "on" | "off" | "emit" | "listeners">, path: string = "/documents"): void {
+    // Reject an Express or Koa app passed by mistake. It also accepts listeners, but never receives connections.
+    if (!("on" in server && "close" in server)) {
+      throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
+    }
+    if (!path.startsWith("/")) throw new RangeError(`the path must begin with a slash, but is ${path}`);
+    const start = path.replace(/\/+$/, "");
+    const unmount = interceptUpgrades(server, (request, socket, head) => {
+      const { url = "/" } = request;
+      const rest = url.slice(start.length);
+      if (!url.startsWith(start) || !/^($|[/?])/.test(rest)) return false;
+      this.server.upgrade(rest, request, socket, head);
+      return true;
+    });
+    this.unmounts.push(unmount);
+  }
+
+  /**
+   * Serves a WebSocket from your framework's own route. Use it instead of {@link mount} if the route's middleware has
+   * to run first. Call it before your handler awaits anything, or pause the socket meanwhile, because the client's
+   * first messages would be lost. The origin is checked and `authenticate` is called, as with `mount`.
+   * @param socket - A WebSocket of the `ws` package, which `@fastify/websocket` and `websocket-express` also provide.
+   * @param name - The document of a y-websocket client, which is the end of its URL. Omit it for Hocuspocus clients.
+   * @throws TypeError if the socket is not from `ws` 8.4 or later.
+   * @example
+   * app.get("/collaboration", { websocket: true }, (socket, request) => documents.accept(socket, request));
+   */
+  accept(
+    socket: { readonly readyState: number; terminate(): void },
+    request: Pick<IncomingMessage, "headers" | "url" | "socket">,
+    name: string = "",
+  ): void {
+    if (name !== "") checkTexts({ name });
+    this.server.adopt(socket, request, name);
+  }
+
+  /**
+   * Returns a handler for clients' plain HTTP requests, with the same access rules as for WebSocket clients. Install it
+   * before any body parser that accepts all content types.
+   * @param path - The part of `request.url` before `/NAME`. Omit it with Express, which strips the path given to `use`.
+   * @example
+   * app.use("/documents", documents.handler());
+   */
+  handler(path: string = ""): (request: IncomingMessage, response: ServerResponse) => void {
+    const start = path.replace(/\/+$/, "");
+    return (request, response) => {
+      const { url = "" } = request;
+      if (url.startsWith(`${start}/`)) this.server.handle(url.slice(start.length), request, response);
+      else response.writeHead(404).end();
+    };
+  }
+
+  /**
+   * Gives your server code access to read and change any document, bypassing `authenticate`.
+   * @param user - The author of the edits.
+   * @param context - What the `load` and `change` hooks get as their `context`. It needs a `user`.
+   * @example
+   * await documents.content("importer").apply("notes", update);
+   * console.log(await documents.content().text("notes"));
+   */
+  content(user?: string, context?: unknown): DocumentContent {
+    if (user !== undefined || context !== undefined) checkTexts({ user });
+    return new DocumentContent((...request) => this.server.trusted(user, context)(...request));
+  }
+
+  /**
+   * Saves a document's current content as a labelled version.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   *   have been kept, or may still be kept later. `refused` if there is no such document, or a limit is reached.
+   * @example
+   * await documents.keep("notes", "First draft");
+   */
+  async keep(name: string, label: string): Promise<void> {
+    checkTexts({ name, label });
+    valueOf(await this.server.administration.keep(name, label));
+  }
+
+  /**
+   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit.
+   * @param timeMs - Identifies the version: its `timeMs` in `versions`.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   *   have been restored, or may still be restored later. `refused` if there is no such version.
+   * @example
+   * const [first] = await documents.content().versions("notes");
+   * await documents.restore("notes", first.timeMs);
+   */
+  async restore(name: string, timeMs: number): Promise<void> {
+    valueOf(await this.server.administration.restore(name, timeMs));
+  }
+
+  /**
+   * Empties a document, including the replicas that clients hold, and removes its versions.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
+   *   document may have been deleted, or may still be deleted later. `refused` if there is no such document.
+   * @example
+   * await documents.delete("notes");
+   */
+  async delete(name: string): Promise<void> {
+    checkTexts({ name });
+    valueOf(await this.server.administration.delete(name));
+  }
+
+  /**
+   * Makes the cluster ask the `load` hook for a document again. Call it after you have replaced the document in your
+   * database. Open editors get the new content, and a client that returns later cannot merge the old content back. The
+   * document's versions and its undelivered changes are discarded.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
+   *   document may have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
+   * @example
+   * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
+   * await documents.unload("notes");
+   */
+  async unload(name: string): Promise<void> {
+    checkTexts({ name });
+    valueOf(await this.server.administration.unload(name));
+  }
+
+  /**
+   * Sends a stateless message to a document's clients, on all nodes.
+   * @throws Error if the payload is longer than 2^20 characters.
+   * @example
+   * documents.broadcast("notes", "published");
+   */
+  broadcast(name: string, payload: string): void {
+    checkTexts({ name });
+    this.server.broadcast(name, payload);
+  }
+
+  /**
+   * Ends the access of a user, or of everyone who has a document open, on all nodes. `authenticate` then decides again
+   * for each of those clients, so change your own permissions first. Once the call has resolved, no edit is stored from
+   * a client that the hook has not admitted again. Without that hook, tokens that were issued earlier are refused.
+   * @param target - A user's name, `{ user }` or `{ document }`.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the access
+   *   may have been ended, or may still be ended later. It is safe to call again.
+   * @example
+   * await documents.revoke({ user: "ann" });
+   * await documents.revoke({ document: "notes" });
+   */
+  async revoke(
+    target:
+      | string
+      | { readonly user: string; readonly document?: never }
+      | { readonly document: string; readonly user?: never },
+  ): Promise<void> {
+    const { user, document } = typeof target === "object" ? target : { user: target, document: undefined };
+    if ([user, document].every((name) => name !== undefined))
+      throw new TypeError("revoke takes a user or a document, but not both");
+    checkTexts(document === undefined ? { user } : { document });
+    const { administration } = this.server;
+    valueOf(await (document === undefined ? administration.revoke(user) : administration.revokeDocument(document)));
+  }
+
+  /**
+   * Lists the users who have a document open, on all nodes, in the order of their names. A node that does not answer
+   * within two seconds is left out.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @example
+   * await documents.users("notes"); // [{ user: "ann", access: "write", connections: 2 }]
+   */
+  async users(name: string): Promise<readonly DocumentUser[]> {
+    checkTexts({ name });
+    return valueOf(await this.server.inquiries.users(name));
+  }
+
+  /**
+   * Lists up to 1,000 documents whose changes the `change` hook has not confirmed yet, with their last errors. Those
+   * with the most failures come first.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority.
+   * @example
+   * for (const { document, failures, error } of await documents.undelivered()) console.log(document, failures, error);
+   */
+  async undelivered(): Promise<readonly UndeliveredChange[]> {
+    return valueOf(await this.server.inquiries.undelivered());
+  }
+
+  /**
+   * Returns the `host:port` of one of the node's own ports: `http`, for `quorate status` and `quorate documents`, or
+   * `peer`.
+   * @example
+   * console.log(`quorate status --endpoints ${documents.address("http")}`);
+   */
+  address(port: string): string {
+    return this.node.address(port);
+  }
+
+  /**
+   * Stops the node. It disconnects the clients, and spends up to `graceMs` storing edits in progress and delivering
+   * pending changes. The default is 3 s, or 8 s without a `dataDir`.
+   * @throws Error if there is no `dataDir` and the `change` hook has not stored all edits in time. The message names a
+   *   directory in which they are kept.
+   * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
+   *   stored.
+   * @example
+   * process.once("SIGTERM", () => void documents.stop());
+   */
+  async stop(graceMs: number = this.scratch ? 8000 : 3000): Promise<void> {
+    for (const unmount of this.unmounts.splice(0)) unmount();
+    await this.node.stop(graceMs);
+    this.scratch?.close(this.server.stats().undelivered);
+  }
+}
+
+/** Rejects unknown options, because a misspelled `authenticate` would open all documents to every client. */
+function checkOptions(options: DocumentsOptions): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (OPTIONS.includes(name)) continue;
+    if (!HOOKS.includes(name)) {
+      throw new TypeError(`${name} is not an option; the options are: ${[...OPTIONS, ...HOOKS].join(", ")}`);
+    }
+    if (value !== undefined && typeof value !== "function") {
+      throw new TypeError(`${name} must be a function`);
+    }
+  }
+}
+
+function checkTexts(values: Readonly<Record<string, unknown>>): void {
+  for (const [what, value] of Object.entries(values)) {
+    if (typeof value !== "string" || value === "") throw new TypeError(`the ${what} must be a non-empty string`);
+  }
+}
+
+function valueOf<T>(answer: Answer<T>): T {
+  if (answer.type === "done") return answer.value;
+  if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
+  const outcome = answer.type === "unknown" ? "unknown" : "never";
+  throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);
+}

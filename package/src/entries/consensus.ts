@@ -1,0 +1,49 @@
+/**
+ * `open`, which replicates your own state machine with Raft, Multi-Paxos or Zab. The protocols themselves are here too, for the
+ * simulator, together with single-decree Paxos.
+ * @module quorate/consensus
+ */
+
+export {
+  type Applied,
+  type InitialMembers,
+  type LeaderSettings,
+  type OrderedLog,
+  Replica,
+  REPLICA_DEFAULTS,
+  type ReplicaConfig,
+  type ReplicaRequest,
+  type ReplicaResponse,
+  type ReplicaVocabulary,
+  type SnapshotSink,
+  type SnapshotSource,
+  type StateMachine,
+} from "@quorate/consensus";
+export {
+  MultiPaxos,
+  type MultiPaxosConfig,
+  multiPaxosDefaults,
+  type MultiPaxosVocabulary,
+  Synod,
+  type SynodVocabulary,
+} from "@quorate/consensus/paxos";
+export { Raft, raftDefaults, type RaftVocabulary } from "@quorate/consensus/raft";
+export {
+  broadcastChannelTransport,
+  type Endpoint,
+  indexedDbStorage,
+  memoryStorage,
+  messagePortTransport,
+  type Storage,
+  type Transport,
+  webSocketRelay,
+  webSocketTransport,
+} from "@quorate/host/portable";
+export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
+
+export { QuorateError } from "@quorate/calls";
+
+export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
+export { open, type OpenOptions } from "../open/open.ts";
+export type { CallOptions, MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";
+export { execute, type JsonResult, JsonStateMachine } from "../open/json-state-machine.ts";

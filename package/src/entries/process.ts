@@ -1,0 +1,40 @@
+/**
+ * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own.
+ * @module quorate/process
+ */
+
+export {
+  broadcastChannelTransport,
+  type Endpoint,
+  indexedDbStorage,
+  type Log,
+  memoryStorage,
+  messagePortTransport,
+  type Storage,
+  type Transport,
+  type WebSocketOptions,
+  webSocketRelay,
+  webSocketTransport,
+} from "@quorate/host/portable";
+export {
+  bool,
+  bytes,
+  type Codec,
+  type Context,
+  int,
+  list,
+  MalformedInput,
+  type NodeId,
+  option,
+  type Process,
+  type RequestId,
+  struct,
+  text,
+  uint,
+  union,
+  type Vocabulary,
+  type VocabularyOf,
+} from "@quorate/kernel";
+
+export { json } from "../run/json.ts";
+export { type Codecs, run, type RunningProcess, type RunOptions } from "../run/run.ts";

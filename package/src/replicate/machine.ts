@@ -1,0 +1,124 @@
+/** The state machine that an application passes to `replicate`, and helpers that run its functions. */
+
+import { QuorateError } from "@quorate/client";
+import { jsonCopy } from "@quorate/kernel";
+
+import { types } from "node:util";
+
+import { createDraft } from "./json/draft.ts";
+import { toJson } from "./json/stored.ts";
+import { checkOptionNames } from "../option-names.ts";
+import type { Root } from "./json-machine.ts";
+
+/**
+ * A state machine to replicate. Its state, commands and results may contain only plain objects, arrays, strings, finite
+ * numbers, booleans and null.
+ */
+export interface Machine<State, Command, Result> {
+  /** The initial state, which must be an object or an array. It is stored together with the first command. */
+  readonly initial: State;
+  /**
+   * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
+   * nothing. It usually runs on the leader, whichever instance has called `execute`, and may run again after a failover, so
+   * it must have no other effects. `state` is a proxy that records the changes.
+   * @example
+   * apply: (state, { amount }) => (state.total += amount)
+   */
+  readonly apply: (state: State, command: Command) => Result;
+  /**
+   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. After
+   * the first command with the new version, nodes with a lower version keep replicating, but refuse their own commands
+   * and reads.
+   */
+  readonly version?: number;
+  /**
+   * Converts the state from the older version `from` to the current format. It receives the old state as a proxy, and
+   * returns the new one. By default the state stays the same. Like a command, a migration can write at most 15 MiB. For
+   * a larger state, modify the proxy instead of building a new state.
+   * @example
+   * migrate: (state, from) => (from === 1 ? { total: state.sum } : state)
+   */
+  readonly migrate?: (state: unknown, from: number) => State;
+}
+
+/**
+ * A machine with its defaults filled in. Its values are untyped, because only the public interface knows their types.
+ */
+export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
+
+const PROPERTIES: Record<keyof CheckedMachine, true> = { initial: true, apply: true, version: true, migrate: true };
+
+/**
+ * Validates a machine and fills in its defaults.
+ * @throws TypeError that names the invalid property.
+ */
+export function checkedMachine<State, Command, Result>(machine: Machine<State, Command, Result>): CheckedMachine {
+  // If a misspelled `migrate` were ignored, the old state would be stored under the new version for good.
+  checkOptionNames(machine, PROPERTIES);
+  // The cast is safe because the functions only receive states and commands of this same machine.
+  const { initial, apply, version = 1, migrate = (state) => state } = machine as Machine<unknown, unknown, unknown>;
+  for (const [name, given] of Object.entries({ apply, migrate })) {
+    if (typeof given !== "function" || types.isAsyncFunction(given)) {
+      throw new TypeError(`${name} must be a synchronous function`);
+    }
+  }
+  if (!Number.isSafeInteger(version) || version < 1) {
+    throw new TypeError(`version is ${version}, but must be a whole number from 1`);
+  }
+  return { initial: stateCopy(initial, "initial"), apply, version, migrate };
+}
+
+/**
+ * Brings the application's state up to the machine's version, by initializing or migrating it, and returns it. `root`
+ * must be a proxy that records these changes.
+ * @throws Error if the state is newer than the code, or if the migration fails.
+ */
+export function upgraded(root: Root, machine: CheckedMachine): unknown {
+  const { initial, version, migrate } = machine;
+  const from = root.version;
+  if (from > version) {
+    throw new Error(`the state has version ${from}, and this node's code ${version}: upgrade it`);
+  }
+  if (from < version) {
+    const state = from === 0 ? initial : migrate(root.state, from);
+    if (state !== root.state) root.state = stateCopy(state, "the result of migrate");
+    root.version = version;
+  }
+  return root.state;
+}
+
+/**
+ * A copy of a stored state in the machine's format, or of the part that `select` chooses.
+ * @throws QuorateError `refused` if the state is too new, or if `migrate` or `select` fails
+ */
+export function readState(machine: CheckedMachine, root: Root, select?: (state: unknown) => unknown): unknown {
+  // If neither `select` nor `migrate` has to run, copy the state directly. Copying it through a change-recording proxy
+  // is slower.
+  if (select === undefined && root.version === machine.version) return toJson(root.state);
+  try {
+    // The cast is safe because the proxy has the same properties as `root`.
+    const state = upgraded(createDraft(root).view as Root, machine);
+    return resultCopy(select === undefined ? state : select(state));
+  } catch (error) {
+    throw new QuorateError("refused", messageOf(error));
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Copies a value that one of the application's functions has returned.
+ * @throws TypeError if it is not JSON.
+ */
+export function resultCopy<T>(result: T, name: string = "result"): T {
+  // `jsonCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
+  if (types.isPromise(result)) result.catch(() => {});
+  return jsonCopy(result, [name]);
+}
+
+function stateCopy<State>(state: State, name: string): State {
+  if (typeof state === "object" && state !== null) return resultCopy(state, name);
+  throw new TypeError(`${name} must be an object or an array`);
+}

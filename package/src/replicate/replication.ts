@@ -1,0 +1,114 @@
+/**
+ * Runs one state machine from `Node.replicate` on one instance of the application. It is a {@link JsonMachine},
+ * replicated in the same way as a machine passed to `open`. A command passes through these parts:
+ *
+ *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ JsonMachine on every instance ──receipt──▶ Caller
+ */
+
+import { createHash } from "node:crypto";
+
+import type { RunningNode } from "@quorate/server";
+
+import { Applier } from "../open/applier.ts";
+import { fileSpool } from "../open/file-spool.ts";
+import { APPLIER_SETTINGS, RunningReplica } from "../open/running-replica.ts";
+import { Caller } from "./caller.ts";
+import type { ChangeListeners } from "./change-events.ts";
+import type { Message, Request, Send } from "./forwarding.ts";
+import { JsonMachine } from "./json-machine.ts";
+import { type CheckedMachine, readState } from "./machine.ts";
+import { Runner } from "./runner.ts";
+
+export interface ReplicationOptions {
+  /** The id of the machine's group. */
+  readonly id: number;
+  readonly name: string;
+  /** The name of this instance. */
+  readonly self: string;
+  readonly dataDir: string;
+  readonly machine: CheckedMachine;
+  readonly listeners: ChangeListeners;
+}
+
+export class Replication {
+  readonly caller: Caller;
+  private readonly options: ReplicationOptions;
+  private readonly send: Send;
+  /**
+   * A hash of the machine's version and the source text of `apply`. It tells us whether two instances run the same
+   * code.
+   */
+  private readonly release: string;
+  private readonly state: JsonMachine;
+  private readonly runner: Runner;
+  private readonly applier: Applier<JsonMachine>;
+  private readonly replica: RunningReplica<JsonMachine>;
+  /** The request that this instance has last sent to the leader. */
+  private forwarded: Request | undefined;
+
+  /** Adds the machine to a node that has not started. */
+  constructor(node: RunningNode, send: Send, onFatal: (error: unknown) => void, options: ReplicationOptions) {
+    const { id, name, self, dataDir, machine, listeners } = options;
+    this.options = options;
+    this.send = send;
+    this.release = createHash("sha256")
+      .update(`${machine.version} ${String(machine.apply)}`)
+      .digest("base64")
+      .slice(0, 12);
+    this.state = new JsonMachine((event) => {
+      listeners.onEvent(event, this.state.head.root);
+      this.runner.onEvent(event);
+      if (event.type === "restored" || event.proposal.from === self) this.caller.wake();
+    });
+    const applier = new Applier(this.state, () => fileSpool(dataDir));
+    const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
+    this.applier = applier;
+    this.replica = new RunningReplica({ name: self, group, applier, stop: () => node.stop(), onFatal });
+    this.runner = new Runner(machine, { head: () => this.state.head, propose: (json) => this.replica.execute(json) });
+    this.caller = new Caller({
+      receipt: () => this.state.head.receipts.get(self),
+      send: (request) => this.submit({ ...request, from: self, release: this.release }),
+    });
+    this.replica.on("leader", () => this.caller.resend());
+  }
+
+  /** Resolves when the state that this instance had on its disk is in memory again. */
+  loaded(): Promise<void> {
+    return this.applier.drained();
+  }
+
+  read(select?: (state: unknown) => unknown): Promise<unknown> {
+    return this.replica.read(({ head }) => readState(this.options.machine, head.root, select));
+  }
+
+  /** Call this when the node has stopped. */
+  close(): Promise<void> {
+    this.caller.close();
+    return this.replica.close();
+  }
+
+  onMessage(message: Message): void {
+    if (message.type === "declined") {
+      if (message.id === this.forwarded?.id) this.runner.run(this.forwarded, true);
+      return;
+    }
+    // Drop the request if we do not lead. The sender will resend it when it learns of the new leader.
+    if (!this.replica.isLeader) return;
+    const { request, machine } = message;
+    // Run the request only if the sender has the same code. During a rolling upgrade, our code may not know its
+    // commands.
+    if (request.release === this.release) this.runner.run(request, false);
+    else this.send(request.from, { type: "declined", machine, id: request.id });
+  }
+
+  private submit(request: Request): boolean {
+    const { leader } = this.replica;
+    if (leader === undefined) return false;
+    if (leader === this.options.self) this.runner.run(request, false);
+    else {
+      this.forwarded = request;
+      this.send(leader, { type: "run", machine: this.options.name, request });
+    }
+    return true;
+  }
+}

@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { commitCodecs, TwoPhaseCommit } from "../entries/commit.ts";
+import {
+  broadcastChannelTransport,
+  type Context,
+  json,
+  memoryStorage,
+  type Process,
+  run,
+  type RunOptions,
+  type VocabularyOf,
+} from "../entries/process.ts";
+
+type V = VocabularyOf<{ Message: number; Record: unknown; Request: unknown; Response: number; Output: number }>;
+
+/** Counts its requests durably, and outputs the count at each start. */
+class Counter implements Process<V> {
+  count = 0;
+  recover(): void {
+    this.count++;
+  }
+  onStart(ctx: Context<V>): void {
+    ctx.output(this.count);
+  }
+  onMessage(): void {}
+  onRequest(ctx: Context<V>, id: number, request: unknown): void {
+    if (request === "ignore") return;
+    ctx.persist(request);
+    ctx.reply(id, ++this.count);
+  }
+}
+
+function alone() {
+  return { name: "a", members: ["a"], transport: broadcastChannelTransport(randomUUID()), storage: memoryStorage() };
+}
+
+async function start(t: TestContext, options: Partial<RunOptions<V>> = {}) {
+  const member = await run<V>({
+    ...alone(),
+    process: new Counter(),
+    codecs: { messages: json(), records: json() },
+    ...options,
+  });
+  t.after(() => member.close());
+  return member;
+}
+
+test("a process recovers, and its first output may use the result of run", async (t) => {
+  const storage = memoryStorage();
+  const first = await start(t, { storage });
+  assert.equal(await first.request("one"), 1);
+  await first.close();
+  await assert.rejects(first.request("two"), { code: "closed", outcome: "never" });
+  const outputs: string[] = [];
+  const second = await start(t, { storage, onOutput: (count) => outputs.push(`${second.name} ${count}`) });
+  assert.equal(await until(() => outputs[0]), "a 1");
+});
+
+test("a process that has lost its records is refused, unless it may forget them", async (t) => {
+  for (const mayForget of [false, true]) {
+    const channel = randomUUID();
+    const heard: unknown[] = [];
+    const join = (name: string) =>
+      start(t, {
+        name,
+        members: ["a", "b"],
+        transport: broadcastChannelTransport(channel),
+        process: {
+          onStart: (ctx) => ctx.setTimer("greet" as never, 0),
+          onTimer: (ctx, timer) => (ctx.send(name === "a" ? "b" : "a", 1), ctx.setTimer(timer, 10)),
+          onMessage: (_, from) => void heard.push(from),
+        },
+        codecs: { messages: json(), records: json(), mayForget },
+        onFatal: (error) => heard.push(error),
+      });
+    const [, b] = await Promise.all([join("a"), join("b")]);
+    await until(() => heard.includes("a") && heard.includes("b"));
+    await b.close();
+    heard.length = 0;
+    await join("b").catch((error: unknown) => heard.push(error));
+    await until(() => (mayForget ? heard.includes("a") : /lost its votes.*its latest storage/.test(heard.join())));
+    assert.equal(heard.includes("a"), mayForget);
+  }
+});
+
+test("a request without a reply has an unknown outcome, after its timeout or at the end", async (t) => {
+  const member = await start(t);
+  await assert.rejects(member.request("ignore", { timeoutMs: 1 }), { code: "unavailable", outcome: "unknown" });
+  const pending = assert.rejects(member.request("ignore"), { code: "closed", outcome: "unknown" });
+  await member.close();
+  await pending;
+});
+
+test("an async handler is named, also if it only returns a promise", async (t) => {
+  class Eager extends Counter {
+    // oxlint-disable-next-line typescript/no-misused-promises -- This is the mistake under test.
+    override async onMessage(): Promise<void> {}
+  }
+  await assert.rejects(start(t, { process: new Eager() }), /Eager\.onMessage is async/);
+  const errors: unknown[] = [];
+  const process = Object.assign(new Counter(), { onRequest: () => Promise.reject(new Error("later")) });
+  const member = await start(t, { process, onFatal: (error) => errors.push(error) });
+  await assert.rejects(member.request(1), { code: "closed" });
+  assert.match(String(await until(() => errors[0])), /Counter\.onRequest is async/);
+  assert.equal(member.isRunning, false);
+});
+
+test("an error of onOutput is printed, and the process goes on", async (t) => {
+  const { mock } = t.mock.method(console, "error", () => {});
+  const member = await start(t, { onOutput: () => Promise.reject(new Error("mine")) });
+  assert.match(String(await until(() => mock.calls[0]?.arguments)), /Error: mine/);
+  assert.equal(await member.request(1), 1);
+});
+
+test("missing codecs, a missing disk, and values that JSON would change are explained", async (t) => {
+  await assert.rejects(start(t, { codecs: undefined as never }), /`codecs` must say/);
+  await assert.rejects(start(t, { codecs: { messages: json() } }), /needs `codecs.records`/);
+  await assert.rejects(start(t, { storage: undefined }), /either `dataDir` or `storage`/);
+  await assert.rejects(start(t, { process: Counter as never }), /not its class/);
+  await assert.rejects(start(t, { datadir: "data" } as never), /datadir is not an option/);
+  for (const value of [new Map(), new Uint8Array(1), new Date(), Number.NaN]) {
+    const errors: unknown[] = [];
+    const member = await start(t, { onFatal: (error) => errors.push(error) });
+    await assert.rejects(member.request({ value }));
+    assert.match(String(await until(() => errors[0])), /json\(\) cannot encode .* in "value"/);
+  }
+});
+
+test("the types of requests, replies and outputs follow from the process", async (t) => {
+  const member = await run({
+    ...alone(),
+    process: new TwoPhaseCommit(),
+    codecs: commitCodecs,
+    onOutput: ({ tx }) => tx,
+  });
+  t.after(() => member.close());
+  assert.equal((await member.request({ type: "begin" })).type, "begun");
+  assert.equal(member.process.inDoubt.size, 0);
+  // @ts-expect-error The protocol has no such request.
+  void (() => member.request({ type: "launch" }));
+});

@@ -1,0 +1,105 @@
+/** Deterministic simulation testing for ordinary `async` code. The guide is docs/guides/simulation.md. */
+
+import { checkOptionNames } from "../option-names.ts";
+import { currentProcess } from "./app-process.ts";
+import { EscapeError } from "./escapes.ts";
+import { checkRepeated, failureOf, SimulationFailure } from "./failure.ts";
+import type { FaultKind } from "./faults.ts";
+import { type Outcome, runOnce, type Scenario } from "./run.ts";
+import { inSandbox } from "./sandbox.ts";
+import { shrink } from "./shrink.ts";
+import { createContext, type TestContext } from "./test-context.ts";
+
+export interface SimulateOptions {
+  /** How many seeds to try, counting up from `seed`. Default: 100, or 1 if `seed` is given. */
+  readonly seeds?: number;
+  /**
+   * The first seed. Default: 1. The environment variable `QUORATE_SEED` runs only its seed, whatever the options say.
+   */
+  readonly seed?: number;
+  /**
+   * The faults that the simulator injects by itself. Default: all kinds. With `[]`, only the timing of messages varies.
+   */
+  readonly faults?: readonly FaultKind[];
+  /** A run fails if it has not ended after this much virtual time. Default: 600,000, which is ten minutes. */
+  readonly timeLimitMs?: number;
+  /** Number of members in the test's `cluster`. Default: 3. */
+  readonly nodes?: number;
+}
+
+const OPTIONS: Record<keyof SimulateOptions, true> = {
+  seeds: true,
+  seed: true,
+  faults: true,
+  timeLimitMs: true,
+  nodes: true,
+};
+const FAULT_KINDS: readonly FaultKind[] = ["delay", "cut", "pause", "crash", "kill-leader"];
+/** The first seed and every hundredth one run twice, to notice a test that is not deterministic. */
+const REPEAT_EVERY = 100;
+
+/**
+ * Runs a test once for each seed, in virtual time and with injected faults. The seed decides all timing, faults and
+ * random numbers, so a failure can be repeated exactly. The test's function may run more than once for a seed, and must
+ * create all of its state itself.
+ * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
+ *   thrown if the code uses a real socket, file or child process, or behaves differently when a seed is repeated.
+ * @throws TypeError or RangeError for an invalid option.
+ * @example
+ * await simulate({ seeds: 200 }, async ({ hosts }) => {
+ *   const issued = [];
+ *   await hosts(3, () => issueInvoices(issued));
+ *   assert.equal(new Set(issued).size, issued.length);
+ * });
+ */
+export async function simulate(options: SimulateOptions, test: (context: TestContext) => unknown): Promise<void> {
+  checkOptionNames(options, OPTIONS);
+  if (typeof test !== "function") throw new TypeError("simulate needs options and a function");
+  if (currentProcess() !== undefined) throw new Error("simulate cannot run inside a simulation");
+  const { first, count } = seedsOf(options);
+  const nodes = wholeNumber("nodes", options.nodes ?? 3, 1);
+  const scenario: Scenario = {
+    kinds: kindsOf(options),
+    timeLimitMs: wholeNumber("timeLimitMs", options.timeLimitMs ?? 600_000, 1),
+    main: (world, faults, self) => test(createContext(world, faults, self, nodes)),
+  };
+  await inSandbox(async () => {
+    for (let i = 0; i < count; i++) {
+      const isRepeated = i % REPEAT_EVERY === 0;
+      const outcome = await runOnce(scenario, first + i, isRepeated ? "timeline" : "nothing");
+      if (outcome.failure !== undefined) throw await explain(scenario, outcome);
+      if (isRepeated) checkRepeated(outcome, await runOnce(scenario, first + i, "timeline"));
+    }
+  });
+}
+
+/** Confirms that a failure can be repeated, shrinks it, and records the shrunk run for the report. */
+async function explain(scenario: Scenario, failed: Outcome): Promise<SimulationFailure> {
+  const { seed, failure, injected } = failed;
+  // An escape is reported at once, because more runs would only repeat its effects on the real world.
+  if (failure?.error instanceof EscapeError)
+    return new SimulationFailure(`Seed ${seed}: ${failure.error.message}`, failed);
+  checkRepeated(failed, await runOnce(scenario, seed, "timeline"));
+  const shrunk = await runOnce(scenario, seed, "trace", await shrink(scenario, failed));
+  if (shrunk.failure === undefined) checkRepeated(failed, shrunk);
+  return failureOf(shrunk, injected.length);
+}
+
+function seedsOf({ seed, seeds }: SimulateOptions): { first: number; count: number } {
+  const first = wholeNumber("seed", seed ?? 1, 0);
+  const count = wholeNumber("seeds", seeds ?? (seed === undefined ? 100 : 1), 1);
+  const only = process.env["QUORATE_SEED"];
+  if (only === undefined || only === "") return { first, count };
+  return { first: wholeNumber("QUORATE_SEED", Number(only), 0), count: 1 };
+}
+
+function kindsOf({ faults = FAULT_KINDS }: SimulateOptions): readonly FaultKind[] {
+  const isValid = Array.isArray(faults) && faults.every((kind: FaultKind) => FAULT_KINDS.includes(kind));
+  if (isValid) return FAULT_KINDS.filter((kind) => faults.includes(kind));
+  throw new TypeError(`faults must be an array with any of: ${FAULT_KINDS.join(", ")}`);
+}
+
+function wholeNumber(name: string, value: number, least: number): number {
+  if (Number.isSafeInteger(value) && value >= least) return value;
+  throw new RangeError(`${name} must be a whole number of at least ${least}, but is ${value}`);
+}

@@ -1,0 +1,194 @@
+/**
+ * Assembles a replicated group on this node: the consensus log, the replica on top of it, the driver that runs them,
+ * and the `Group` that services call.
+ */
+
+import {
+  ComparingReplica,
+  type EngineName,
+  engines,
+  type LogSettings,
+  REPLICA_DEFAULTS,
+  type ReplicaConfig,
+  replicaMessageCodec,
+  type ReplicaOutput,
+  replicaPlaceholder,
+  type ReplicaVocabulary,
+  type StateMachine,
+  type ValueDisk,
+  virtualLog,
+  virtualLogMessageCodec,
+  virtualLogPlaceholder,
+  type VirtualLogNote,
+  type VirtualLogVocabulary,
+} from "@quorate/consensus";
+import type { NodeId } from "@quorate/kernel";
+import { PeerWarnings } from "@quorate/net/peer-warnings";
+import type { Turn } from "@quorate/net/turn";
+
+import type { SharedLog, SharedTransport } from "../driver.ts";
+import { HostError } from "../errors.ts";
+import { Group } from "./group.ts";
+import { HostedProcess } from "../hosted-process.ts";
+import type { TimeSource } from "./log-clock.ts";
+import { DiskRouting, withNames } from "../disk-ids.ts";
+import { isWarning, sentence } from "./notes.ts";
+import { groupRecordCodec } from "./records.ts";
+import type { Log } from "../log.ts";
+
+export interface GroupOptions<Result> {
+  /** The group's id, between 1 and 1,000. It must be the same on every node, and must never change. */
+  readonly id: number;
+  readonly name: string;
+  readonly machine: StateMachine<Result>;
+  /** The group's initial voters. All of them must use the same list. Default: the cluster's founders. */
+  readonly founders?: readonly NodeId[] | undefined;
+  /**
+   * The consensus protocol with which a new group starts. It must be the same on all initial members. Default `raft`. A
+   * group with existing data ignores this option, because it may have switched protocols ({@link Group.move}).
+   */
+  readonly engine?: EngineName | undefined;
+  /** The size limit that this member proposes for the state: see {@link Group.quotaBytes}. */
+  readonly quotaBytes?: number | undefined;
+  /** The limit that this member proposes for the in-memory part of the state: see {@link Group.memoryQuotaBytes}. */
+  readonly memoryQuotaBytes?: number | undefined;
+  readonly log?: LogSettings;
+  readonly replica?: Partial<ReplicaConfig>;
+}
+
+/**
+ * Something that happened on a node: an event from a group's protocol, such as an election, or the node becoming `slow`
+ * or `well` again. `note` has further fields that depend on its type.
+ */
+export interface NodeEvent {
+  /** The group that the event concerns, or "" if it concerns the whole node. */
+  readonly group: string;
+  readonly note: { readonly type: string };
+}
+
+/** The group that a node opens value files for, and where those files report their troubles. */
+interface ValuesOwner {
+  readonly group: number;
+  readonly logger: Log;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** The parts of a node that its groups use. */
+export interface Surroundings {
+  readonly self: NodeId;
+  readonly founders: readonly NodeId[];
+  /** Opens the files for a group's large values. Without it, they stay in memory. */
+  readonly valuesOf?: ((owner: ValuesOwner) => ValueDisk & { close(): Promise<void> }) | undefined;
+  /**
+   * Saves the entries that a group has dropped from its log, and returns where they were saved. Without it, the drop is
+   * only logged.
+   */
+  readonly keepDropped?: ((group: number, dropped: Dropped) => string) | undefined;
+  readonly log: SharedLog;
+  readonly transport: SharedTransport;
+  readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
+  readonly clock: TimeSource;
+  readonly metrics: { noted(group: string, type: string): void };
+  readonly logger: { child(facts: { group: string }): Log };
+  readonly onEvent: (event: NodeEvent) => void;
+  /** Called when the group's membership has changed. */
+  readonly onMembers: (committed: boolean) => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/**
+ * Types of events that are logged at most once a minute. Some of them could be triggered by every message from a peer,
+ * and others repeat for as long as there is no quorum.
+ */
+const PER_MESSAGE: ReadonlySet<string> = new Set(["batchRejected", "campaigning", "engineDiffers", "quorumsDiffer"]);
+
+type Dropped = Extract<VirtualLogNote, { type: "dropped" }>;
+
+type GroupVocabulary<Result> = ReplicaVocabulary<VirtualLogVocabulary, Result>;
+
+/** Creates the process of a group, and its interface for services. */
+export function hostGroup<Result>(
+  options: GroupOptions<Result>,
+  node: Surroundings,
+): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
+  const { id, name, machine, engine = "raft", founders = node.founders } = options;
+  const initial = { voters: founders.includes(node.self) ? founders : [] };
+  // Choose the first election candidate by group id, so that the leaders of new groups are spread over the initial
+  // members.
+  const firstCandidate = founders[(id - 1) % founders.length];
+  const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
+  const config = { ...REPLICA_DEFAULTS, ...options.replica };
+  const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
+  const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
+  const logger = node.logger.child({ group: name });
+  const files = node.valuesOf?.({ group: id, logger, onFailure: node.onFatal });
+  if (files !== undefined) replica.execution.attach(files);
+  const onError = (error: unknown): void => {
+    logger.error({ err: error }, "a call or a listener failed");
+  };
+  const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact ?? {}, text));
+  const onFault = (isPermanent: boolean): void => {
+    const { fault: reason } = group;
+    group.emit({ type: "fault", reason, isPermanent });
+    if (isPermanent) node.onFatal(new HostError({ code: "halted", group: name, reason }));
+    else if (reason === "") logger.info("serves clients again");
+    else logger.error(`serves no client: ${reason}`);
+  };
+  const routing = new DiskRouting(node.transport, () => log.configuration);
+  const hosted = new HostedProcess<GroupVocabulary<Result>>({
+    self: node.self,
+    group: id,
+    name,
+    process: replica,
+    files,
+    messages: replicaMessageCodec(virtualLogMessageCodec(engines)),
+    records: groupRecordCodec,
+    placeholderOf: replicaPlaceholder<VirtualLogVocabulary>(virtualLogPlaceholder),
+    log: node.log,
+    transport: routing,
+    routing,
+    turn: node.turn,
+    onOutput: (output: ReplicaOutput) => {
+      if (output.type === "configuration") node.onMembers(output.committed);
+      if (output.type === "fault") onFault(output.isPermanent);
+      else group.emit(output);
+    },
+    onFault: () => onFault(false),
+    onNote: (note) => {
+      const noted = note.type === "log" ? note.note : note;
+      node.metrics.noted(name, noted.type);
+      if (isDropped(noted)) return reportDropped(id, noted, node, logger);
+      const fact = withNames(noted);
+      node.onEvent({ group: name, note: fact });
+      const text = sentence(fact) ?? fact.type;
+      if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
+      else if (isWarning(fact)) logger.warn(fact, text);
+      else if (fact.type === "valueUnavailable") logger.error(fact, text);
+      else logger.info(fact, text);
+    },
+    onError,
+    onFatal: node.onFatal,
+    stopped: { type: "rejected", reason: "stopped", leader: undefined, definite: false },
+  });
+  const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
+  return { group, hosted };
+}
+
+function isDropped(note: { readonly type: string }): note is Dropped {
+  return note.type === "dropped" && "isCertain" in note;
+}
+
+function reportDropped(group: number, dropped: Dropped, node: Surroundings, logger: Log): void {
+  const { index: from, entries, isCertain } = dropped;
+  const to = from + entries.length - 1;
+  let place = "";
+  try {
+    if (node.keepDropped) place = `. They are kept in ${node.keepDropped(group, dropped)}`;
+  } catch (error) {
+    logger.error({ err: error }, "cannot keep the dropped entries");
+  }
+  const what = `the entries ${from} to ${to}, which this member had on its disk before its restart`;
+  const text = `${what}. No client was told that they succeeded, unless a disk of another member was rolled back${place}`;
+  if (isCertain) logger.warn({ from, to }, `the leader has replaced ${text}`);
+  else logger.info({ from, to }, `a snapshot has replaced, and may not contain, ${text}`);
+}

@@ -1,0 +1,66 @@
+import type { NodeId } from "@quorate/kernel";
+import type { Address } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
+import type { Disk } from "@quorate/storage";
+
+import type { NodeEvent } from "../core/group/hosted-group.ts";
+import type { HostTls, PeerTls } from "./transport/certificates.ts";
+import type { PeerPort } from "./transport/peer-port.ts";
+import type { SharedSetting } from "./transport/shared-settings.ts";
+
+export interface NodeOptions {
+  readonly name: NodeId;
+  /**
+   * The members, this node included, and the addresses of their peer ports. Addresses in the log take precedence. A
+   * joining node only has to list enough members to find the cluster.
+   *
+   * If a member's port is 0, the port that it announces is used (`Node.announce`).
+   */
+  readonly members: ReadonlyMap<NodeId, Address>;
+  /** Returns an address for a member that overrides the one in the log. Called before each attempt to connect. */
+  readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
+  /**
+   * The cluster's initial members. The list must be the same on every node, and must never change. Default: all of
+   * `members`.
+   *
+   * A node that is not a founder joins the cluster: it waits until a member adds it with `Group.reconfigure`.
+   */
+  readonly founders?: readonly NodeId[];
+  /** Where to listen for peers, if not at this node's own address in `members`. */
+  readonly listen?: Address | PeerPort;
+  /** Distinguishes clusters with the same members. */
+  readonly clusterToken?: string;
+  /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
+  readonly settings?: readonly SharedSetting[];
+  readonly dataDir: string;
+  /** A directory outside `dataDir` for the write-ahead log. An existing log is moved there at the start. */
+  readonly logDir?: string | undefined;
+  /**
+   * Lets a node that has lost its data rejoin under its old name. An empty data directory then replaces the lost one. A
+   * directory that the cluster has rejected is moved aside at startup. By default, the node stops with an error in both
+   * cases.
+   */
+  readonly rejoin?: boolean | undefined;
+  /** The file system to store data on. Default: the local disk. */
+  readonly disk?: Disk | undefined;
+  /** Maximum size of a file of the log, in bytes. Default 64 MiB. */
+  readonly segmentBytes?: number;
+  readonly tls?: PeerTls | HostTls | undefined;
+  /**
+   * If disk writes or the event loop repeatedly take longer than this, the node counts as slow and hands over its
+   * leadership. Default 250 ms; half an election timeout is a good value.
+   */
+  readonly slowMs?: number;
+  /** The pause between two passes of the scrub, which reads all data to find and repair damage. Default one hour; 0 turns it off. */
+  readonly scrubMs?: number;
+  readonly logger?: Logger;
+  /** Receives the node's events, such as elections. They are also sent to the logger. */
+  readonly onEvent?: (event: NodeEvent) => void;
+  /**
+   * Called when a process has thrown. To keep the node running, suspend the process with `Node.suspend` and return
+   * true. Otherwise, and by default, the node stops.
+   */
+  readonly onThrown?: (id: number, error: unknown) => boolean;
+  /** Called when the node has stopped because of an error. */
+  readonly onFatal: (error: unknown) => void;
+}

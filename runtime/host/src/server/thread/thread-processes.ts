@@ -1,0 +1,222 @@
+/**
+ * Represents a worker thread's processes in the main thread. It passes their input to the `ThreadNode` in the worker,
+ * and writes their records and sends their messages for them.
+ *
+ * A worker that is busy with one long task, such as a large document, sends no heartbeats, which would cause an
+ * election. So meanwhile this class keeps repeating the last heartbeat that each process sent to each peer. That is
+ * safe, because the network may duplicate any message (K3).
+ */
+
+import type { Codec, NodeId } from "@quorate/kernel";
+import type { PeerWarnings } from "@quorate/net";
+import type { CheckpointItem, CheckpointRecords } from "@quorate/storage";
+
+import type { ClusterClock } from "../cluster-clock.ts";
+import type { SharedLog, SharedTransport } from "../../core/driver.ts";
+import type { NodeEvent } from "../../core/group/hosted-group.ts";
+import type { Hosted } from "../../core/hosted-process.ts";
+import type { NodeMetrics } from "../metrics.ts";
+import type { GroupFacts, NodeGroup } from "../../core/group/node-group.ts";
+import type { Channel, Far } from "./channel.ts";
+import { GroupCopy } from "./group-copy.ts";
+import { type FromThread, processMs, type Slice, type ToThread } from "./messages.ts";
+
+/** The parts of a node that the processes of a thread use. */
+export interface ThreadSurroundings {
+  readonly node: {
+    readonly peers: ReadonlyMap<NodeId, boolean>;
+    readonly hasFirstDisk: boolean | undefined;
+    readonly clock: ClusterClock;
+    readonly metrics: NodeMetrics;
+    readonly warnings: PeerWarnings;
+  };
+  readonly log: Omit<SharedLog, "checkpoint"> & { checkpoint(id: number, records: CheckpointRecords): void };
+  readonly transport: SharedTransport;
+  /** @throws HostError if the id is in use. */
+  readonly add: (id: number, hosted: Hosted, group: NodeGroup | undefined) => void;
+  readonly onEvent: (event: NodeEvent) => void;
+  readonly onMembers: (committed: boolean) => void;
+}
+
+export interface ThreadOptions {
+  readonly channel: Channel;
+  /** Called when the thread cannot continue. The callback must suspend the thread's processes before it returns. */
+  readonly onFailure: (error: unknown) => void;
+  /** Called when the last of the thread's processes has stopped. */
+  readonly onStopped: () => void;
+}
+
+/** What the main thread tracks for each running process in the worker. */
+interface Link {
+  readonly copy: GroupCopy | undefined;
+  /** The log positions of the process's records that are not durable yet. `durable` counts those that are. */
+  readonly places: number[];
+  durable: number;
+  /** The last heartbeat that the process sent to each peer. */
+  readonly heartbeats: Map<NodeId, Uint8Array>;
+}
+
+const POLL_MS = 100;
+/**
+ * While the worker thread is busy, the main thread repeats the worker's heartbeats for at most this long. After that,
+ * the other members may elect new leaders.
+ */
+const REPEAT_MS = 30_000;
+/**
+ * Limit on the bytes of messages that are queued for a busy thread. Further messages are dropped, which protocols
+ * tolerate (K3).
+ */
+const UNREAD_BYTES = 64 << 20;
+
+const ENCODED: Codec<Uint8Array> = {
+  write: (writer, bytes) => writer.raw(bytes),
+  read: (reader) => reader.take(reader.left),
+};
+
+export class ThreadProcesses {
+  private readonly surroundings: ThreadSurroundings;
+  private readonly options: ThreadOptions;
+  private readonly far: Far<ToThread>;
+  private readonly links = new Map<number, Link>();
+  private readonly timer = setInterval(() => this.tick(), POLL_MS).unref();
+  /** When the main thread sent the poll that the worker has not yet answered. Undefined if no poll is outstanding. */
+  private polledMs: number | undefined;
+  private unreadBytes = 0;
+
+  constructor(surroundings: ThreadSurroundings, options: ThreadOptions) {
+    this.surroundings = surroundings;
+    this.options = options;
+    this.far = options.channel.far();
+    options.channel.serve(this.methods());
+    this.tick();
+  }
+
+  /** Number of processes that have not stopped. */
+  get size(): number {
+    return this.links.size;
+  }
+
+  /** How long the worker thread has been unresponsive, measured from the oldest unanswered poll. */
+  get busyMs(): number {
+    return this.polledMs === undefined ? 0 : performance.now() - this.polledMs;
+  }
+
+  /**
+   * Resolves when the thread has handled all earlier events and has sent its groups' current status, or when it has
+   * exited.
+   */
+  poll(): Promise<void> {
+    const { peers, hasFirstDisk, clock } = this.surroundings.node;
+    const time = { clockOffsetMs: clock.wallMs() - processMs(), isClockUnchecked: clock.isUnchecked };
+    return this.far.call("poll", { peers, hasFirstDisk, ...time }).catch(() => {});
+  }
+
+  /** Stops polling. Call this when the thread has exited. */
+  close(): void {
+    clearInterval(this.timer);
+  }
+
+  private tick(): void {
+    if (this.polledMs !== undefined) {
+      if (this.busyMs < REPEAT_MS) this.repeatHeartbeats();
+      return;
+    }
+    this.polledMs = performance.now();
+    void this.poll().finally(() => {
+      this.polledMs = undefined;
+      this.unreadBytes = 0;
+    });
+  }
+
+  private repeatHeartbeats(): void {
+    const { transport } = this.surroundings;
+    for (const [id, { heartbeats }] of this.links) {
+      for (const [to, message] of heartbeats) transport.send(to, id, ENCODED, message, true);
+    }
+  }
+
+  private methods(): FromThread {
+    const { node, log, transport, onEvent, onMembers } = this.surroundings;
+    const { channel, onFailure } = this.options;
+    const { links } = this;
+    // The worker thread may keep running a process briefly after the main thread has stopped it. Its further records
+    // and messages are dropped, as in a crash.
+    return {
+      add: (id, facts) => this.add(id, facts),
+      append: (id, record, placeholder) => {
+        links.get(id)?.places.push(log.append(id, record, placeholder));
+      },
+      flush: () => {
+        if (links.size > 0) log.flush();
+      },
+      checkpoint: (id, sequence) => {
+        const completed = (): void => this.far.tell("checkpointed", id, sequence);
+        if (links.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
+      },
+      send: (id, to, message, kind) => {
+        if (kind === "heartbeat") links.get(id)?.heartbeats.set(to, message);
+        if (links.has(id)) transport.send(to, id, ENCODED, message, kind !== "ordinary");
+      },
+      facts: (id, facts, output) => links.get(id)?.copy?.update(facts, output),
+      members: onMembers,
+      noted: (group, type) => node.metrics.noted(group, type),
+      event: onEvent,
+      warn: (from, text, cause) => node.warnings.warn(from, text, cause && channel.errorOf(cause)),
+      fail: (error) => onFailure(channel.errorOf(error)),
+    };
+  }
+
+  private add(id: number, facts: GroupFacts | undefined): void {
+    const { far, links } = this;
+    const copy = facts && new GroupCopy(facts, far);
+    const link: Link = { copy, places: [], durable: 0, heartbeats: new Map() };
+    const hosted: Hosted = {
+      // Copy records and messages before sending them, because their buffers are reused.
+      recover: (record) => far.tell("recover", id, new Uint8Array(record)),
+      recovered: () => this.poll(),
+      defer: () => far.tell("defer", id),
+      start: (diskId) => far.tell("start", id, diskId),
+      stop: () => {
+        far.tell("stop", id);
+        if (links.delete(id) && links.size === 0) this.options.onStopped();
+      },
+      // The call fails if the thread exits first. That is harmless, because exiting closes the files too.
+      close: () => far.call("closeFiles", id).catch(() => {}),
+      onDurable: (place) => {
+        const count = link.places.findLastIndex((each) => each <= place) + 1;
+        link.durable += link.places.splice(0, count).length;
+        if (count > 0) far.tell("durable", id, link.durable);
+      },
+      unreachable: (peer) => far.tell("unreachable", id, peer),
+      accept: (from, reader) => {
+        if (this.unreadBytes > UNREAD_BYTES) return;
+        this.unreadBytes += reader.left;
+        far.tell("receive", id, from, new Uint8Array(ENCODED.read(reader)));
+      },
+    };
+    this.surroundings.add(id, hosted, copy?.group);
+    links.set(id, link);
+  }
+
+  private records(sequence: number): Iterator<CheckpointItem> {
+    const { far, options } = this;
+    const end = (): IteratorResult<CheckpointItem> => {
+      far.tell("endSequence", sequence);
+      return { done: true, value: undefined };
+    };
+    let slice: Slice = { items: [], isLast: false };
+    let at = 0;
+    const load = async (): Promise<void> => {
+      slice = await far.call("nextSlice", sequence);
+      at = 0;
+    };
+    return {
+      next: () => {
+        if (at < slice.items.length) return { value: slice.items[at++]! };
+        // If fetching a batch fails, `onFailure` suspends the process, which abandons this checkpoint.
+        return slice.isLast ? end() : { value: load().catch(options.onFailure) };
+      },
+      return: end,
+    };
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Manages one group's value files while the group runs. They are stored as `values/<group>-<name>-<number>.mdb` in the
+ * data directory, each with a lock file. No file is created, and `lmdb` is not loaded, until the group has a large
+ * value.
+ */
+
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import { join } from "node:path";
+
+import type { ValueDisk, ValueFile } from "@quorate/consensus";
+import type { Checkpoint } from "@quorate/kernel";
+import type { Logger } from "@quorate/net/logging";
+import { diskError, loadLmdb, syncDirectorySync } from "@quorate/storage";
+
+import { HostError } from "../../core/errors.ts";
+import type { Log } from "../../core/log.ts";
+import { Database, isDamage, LOCK_SUFFIX, setAside } from "./database.ts";
+import { type FileOptions, LmdbFile } from "./lmdb-file.ts";
+
+export interface ValueDirectoryOptions {
+  readonly dataDir: string;
+  readonly group: number;
+  readonly logger?: Pick<Log, "warn">;
+  /** Called when a write has failed. */
+  readonly onFailure: (error: unknown) => void;
+  /** Loads the `lmdb` package. Default: `loadLmdb`. */
+  readonly load?: () => unknown;
+}
+
+/** Returns the function that opens a group's values in this data directory, for `Surroundings.valuesOf`. */
+export function valuesIn(dataDir: string): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
+  return (options) => new ValueDirectory({ ...options, dataDir });
+}
+
+export class ValueDirectory implements ValueDisk {
+  private readonly options: ValueDirectoryOptions;
+  private readonly path: string;
+  private readonly files = new Map<string, LmdbFile>();
+
+  constructor(options: ValueDirectoryOptions) {
+    this.options = options;
+    this.path = join(options.dataDir, "values");
+  }
+
+  create(): ValueFile | undefined {
+    const lack = this.lack();
+    if (lack === "") return this.add(randomBytes(8).toString("hex"), undefined);
+    this.options.logger?.warn(`large values stay in memory, since ${lack}`);
+    return undefined;
+  }
+
+  /**
+   * Opens the existing value file with this name.
+   * @throws HostError if `lmdb` cannot be loaded; StorageError.
+   */
+  open(name: string): ValueFile {
+    const lack = this.lack();
+    if (lack !== "") {
+      const reason = `the values in ${this.path} cannot be read, since ${lack}; nothing was modified`;
+      throw new HostError({ code: "configuration", reason });
+    }
+    const [number, ...copies] = this.list()
+      .flatMap((file) => (file.name === name && file.isDatabase ? [file.number] : []))
+      .toSorted((a, b) => a - b);
+    if (number === undefined) return this.add(name, undefined);
+    const path = this.pathOf(name, number);
+    let database: Database | undefined;
+    try {
+      for (const copy of copies) {
+        for (const end of ["", LOCK_SUFFIX]) fs.rmSync(this.pathOf(name, copy) + end, { force: true });
+      }
+      database = new Database(path);
+      return this.add(name, { database, number });
+    } catch (error) {
+      void database?.close();
+      if (!isDamage(error)) throw diskError("open", path, error);
+      this.options.logger?.warn({ err: error }, `${path} is damaged`);
+      setAside(path);
+      return this.add(name, undefined);
+    }
+  }
+
+  removeOthers(): void {
+    for (const { name, path } of this.list()) if (!this.files.has(name)) fs.rmSync(path);
+  }
+
+  /** Closes all files, and resolves when none is in use any more. Never rejects. */
+  async close(): Promise<void> {
+    await Promise.allSettled(Array.from(this.files.values(), (file) => file.close()));
+  }
+
+  /** Returns the reason why `lmdb` cannot be used, or "" if it can. */
+  private lack(): string {
+    try {
+      (this.options.load ?? loadLmdb)();
+      return "";
+    } catch (error) {
+      const [cause] = (error instanceof Error ? error.message : String(error)).trim().split("\n");
+      return `the package lmdb cannot be loaded (${cause}): install Quorate with its optional dependencies, and keep it out of bundles`;
+    }
+  }
+
+  private add(name: string, found: FileOptions["found"]): LmdbFile {
+    const { onFailure, dataDir } = this.options;
+    const create = (number: number): Database => {
+      const path = this.pathOf(name, number);
+      try {
+        fs.mkdirSync(this.path, { recursive: true, mode: 0o700 });
+        syncDirectorySync(dataDir);
+        return new Database(path);
+      } catch (error) {
+        throw diskError("create", path, error);
+      }
+    };
+    const file = new LmdbFile({ name, found, create, onFailure });
+    this.files.set(name, file);
+    return file;
+  }
+
+  private pathOf(name: string, number: number): string {
+    return join(this.path, `${this.options.group}-${name}-${number}.mdb`);
+  }
+
+  private list(): { path: string; name: string; number: number; isDatabase: boolean }[] {
+    const pattern = new RegExp(`^${this.options.group}-(\\w+)-(\\d+)\\.mdb(-\\w+)?$`);
+    return (fs.existsSync(this.path) ? fs.readdirSync(this.path) : []).flatMap((entry) => {
+      const [, name, number, suffix] = pattern.exec(entry) ?? [];
+      if (name === undefined) return [];
+      const path = join(this.path, entry);
+      return { path, name, number: Number(number), isDatabase: suffix === undefined };
+    });
+  }
+}
+
+/**
+ * Returns an empty checkpoint, which erases a closed group's log records. Once the checkpoint is complete, the group's
+ * value files are deleted too. If the node restarts before then, the group's data reappears.
+ */
+export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
+  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
+  const completed = (): void => {
+    try {
+      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
+    } catch (error) {
+      onFailure(error);
+    }
+  };
+  return Object.assign([], { completed });
+}
