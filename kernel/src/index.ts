@@ -43,10 +43,12 @@ export { type Broken, type Invariant, InvariantChecker } from "./invariants.ts";
 export { jsonCopy } from "./json-copy.ts";
 export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
+export { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "./options.ts";
 export { PendingMap } from "./pending-map.ts";
 export type { Checkpoint, Context, NodeId, Position, Process, RequestId, VocabularyOf, Vocabulary } from "./process.ts";
 export { Random } from "./random.ts";
 export { copy, fingerprint, freeze, shortFingerprint } from "./structure.ts";
+export { didYouMean, suggestion } from "./suggest.ts";
 export {
   AsyncCallbackError,
   HANDLERS,

@@ -3,8 +3,9 @@
  * words, so the shell does not call this program.
  */
 
+import { didYouMean } from "@quorate/kernel";
+
 import type { Command } from "commander";
-import { didYouMean } from "@quorate/server/settings";
 
 import { CliError } from "./errors.ts";
 

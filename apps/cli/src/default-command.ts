@@ -1,6 +1,7 @@
 /** Commands that run one of their subcommands by default, as `quorate members` runs `quorate members list`. */
 
-import { didYouMean } from "@quorate/server/settings";
+import { didYouMean } from "@quorate/kernel";
+
 import type { Command } from "commander";
 
 const MISPLACED = new Set(["commander.excessArguments", "commander.unknownOption"]);

@@ -7,7 +7,6 @@ export {
   broadcastChannelTransport,
   type Endpoint,
   indexedDbStorage,
-  type Log,
   memoryStorage,
   messagePortTransport,
   type Storage,
@@ -35,6 +34,7 @@ export {
   type Vocabulary,
   type VocabularyOf,
 } from "@quorate/kernel";
+export type { Log as Logger } from "@quorate/net/log";
 
 export { json } from "../run/json.ts";
 export { type Codecs, run, type RunningProcess, type RunOptions } from "../run/run.ts";

@@ -2,10 +2,10 @@
 
 import { createHash } from "node:crypto";
 
+import { checkOptionNames } from "@quorate/kernel";
 import type { RunningNode } from "@quorate/server";
 
 import { connect, type Quorate } from "../entries/index.ts";
-import { checkOptionNames } from "../option-names.ts";
 import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
 import { type ChangeEvent, ChangeListeners } from "../replicate/change-events.ts";
 import { hostForwarding } from "../replicate/forwarding.ts";

@@ -2,9 +2,9 @@
 
 import { type EngineName, isEngineName, LEADER_TIMES, REPLICA_DEFAULTS, type ReplicaConfig } from "@quorate/consensus";
 import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
+import { checkOptionNames } from "@quorate/kernel";
 import { parseAddress } from "@quorate/net/address";
 
-import { checkOptionNames } from "../option-names.ts";
 import { Applier } from "./applier.ts";
 import type { SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";

@@ -3,8 +3,8 @@
 import { pause, QuorateError } from "@quorate/calls";
 import type { ReplicaConfig, ReplicaOutput, ReplicaResponse } from "@quorate/consensus";
 import { type Group, HostError, soon } from "@quorate/host/portable";
+import { checkOptionNames } from "@quorate/kernel";
 
-import { checkOptionNames } from "../option-names.ts";
 import { type Applier, resultLost } from "./applier.ts";
 import { type Call, Calls, checkedTimeout } from "./calls.ts";
 import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";

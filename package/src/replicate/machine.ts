@@ -1,13 +1,12 @@
 /** The state machine that an application passes to `replicate`, and helpers that run its functions. */
 
 import { QuorateError } from "@quorate/client";
-import { jsonCopy } from "@quorate/kernel";
+import { checkOptionNames, jsonCopy } from "@quorate/kernel";
 
 import { types } from "node:util";
 
 import { createDraft } from "./json/draft.ts";
 import { toJson } from "./json/stored.ts";
-import { checkOptionNames } from "../option-names.ts";
 import type { Root } from "./json-machine.ts";
 
 /**

@@ -3,8 +3,8 @@
 import { QuorateError } from "@quorate/calls";
 import { createPortableNode, type Driver, HOST_OPTIONS, type HostOptions, soon } from "@quorate/host/portable";
 import type { Codec, Process, Vocabulary } from "@quorate/kernel";
+import { checkOptionNames } from "@quorate/kernel";
 
-import { checkOptionNames } from "../option-names.ts";
 import { checkedProcess } from "./checked-process.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */

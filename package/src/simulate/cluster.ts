@@ -5,9 +5,9 @@
 
 import { connectThrough, type Quorate } from "@quorate/client";
 import { dialThrough, EtcdMembers, memberFormat } from "@quorate/etcd/simulated-members";
+import { checkOptionNames } from "@quorate/kernel";
 import type { Packet, ServiceNode } from "@quorate/simulation";
 
-import { checkOptionNames } from "../option-names.ts";
 import { currentProcess, outside } from "./app-process.ts";
 import { ClusterConnections } from "./cluster-connections.ts";
 import type { FaultAction, World } from "./world.ts";

@@ -2,7 +2,8 @@
 
 import { inspect } from "node:util";
 
-import { checkOptionNames } from "../option-names.ts";
+import { checkOptionNames } from "@quorate/kernel";
+
 import type { AppProcess } from "./app-process.ts";
 import type { Handler, Self } from "./interfaces.ts";
 

@@ -1,6 +1,7 @@
 /** Deterministic simulation testing for ordinary `async` code. The guide is docs/guides/simulation.md. */
 
-import { checkOptionNames } from "../option-names.ts";
+import { checkOptionNames } from "@quorate/kernel";
+
 import { currentProcess } from "./app-process.ts";
 import { EscapeError } from "./escapes.ts";
 import { checkRepeated, failureOf, SimulationFailure } from "./failure.ts";

@@ -1,6 +1,7 @@
 /** The argument of a simulated test's function. */
 
-import { checkOptionNames } from "../option-names.ts";
+import { checkOptionNames } from "@quorate/kernel";
+
 import { AppHost } from "./app-host.ts";
 import { outside } from "./app-process.ts";
 import { SimulatedCluster } from "./cluster.ts";

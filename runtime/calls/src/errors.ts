@@ -9,7 +9,8 @@
  * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
  * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
  * - `participant`: a database or service of a transaction has failed. See docs/troubleshooting.md#participant
- * - `closed`: the client was closed. See docs/troubleshooting.md#closed
+ * - `cancelled`: the call's `signal` has aborted. See docs/troubleshooting.md#cancelled
+ * - `closed`: the client or the member was closed. See docs/troubleshooting.md#closed
  */
 export type QuorateErrorCode =
   | "unavailable"
@@ -20,6 +21,7 @@ export type QuorateErrorCode =
   | "busy"
   | "aborted"
   | "participant"
+  | "cancelled"
   | "closed";
 
 /**

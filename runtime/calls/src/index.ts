@@ -1,3 +1,15 @@
+export {
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  cancelled,
+  checkCall,
+  checkTimeout,
+  type CloseOptions,
+  closeTimeout,
+  startTimer,
+  waitFor,
+} from "./call-options.ts";
 export { Connections, type Route } from "./connections.ts";
 export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";

@@ -1,6 +1,6 @@
 /** `quorate check`: runs the model checker on protocols, and counts the states of published models. */
 
-import { plainText, type Vocabulary } from "@quorate/kernel";
+import { didYouMean, plainText, type Vocabulary } from "@quorate/kernel";
 import { ownLimits, ownModel } from "@quorate/lab";
 import { type Action, check as search, type Progress, type Verdict, type Violation } from "@quorate/lab/checker";
 import { type Publication, PUBLICATIONS } from "@quorate/lab/published";
@@ -13,7 +13,6 @@ import {
   type Settings,
   undetectableBugs,
 } from "@quorate/specs/models";
-import { didYouMean } from "@quorate/server/settings";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";

@@ -3,6 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 
+import { didYouMean } from "@quorate/kernel";
 import {
   HistoryError,
   judge as judgeLinearizable,
@@ -10,7 +11,7 @@ import {
   judgeSequential,
   judgeSessions,
 } from "@quorate/lab/judge";
-import { didYouMean, reasonOf } from "@quorate/server/settings";
+import { reasonOf } from "@quorate/server/settings";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";

@@ -1,5 +1,6 @@
 /** Parses names and settings of the lab on the command line. */
 
+import { didYouMean } from "@quorate/kernel";
 import {
   checkDeterminism,
   decodeRun,
@@ -13,7 +14,6 @@ import {
   type Subject,
   subjectOf,
 } from "@quorate/lab";
-import { didYouMean } from "@quorate/server/settings";
 
 import { CliError } from "../errors.ts";
 import { isModule } from "./modules.ts";

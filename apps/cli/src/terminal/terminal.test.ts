@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { didYouMean, suggestion } from "@quorate/server/settings";
 
 import { table } from "./table.ts";
 import { painter, wantsColour } from "./terminal.ts";
@@ -30,15 +29,6 @@ test("colours are used only on terminals, unless NO_COLOR is set", () => {
   assert.ok(!wantsColour(true, { NO_COLOR: "1" }));
   assert.ok(!wantsColour(true, { TERM: "dumb" }));
   assert.ok(!wantsColour(false, {}));
-});
-
-test("suggestions are made for typing errors only", () => {
-  const words = ["status", "members", "serve", "up"];
-  assert.equal(suggestion("statsu", words), "status");
-  assert.equal(suggestion("servr", words), "serve");
-  assert.equal(suggestion("backup", words), undefined);
-  assert.equal(didYouMean("memebrs", words), " (did you mean members?)");
-  assert.equal(didYouMean("xyzzy", words), "");
 });
 
 test("durations and counts are formatted with their units", () => {

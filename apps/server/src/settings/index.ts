@@ -9,6 +9,5 @@ export { readAuthorities, readIdentity, readRevocationLists } from "./certificat
 export { servicesForOneNode } from "./node-settings.ts";
 export { checkTimes, readText, resolveSettings } from "./resolve.ts";
 export { type Setting, wholeNumber } from "@quorate/service/settings";
-export { didYouMean, suggestion } from "./suggest.ts";
 export { helpOf, kebab, nodeTable, portSetting, portTable, sections, settingTable } from "./table.ts";
 export type { NamedPort } from "@quorate/service";

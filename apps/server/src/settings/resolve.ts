@@ -5,9 +5,9 @@
 
 import fs from "node:fs";
 
+import { didYouMean } from "@quorate/kernel";
 import { reasonOf, ServerError, type Setting, type SettingTable } from "@quorate/service/settings";
 
-import { didYouMean } from "./suggest.ts";
 import { kebab, settingTable, variableOf } from "./table.ts";
 
 /** The sources of settings. */

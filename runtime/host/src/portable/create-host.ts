@@ -4,8 +4,8 @@
  */
 
 import type { Vocabulary } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
-import type { Log } from "../core/log.ts";
 import type { Driver } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
 import type { Group } from "../core/group/group.ts";

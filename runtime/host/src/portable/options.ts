@@ -1,6 +1,6 @@
 /** The options of a member inside an application, and the two interfaces through which it reaches the outside world. */
 
-import type { Log } from "../core/log.ts";
+import type { Log } from "@quorate/net/log";
 
 /**
  * Carries messages between members. It may lose, repeat, delay and reorder them, because the protocols send again

@@ -8,10 +8,10 @@
 
 import { members, traitsOf } from "@quorate/consensus";
 import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
 import { soon, Turn, unref } from "@quorate/net/turn";
 
-import type { Log } from "../core/log.ts";
 import type { Driver, SharedLog } from "../core/driver.ts";
 import { HostError } from "../core/errors.ts";
 import type { Group } from "../core/group/group.ts";

@@ -23,6 +23,7 @@ import {
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 import { PeerWarnings } from "@quorate/net/peer-warnings";
 import type { Turn } from "@quorate/net/turn";
 
@@ -34,7 +35,6 @@ import type { TimeSource } from "./log-clock.ts";
 import { DiskRouting, withNames } from "../disk-ids.ts";
 import { isWarning, sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
-import type { Log } from "../log.ts";
 
 export interface GroupOptions<Result> {
   /** The group's id, between 1 and 1,000. It must be the same on every node, and must never change. */

@@ -10,11 +10,11 @@ import { join } from "node:path";
 
 import type { ValueDisk, ValueFile } from "@quorate/consensus";
 import type { Checkpoint } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 import type { Logger } from "@quorate/net/logging";
 import { diskError, loadLmdb, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../../core/errors.ts";
-import type { Log } from "../../core/log.ts";
 import { Database, isDamage, LOCK_SUFFIX, setAside } from "./database.ts";
 import { type FileOptions, LmdbFile } from "./lmdb-file.ts";
 

@@ -1,0 +1,51 @@
+/**
+ * Checks for the options of public calls (docs/reference/conventions.md). TypeScript finds a misspelled option only in
+ * an object literal, and JavaScript never does. Without these checks the option would be ignored without a word.
+ */
+
+import { didYouMean } from "./suggest.ts";
+
+/** Has a key for each option of a call. With this type, the compiler checks that the list is complete. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+/**
+ * Rejects options that a call does not know.
+ * @param owner - The name of the option whose value is checked, such as `tls`, if these options are nested in others.
+ * @throws TypeError that names the unknown option, suggests the nearest known one, and lists them all.
+ */
+export function checkOptionNames(options: unknown, known: Readonly<Record<string, true>>, owner?: string): void {
+  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+    const names = Object.keys(known).join(", ");
+    throw new TypeError(`${owner ?? "the options"} must be an object; its properties are: ${names}`);
+  }
+  for (const name of Object.keys(options)) {
+    if (Object.hasOwn(known, name)) continue;
+    const names = Object.keys(known);
+    // A duration without its unit is the most common slip, but `ttl` is too short to count as similar to `ttlMs`.
+    const advice = names.includes(`${name}Ms`)
+      ? ` (did you mean ${name}Ms, in milliseconds?)`
+      : didYouMean(name, names);
+    const path = owner === undefined ? name : `${owner}.${name}`;
+    throw new TypeError(`${path} is not an option${advice}; the options are: ${names.join(", ")}`);
+  }
+}
+
+/**
+ * Checks an option that counts something, such as milliseconds or bytes. An option that was left out passes.
+ * @throws TypeError if the value is not a number, or RangeError if it is not a whole number from `least` to `most`.
+ */
+export function checkWholeNumber(name: string, value: unknown, least: number, most?: number): void {
+  if (value === undefined) return;
+  const isNumber = typeof value === "number";
+  if (isNumber && Number.isSafeInteger(value) && value >= least && value <= (most ?? value)) return;
+  const range = most === undefined ? `of at least ${least}` : `from ${least} to ${most}`;
+  const message = `${name} is ${shownValue(value)}, but must be a whole number ${range}`;
+  throw isNumber ? new RangeError(message) : new TypeError(message);
+}
+
+/** Formats a wrong value for an error message. The quotes show that "500" from an environment variable is a string. */
+export function shownValue(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "function") return "a function";
+  return typeof value === "object" && value !== null ? "an object" : String(value);
+}
