@@ -1,0 +1,163 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { VersionVector } from "@quorate/clocks";
+
+import type { MessageBatch } from "./message-store.ts";
+import { Messaging } from "./messaging.ts";
+import type { Ctx, Member, MeshConfig, MessagingMessage } from "./vocabulary.ts";
+
+const INTERVAL_MS = 100;
+const KEEP_MS = 60 * INTERVAL_MS;
+/** The members by their actors. Each member's address is the same as its actor, and `p` is the publisher. */
+const MEMBERS = new Map<string, Member>(["p", "a", "b"].map((name) => [name, { name, address: name, tags: {} }]));
+
+type Output = { type: "messages"; batch: MessageBatch } | { type: "missed"; count: number };
+
+/** One member's messaging, with a context that records its effects. The test carries its messages. */
+class Peer {
+  readonly messaging: Messaging;
+  readonly self: string;
+  now = 0;
+  /** The sequence numbers that were delivered, and the reports of missed messages. */
+  readonly got: (number | string)[] = [];
+  readonly sent: (readonly [to: string, message: MessagingMessage])[] = [];
+  timers = 0;
+  // Messaging uses only the parts of a context that this class has.
+  readonly ctx = this as unknown as Ctx;
+
+  constructor(name: string) {
+    this.self = name;
+    this.messaging = new Messaging({ name, intervalMs: INTERVAL_MS, bufferBytes: 1 << 20 } as MeshConfig);
+  }
+
+  sendEagerly(to: string, message: MessagingMessage): void {
+    this.sent.push([to, message]);
+  }
+
+  outputEagerly(output: Output): void {
+    this.got.push(output.type === "messages" ? output.batch.first : `missed ${output.count}`);
+  }
+
+  setTimer(): void {
+    this.timers++;
+  }
+
+  choose(): number {
+    return 0;
+  }
+
+  /** Receives the publisher's messages with these sequence numbers, each in a batch of its own. */
+  receive(...numbers: readonly number[]): this {
+    const messages = [{ topic: "t", data: "1" }];
+    for (const first of numbers) this.messaging.receive(this.ctx, "p", { publisher: "p", name: "p", first, messages });
+    return this;
+  }
+
+  hear(from: string, message: MessagingMessage): void {
+    this.messaging.onMessage(this.ctx, from, message, MEMBERS);
+  }
+
+  /** Sends a message to another member, and handles the answer. */
+  ask(other: Peer, message: MessagingMessage): void {
+    other.hear(this.self, message);
+    this.hear(other.self, other.sent.pop()![1]);
+  }
+
+  /** Lets time pass, so that old messages are dropped. */
+  tickAt(now: number, members = MEMBERS): this {
+    this.now = now;
+    this.messaging.onTick(this.ctx, [], members);
+    return this;
+  }
+
+  repairAt(now: number): readonly MessagingMessage[] {
+    this.now = now;
+    this.messaging.onRepairTimer(this.ctx, MEMBERS);
+    return this.sent.splice(0).map(([, message]) => message);
+  }
+}
+
+const resend = (after: number): MessagingMessage => ({ type: "resend", publisher: "p", after });
+const cursors = (purpose: "gossip" | "question" | "answer", cursor?: number): MessagingMessage => {
+  return { type: "cursors", purpose, cursors: VersionVector.of(cursor === undefined ? [] : [["p", cursor]]) };
+};
+
+test("only the publisher may declare messages lost", () => {
+  const [publisher, other] = ["p", "b"].map((name) =>
+    new Peer(name)
+      .receive(1, 2)
+      .tickAt(KEEP_MS + 1)
+      .receive(3),
+  );
+  const a = new Peer("a").receive(3);
+  a.ask(other!, resend(0));
+  assert.deepEqual(a.got, [], "another member may still have what b lacks");
+  a.ask(publisher!, resend(0));
+  assert.deepEqual(a.got, ["missed 2", 3]);
+});
+
+test("a publisher that keeps no message declares all of them lost, but none that it has not published", () => {
+  const a = new Peer("a");
+  a.ask(new Peer("p").receive(1, 2).tickAt(KEEP_MS + 1), resend(0));
+  assert.deepEqual(a.receive(3).got, ["missed 2", 3]);
+});
+
+test("messages are delivered in order and once, and those that have arrived are not skipped", () => {
+  const a = new Peer("a").receive(2, 1, 1, 2, 4, 6);
+  a.hear("p", { type: "resent", publisher: "p", dropped: 5, batches: [] });
+  assert.deepEqual(a.got, [1, 2, "missed 1", 4, "missed 1", 6]);
+});
+
+test("a member asks for a missing message after a short wait, and gives up when nobody keeps it any more", () => {
+  const a = new Peer("a").tickAt(1000).receive(1, 3);
+  assert.equal(a.timers, 1);
+  assert.deepEqual(a.repairAt(1024), []);
+  assert.deepEqual(a.repairAt(1025), [resend(1)]);
+  assert.deepEqual(a.receive(4).repairAt(999 + KEEP_MS), [resend(1)]);
+  a.repairAt(1000 + KEEP_MS);
+  assert.deepEqual(a.got, [1, "missed 1", 3, 4]);
+  const { timers } = a;
+  assert.deepEqual([a.repairAt(2 * KEEP_MS), a.timers], [[], timers], "nothing is missing any more");
+});
+
+test("a member asks again at once only if the answer has helped and was not enough", () => {
+  const a = new Peer("a");
+  a.hear("b", cursors("gossip", 3));
+  a.ask(new Peer("b"), resend(0));
+  assert.deepEqual(a.sent, []);
+  a.ask(new Peer("b").receive(1), resend(0));
+  assert.deepEqual(a.sent.splice(0), [["b", resend(1)]]);
+  a.ask(new Peer("b").receive(1, 2, 3), resend(1));
+  assert.deepEqual([a.got, a.sent], [[1, 2, 3], []]);
+});
+
+test("only the answer to its own question lets a joining member skip earlier messages", () => {
+  const [joining, joined] = [new Peer("a"), new Peer("b")];
+  joining.messaging.join(joining.ctx, []);
+  joining.hear("p", cursors("gossip", 9));
+  assert.equal(joining.messaging.hasAnswer, false);
+  for (const peer of [joining, joined]) peer.receive(3).hear("p", cursors("answer", 2));
+  assert.deepEqual([joining.got, joined.got], [[3], []]);
+  joining.hear("b", cursors("answer", 1));
+  assert.deepEqual(joining.receive(2, 3, 4).got, [3, 4], "an answer never moves the cursor back");
+});
+
+test("a departed publisher is gossiped about only while its messages are kept", () => {
+  const a = new Peer("a").receive(1);
+  const gossipAt = (now: number, members: typeof MEMBERS): number => {
+    a.tickAt(now).messaging.gossip(a.ctx, ["b"], members);
+    return a.sent.splice(0).length;
+  };
+  assert.deepEqual(
+    [gossipAt(KEEP_MS - 1, new Map()), gossipAt(KEEP_MS, new Map()), gossipAt(KEEP_MS, MEMBERS)],
+    [1, 0, 1],
+  );
+});
+
+test("a member that gives up skips only the messages that it knows to exist", () => {
+  const a = new Peer("a");
+  a.hear("b", cursors("gossip", 2));
+  a.repairAt(KEEP_MS);
+  assert.deepEqual(a.receive(3).got, ["missed 2", 3]);
+});
