@@ -1,7 +1,7 @@
-/** Checks that each row of the table of guarantees has a command, and that each filter of `npm test` selects a file. */
+/** Checks that each row of the table of guarantees has a command, and that each filter of a test command selects a file. */
 import { readFileSync } from "node:fs";
 
-import { testFiles } from "./test-runner.mjs";
+import { jobsOf } from "./test-jobs.mjs";
 
 const PAGE = "docs/guarantees.md";
 
@@ -9,16 +9,14 @@ const PAGE = "docs/guarantees.md";
 export function* guaranteeProblems() {
   const rows = readFileSync(PAGE, "utf8").match(/^\|.*/gm)?.slice(2) ?? [];
   if (rows.length === 0) yield [PAGE, "has no table"];
-  const [plain, clients] = [testFiles(["unit", "long"]), testFiles(["clients"])];
   for (const row of rows) {
     const [, , guarantee, commands] = row.split("|");
-    if (!/`(quorate simulate|npm test --) /.test(commands)) {
+    if (!/`(quorate simulate|npm (test|run test:peers) --) /.test(commands)) {
       yield [PAGE, `no command checks "${guarantee.trim()}"`];
     }
-    for (const [, flag, filters] of commands.matchAll(/`npm test -- (--clients )?([^`]+)`/g)) {
-      const files = flag ? clients : plain;
+    for (const [, peers, filters] of commands.matchAll(/`npm (?:test|run test:(peers)) -- ([^`]+)`/g)) {
       for (const filter of filters.split(" ")) {
-        if (!files.some((file) => file.includes(filter))) yield [PAGE, `no test matches ${filter}`];
+        if (jobsOf(peers ?? "quick", [filter]).length === 0) yield [PAGE, `no test matches ${filter}`];
       }
     }
   }

@@ -1,234 +1,86 @@
 /**
- * Runs the compiled tests of all workspaces.
+ * The program behind the three test commands. CONTRIBUTING.md shows how to use them.
  *
- *     node tools/test.mjs [--long] [--clients] [FILTER ...] [-- NODE_TEST_FLAG ...]
- *     node tools/test.mjs --sample | --full [SUITE ...]
+ *     npm test              [-- FILTER ... OPTION ...]
+ *     npm run test:long     [-- FILTER ... OPTION ...]
+ *     npm run test:peers    [-- FILTER ... OPTION ...]
  *
- * A filter is a part of a path: `node tools/test.mjs consensus wal`. Without `--long`, simulations run with two seeds, and
- * files named `*.long.test.ts` run only if a filter selects them. `--clients` runs `*.clients.test.ts` instead of all others.
+ * A filter is a part of a job's name, which is `ROW:FILE` with a row of the table in test-jobs.mjs. So `wal` selects
+ * files, and `paxos:` selects a row. With a filter, `npm test` also runs the matching long tests, and prints every test.
  *
- * `--full` runs the suites of the table below, and `--sample` the part of each that CI runs after `npm test`. Both go on
- * after a failure, and end with the time of each suite and the tests that have failed.
+ *     --shard I/N      runs only the I-th of N parts of about equal duration, counted from 1
+ *     --changed REF    runs only the jobs of workspaces that differ from the commit REF
+ *     --timeout M      ends a job after M minutes instead of 30
+ *     --record         saves the durations of the jobs that passed, by which the shards are balanced
+ *     --list           prints the names of the jobs instead of running them
+ *     -- FLAG ...      passes flags to Node, such as --test-name-pattern=lease
  */
-import path from "node:path";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { runFiles, runSuites, testFiles } from "./test-runner.mjs";
-import { windowsNode } from "./wine.mjs";
+import { jobsOf, longestFirst, shardOf } from "./test-jobs.mjs";
+import { runJobs } from "./test-pool.mjs";
 
-const FEW_SEEDS = { QUORATE_SEEDS: "2" };
-const ETCD_CLIENTS = ["etcd/etcd3.", "etcd/etcdctl.", "etcd/python."];
-const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
-const WINDOWS_FILES = [
-  "runtime/",
-  "apps/cli/",
-  "apps/server/",
-  "client/dist/",
-  "package/dist/",
-  "serf/dist/agent/",
-  "zookeeper/dist/compat/",
-];
-
+const TIMES_FILE = "tools/test-times.json";
 /**
- * The suites that `--full` and `--sample` run. Each has these fields:
- *
- * - `kind`: selects the files `*.KIND.test.ts`, where `unit` stands for plain `*.test.ts`. `only` and `except` filter
- *   them.
- * - `env`: environment variables, or a function that resolves to them. The caller's variables take precedence, except
- *   for PATH.
- * - `atOnce`: number of files that run at the same time.
- * - `skipped`: regular expressions for the names of single tests that do not run. This needs Node 22.
- * - `prepareNode`: resolves to a function that starts another Node than this one.
- * - `sample`: the fields that `--sample` overrides. A suite without it runs only with `--full`.
- * - `isOnRequest`: the suite runs only if it is named.
+ * How many more jobs each command runs at once than there are cores. Our own tests spend much of their time waiting,
+ * while the servers of other systems keep a core busy.
  */
-const SUITES = {
-  // The same files as `npm test`, but each simulation runs its full number of seeds.
-  seeds: {
-    kind: "unit",
-    sample: { only: [".sim.", "/simulation/", "package/dist/simulate/", "specs/"], env: { QUORATE_SEEDS: "10" } },
-  },
-  // If QUORATE_SEEDS is set, each fault test runs on one engine in rotation, instead of on all three.
-  long: {
-    kind: "long",
-    sample: {
-      env: FEW_SEEDS,
-      except: [
-        "client/dist/simulation/bugs.",
-        "consensus/followers.",
-        "engine-costs.",
-        "etcd/floods.",
-        "etcd/force-new-cluster.",
-        "ethereum/consortium.",
-        "ethereum/forks.",
-        "gossip/experiments/",
-        "lab-memory.",
-        "hosts/deployment-guide.",
-        "mesh/crowd.",
-        "mesh/dist/rolling.",
-        "models/lock-models.",
-        "models/raft-guided.",
-        "node/damage.",
-        "node/differences.",
-        "node/large-deletions.",
-        "node/monotonic.",
-        "node/lost-disks.",
-        "node/moves.",
-        "node/outages.",
-        "node/slow-links.",
-        "node/stalled-leader.",
-        "package/process-guides.",
-        "partial-partitions.",
-        "transactions/remote-keyspace.",
-        "values/kills.",
-        "zookeeper/groups.",
-        "zookeeper/large-nodes.",
-        "zookeeper/quorum-login.",
-        "zookeeper/rare-routines.",
-      ],
-    },
-  },
-  // This simulation needs more than the sample's ten seeds to reach all of its marks, so it also runs with its own number.
-  marks: { kind: "unit", only: ["simulation/hooks/subject.sim."], sample: {} },
-  agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
-  // `--sample` omits some of these test files. The remaining files still use every third-party application except Flink
-  // and Spark.
-  clients: {
-    kind: "clients",
-    sample: {
-      atOnce: 2,
-      env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20", QUORATE_SECRETS_MB: "20" },
-      except: [
-        "client/dist/restores.",
-        "deploy/chart-lifecycle.",
-        "deploy/image.",
-        "deploy/outages.",
-        "etcd/bump-revision.",
-        "etcd/etcdctl-commands.",
-        "etcd/kubernetes/isolated-leader.",
-        "etcd/lifecycle.",
-        "etcd/migration.",
-        "etcd/observed",
-        "ethereum/multicall.",
-        "ethereum/proof-of-authority.",
-        "ethereum/proof-of-work.",
-        "ethereum/tools-by-stake.",
-        "ethereum/tools-by-work.",
-        "package/chat.",
-        "package/nextjs.",
-        "package/package-managers.",
-        "participants/mariadb-engines.",
-        "transactions/nestjs.",
-        "zookeeper/applications/flink.",
-        "zookeeper/applications/spark.",
-        "zookeeper/conversion.",
-        "zookeeper/kazoo-handlers.",
-        "zookeeper/kazoo-recipes.",
-        "zookeeper/migration.",
-      ],
-    },
-  },
-  mysql: {
-    kind: "clients",
-    only: [
-      "/mariadb.",
-      "/mariadb-refusals.",
-      "/participants/contention.",
-      "/participants/identity.",
-      "/participants/isolation.",
-      "/client/deployment.",
-      "/bank.",
-      "/orm-bank.",
-      "/orms.",
-    ],
-    env: { QUORATE_TEST_DATABASE: "mysql" },
-    sample: { only: ["/mariadb.", "/orms."], env: { ...FEW_SEEDS, QUORATE_TEST_DATABASE: "mysql" } },
-  },
-  // These suites run the services on consensus engines other than their default.
-  paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),
-  zab: onEngine("zab", ETCD_CLIENTS, "etcd/etcd3."),
-  raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."], "node-zookeeper."),
-  "newest-node": { kind: "long", only: ["package/package."], env: withNewestNode, sample: {} },
-  // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
-  // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
-  // testkit/src/platform.ts). The lists below exclude only those that fail because of Wine.
-  windows: {
-    kind: "unit",
-    prepareNode: windowsNode,
-    env: FEW_SEEDS,
-    atOnce: 2,
-    only: WINDOWS_FILES,
-    except: [
-      "/simulation/",
-      "apps/cli/dist/lab/",
-      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for
-      // Linux.
-      "values/lmdb-file.",
-      "portable/browser.",
-      // Wine cannot create junctions.
-      "storage/dist/log-directory.",
-    ],
-    skipped: [
-      "^lmdb: ",
-      // Under Wine, 2,000 concurrent streams stall even between Node's own HTTP/2 client and server.
-      "many concurrent calls each get their own answer",
-      // This test reads the source through Git, which is not installed under Wine.
-      "the source contains each message that the page quotes",
-    ],
-  },
-  // This suite's data is not in this repository: see tests/README.md.
-  "execution-apis": { kind: "external", only: ["execution-apis"], isOnRequest: true },
-};
+const EXTRA_JOBS = { quick: 2, long: 1, peers: 0 };
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-const { long, clients, sample, full, names, flags } = readArguments(process.argv.slice(2));
-process.exitCode = sample || full ? await runSuites(chosenSuites(), flags) : runFiltered();
+const { command, filters, nodeFlags, options } = readArguments(process.argv.slice(2));
+/** The seconds that each job took when it was last recorded. */
+const times = JSON.parse(readFileSync(TIMES_FILE, "utf8"));
+const jobs = longestFirst(chosenJobs(), times);
 
-function runFiltered() {
-  const kinds = clients ? ["clients"] : long || names.length > 0 ? ["unit", "long"] : ["unit"];
-  const files = testFiles(kinds, names);
-  if (files.length === 0) fail("no test matches");
-  return runFiles({ files, flags, env: long ? {} : FEW_SEEDS, inGroups: !long && !clients });
-}
-
-function chosenSuites() {
-  if (long || clients || (sample && full)) fail("--sample and --full take no other option");
-  const known = Object.keys(SUITES).filter((name) => full || "sample" in SUITES[name]);
-  const chosen = names.length > 0 ? names : known.filter((name) => !SUITES[name].isOnRequest);
-  return chosen.map((name) => {
-    if (!known.includes(name)) fail(`there is no suite ${name}, only ${known.join(", ")}`);
-    const suite = { ...SUITES[name], ...(sample && SUITES[name].sample) };
-    const { kind, only = [], except = [], env, atOnce, prepareNode, skipped } = suite;
-    // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its suite.
-    const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
-    if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);
-    return { name, files: testFiles([kind], only, except), env, atOnce, prepareNode, skipped };
+if (options.list) for (const { name } of jobs) console.log(name);
+else {
+  const results = await runJobs(jobs, {
+    atOnce: availableParallelism() + EXTRA_JOBS[command],
+    timeoutMs: 60_000 * Number(options.timeout),
+    isVerbose: filters.length > 0,
+    nodeFlags,
   });
+  if (options.record) record(results);
+  process.exitCode = results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
 }
 
-function onEngine(engine, only, sampled) {
-  const env = { QUORATE_TEST_ENGINE: engine };
-  return { kind: "clients", only, env, atOnce: 2, sample: { only: [sampled] } };
+function chosenJobs() {
+  let chosen = jobsOf(command, filters);
+  if (chosen.length === 0) fail("no test matches");
+  if (options.shard !== undefined) {
+    const [index, count] = options.shard.split("/").map(Number);
+    if (!/^\d+\/\d+$/.test(options.shard) || index < 1 || index > count) fail("--shard takes a value such as 2/8");
+    chosen = shardOf(chosen, times, index, count);
+  }
+  if (options.changed === undefined) return chosen;
+  const diff = execFileSync("git", ["diff", "--name-only", options.changed, "--"], { encoding: "utf8" });
+  const changed = diff.split("\n").filter((file) => !file.endsWith(".md"));
+  return chosen.filter(({ workspace }) => changed.some((file) => file.startsWith(`${workspace}/`)));
 }
 
-/**
- * Returns a PATH that starts with the newest Node, because the tests of the packed package take `node` and `npm` from
- * the PATH.
- */
-async function withNewestNode() {
-  const { peerFile } = await import("../testkit/dist/peers/installed.js");
-  return { PATH: [peerFile("node", "env/bin"), process.env.PATH].join(path.delimiter) };
+/** Updates the recorded times, and drops those of jobs that no longer exist. */
+function record(results) {
+  for (const { name, hasPassed, seconds } of results) if (hasPassed) times[name] = Math.ceil(seconds);
+  const names = Object.keys(EXTRA_JOBS).flatMap((each) => jobsOf(each, []).map(({ name }) => name));
+  const kept = names.toSorted().map((name) => [name, times[name]]);
+  writeFileSync(TIMES_FILE, `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`);
 }
 
-function readArguments(all) {
+function readArguments([command, ...all]) {
+  if (!Object.hasOwn(EXTRA_JOBS, command)) fail("the first argument must be quick, long or peers");
   const end = all.includes("--") ? all.indexOf("--") : all.length;
-  const flag = { type: "boolean" };
-  const options = { long: flag, clients: flag, sample: flag, full: flag };
+  const [text, flag] = [{ type: "string" }, { type: "boolean" }];
+  const known = { shard: text, changed: text, timeout: { ...text, default: "30" }, record: flag, list: flag };
   try {
-    const own = parseArgs({ args: all.slice(0, end), options, allowPositionals: true });
-    return { ...own.values, names: own.positionals, flags: all.slice(end + 1) };
+    const { values, positionals } = parseArgs({ args: all.slice(0, end), options: known, allowPositionals: true });
+    if (!(Number(values.timeout) > 0)) fail("--timeout takes a number of minutes");
+    return { command, filters: positionals, nodeFlags: all.slice(end + 1), options: values };
   } catch (error) {
     return fail(error.message);
   }

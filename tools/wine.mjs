@@ -1,41 +1,26 @@
-/** Runs Node's Windows build under Wine, for the `windows` suite of tools/test.mjs. */
-import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
+/** Runs Node's Windows build under Wine, for the `windows` row of tools/test-jobs.mjs. */
 
-/**
- * Prepares Wine, and returns a function that runs Windows' Node with the given arguments and environment variables.
- * That function returns Node's exit status.
- */
+/** Patterns for the names of single tests that fail only because of Wine. */
+const SKIPPED = [
+  "^lmdb: ",
+  // Under Wine, 2,000 concurrent streams stall even between Node's own HTTP/2 client and server.
+  "many concurrent calls each get their own answer",
+  // This test reads the source through Git, which is not installed under Wine.
+  "the source contains each message that the page quotes",
+];
+
+/** Installs Wine if necessary. Resolves to its environment, and to a function that builds a job's command line. */
 export async function windowsNode() {
   const { installPeer, peerFile } = await import("../testkit/dist/peers/installed.js");
   installPeer("windows");
-  const own = {
+  // Wine shows Linux's files as the drive Z.
+  const preload = new URL("wine-preload.mjs", import.meta.url).href.replace("file:///", "file:///Z:/");
+  const env = {
     WINEPREFIX: peerFile("windows", "prefix"),
     WINEPATH: `Z:${peerFile("windows", "env")}`.replaceAll("/", "\\"),
     WINEDEBUG: "-all",
-    NODE_OPTIONS: `--import=${onDriveZ(new URL("wine-preload.mjs", import.meta.url).href)}`,
+    NODE_OPTIONS: `--import=${preload}`,
   };
-  return (args, env) => {
-    // Collect the output in a file, because Node under Wine cannot use a pipe or a terminal that it inherits from
-    // Linux.
-    const folder = mkdtempSync(path.join(tmpdir(), "quorate-wine-"));
-    const file = path.join(folder, "output");
-    const output = openSync(file, "a");
-    try {
-      const command = [peerFile("windows", "env/node.exe"), ...args.map((each) => onDriveZ(each))];
-      const options = { env: { ...env, ...own }, stdio: ["ignore", output, output] };
-      return spawnSync("wine", command, options).status ?? 1;
-    } finally {
-      closeSync(output);
-      process.stdout.write(readFileSync(file));
-      rmSync(folder, { recursive: true });
-    }
-  };
-}
-
-/** Rewrites a file URL for Wine, which shows Linux's files as the drive Z. */
-function onDriveZ(text) {
-  return text.replace("file:///", "file:///Z:/");
+  const skips = SKIPPED.map((name) => `--test-skip-pattern=${name}`);
+  return { env, launch: (args) => ["wine", peerFile("windows", "env/node.exe"), ...skips, ...args] };
 }

@@ -53,8 +53,8 @@ export type EngineName = (typeof ENGINES)[number];
 let turn = 0;
 
 /**
- * Registers a test for the consensus engines. With `--long`, it runs on every engine. Otherwise it runs on one, and
- * successive tests rotate through the engines.
+ * Registers a test for the consensus engines. It runs on every engine, unless `QUORATE_SEEDS` asks for a short run. Then it
+ * runs on one, and successive tests rotate through the engines.
  */
 export function testOnEngines(title: string, body: (engine: EngineName, context: TestContext) => Promise<void>): void {
   const isLong = process.env["QUORATE_SEEDS"] === undefined;

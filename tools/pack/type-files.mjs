@@ -139,14 +139,17 @@ function partsOf(file) {
 }
 
 /**
- * Returns a declaration's text. A class is stripped of its private and protected members and their comments, so the
- * types that only those members use are not kept either.
+ * Returns a declaration's text. A class is stripped of its private, protected and `@internal` members and their
+ * comments, so the types that only those members use are not kept either.
  */
 function publicText(text, { start, end }, { type, body }) {
   if (type !== "ClassDeclaration") return text.slice(start, end);
   const members = body.body.flatMap((member, i, all) => {
-    const isPublic = member.accessibility === null || member.kind === "constructor";
-    return isPublic ? text.slice(all[i - 1]?.end ?? body.start + 1, member.end) : [];
+    const withComment = text.slice(all[i - 1]?.end ?? body.start + 1, member.end);
+    const isPublic = member.accessibility === null && !withComment.includes("@internal");
+    if (member.kind !== "constructor") return isPublic ? withComment : [];
+    // A class that declares no constructor would seem to have a public one.
+    return withComment.includes("@internal") ? "\n    private constructor();" : withComment;
   });
   return `${text.slice(start, body.start)}{${members.join("")}\n}`;
 }

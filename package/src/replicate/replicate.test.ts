@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { cpSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { cpSync, mkdtempSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { after, test, type TestContext } from "node:test";
@@ -10,7 +10,7 @@ import { type Machine, Node, type StateChange } from "../entries/node.ts";
 import type { Root } from "./json-machine.ts";
 import { checkedMachine, upgraded } from "./machine.ts";
 
-const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
+const directory = mkdtempSync(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));
 
 async function start<State, Command, Result>(t: TestContext, data: string, machine: Machine<State, Command, Result>) {

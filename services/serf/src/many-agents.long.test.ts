@@ -1,19 +1,16 @@
-/**
- * Many agents in one process, over real sockets. `QUORATE_AGENTS=200 node
- * tools/test.mjs many-agents` runs 200 of them.
- */
+/** Many agents in one process, over real sockets. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { run, type Running } from "./service-harness.fixture.ts";
 
-const AGENTS = Number(process.env["QUORATE_AGENTS"] ?? 40);
+const AGENTS = 200;
 const TIMEOUT_MS = 120_000;
 const AT_ONCE = 10;
 
 /** A short interval between push/pulls repairs missed broadcasts soon. */
-const PROTOCOL = { profile: AGENTS > 20 ? "lan" : "local", protocol: { pushPullMs: 5000 } } as const;
+const PROTOCOL = { profile: "lan", protocol: { pushPullMs: 5000 } } as const;
 
 test(`${AGENTS} agents agree on the members, detect a crash, and receive an event`, async (t) => {
   const agents: Running[] = [];

@@ -184,7 +184,7 @@ async function compare(transactions, steps, { run, expected, refusal }) {
 
 const setUps = {};
 for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
-  // The sample that CI runs has time for only two ORMs.
+  // A run with few seeds is meant to be short, so it tries only two ORMs.
   if (process.env.QUORATE_SEEDS && title !== "Drizzle" && title !== "TypeORM") continue;
   const transactions = open(parameters);
   setUps[title] = { transactions, ...(await runGuide(title, { transactions, ...scope })) };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
-import { mock, test, type TestContext } from "node:test";
+import { after, before, mock, test, type TestContext } from "node:test";
 
 import { SharedText } from "@quorate/crdt/document";
 import { type WebSocket, WebSocketServer } from "ws";
@@ -14,7 +14,8 @@ const STORED = Buffer.of(1, 97, 8, 1);
 const UPDATE = Buffer.of(1, 97, 0, 2);
 
 // Mock the timers for the whole file, because a test's sockets still clear their timers after the test has finished.
-mock.timers.enable({ apis: ["setTimeout"] });
+before(() => mock.timers.enable({ apis: ["setTimeout"] }));
+after(() => mock.timers.reset());
 
 /** Edits a document through a fake node, which calls `onEdit` instead of storing the edit. */
 async function edit(t: TestContext, onEdit: (socket: WebSocket, node: WebSocketServer) => void): Promise<void> {

@@ -1,0 +1,183 @@
+/**
+ * Says what each test command runs. A _job_ is one process that runs one or more test files in the environment of a
+ * row of the table below. The working directory must be the root.
+ */
+import { execFileSync } from "node:child_process";
+import path from "node:path";
+
+import { windowsNode } from "./wine.mjs";
+import { walk, workspaces } from "./workspaces.mjs";
+
+const FEW_SEEDS = { QUORATE_SEEDS: "2" };
+const ETCD_CLIENTS = ["etcd/etcd3.", "etcd/etcdctl.", "etcd/python."];
+const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
+
+/**
+ * Each row has these fields:
+ *
+ * - `command`: the command that runs the row.
+ * - `kind`: selects the files `*.KIND.test.ts`, where `quick` stands for plain `*.test.ts`. `only` and `except` filter
+ *   them by parts of their paths. A row with `files` lists its files instead.
+ * - `env`: environment variables. The caller's own variables take precedence.
+ * - `prepare`: runs before the row's first job. It may resolve to `{ env, launch }`: more variables, and a function that
+ *   turns Node's arguments into another command line.
+ * - `isOnlyFiltered`: the row runs only if the caller gives a filter.
+ *
+ * The rows `quick`, `long` and `clients` have no filters, so every test file runs in one of them. The other rows repeat
+ * some files under other conditions.
+ */
+const ROWS = {
+  quick: { command: "quick", kind: "quick", env: FEW_SEEDS },
+  // With few seeds, each fault test also runs on only one consensus engine, instead of on all three.
+  short: { command: "quick", kind: "long", env: FEW_SEEDS, isOnlyFiltered: true },
+
+  long: { command: "long", kind: "long" },
+  // The quick tests again, but each simulation runs its full number of seeds.
+  seeds: { command: "long", kind: "quick" },
+
+  clients: { command: "peers", kind: "clients" },
+  site: { command: "peers", files: ["site/site.test.mjs"], prepare: installSite },
+  mysql: {
+    command: "peers",
+    kind: "clients",
+    only: [
+      "/mariadb.",
+      "/mariadb-refusals.",
+      "/participants/contention.",
+      "/participants/identity.",
+      "/participants/isolation.",
+      "/client/deployment.",
+      "/bank.",
+      "/orm-bank.",
+      "/orms.",
+    ],
+    env: { QUORATE_TEST_DATABASE: "mysql" },
+  },
+  // These rows run the services on consensus engines other than their default.
+  paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS]),
+  zab: onEngine("zab", ETCD_CLIENTS),
+  raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."]),
+  "newest-node": { command: "peers", kind: "long", only: ["package/package."], prepare: withNewestNode },
+  // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
+  // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
+  // testkit/src/platform.ts), so `except` has only those that fail because of Wine.
+  windows: {
+    command: "peers",
+    kind: "quick",
+    only: [
+      "runtime/",
+      "apps/cli/",
+      "apps/server/",
+      "client/dist/",
+      "package/dist/",
+      "serf/dist/agent/",
+      "zookeeper/dist/compat/",
+    ],
+    except: [
+      "/simulation/",
+      "/simulate/",
+      "apps/cli/dist/lab/",
+      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for Linux.
+      "values/lmdb-file.",
+      "portable/browser.",
+      // Wine cannot create junctions.
+      "storage/dist/log-directory.",
+    ],
+    env: FEW_SEEDS,
+    prepare: windowsNode,
+  },
+};
+
+/** Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job. */
+const FILES_PER_JOB = 30;
+/** The duration that is assumed for a job without a recorded time. */
+const USUAL_SECONDS = 30;
+
+/** Returns the jobs of a command. With filters, only the files whose `ROW:FILE` contains one of them are included. */
+export function jobsOf(command, filters) {
+  return Object.entries(ROWS).flatMap(([rowName, row]) => {
+    if (row.command !== command || (row.isOnlyFiltered && filters.length === 0)) return [];
+    const files = filesOf(rowName, row).filter((file) => matches(`${rowName}:${file}`, filters));
+    return [...new Set(files.map(workspaceOf))].flatMap((workspace) => {
+      const own = files.filter((file) => workspaceOf(file) === workspace);
+      if (row.kind !== "quick")
+        return own.map((file) => ({ name: `${rowName}:${file}`, row, workspace, files: [file] }));
+      return partsOf(own).map((part, i, all) => {
+        const name = `${rowName}:${workspace}${all.length > 1 ? ` (part ${i + 1})` : ""}`;
+        return { name, row, workspace, files: part };
+      });
+    });
+  });
+}
+
+/** Sorts jobs so that no long one starts near the end of a run, when the other cores would have nothing left to do. */
+export function longestFirst(jobs, times) {
+  return jobs.toSorted((a, b) => secondsOf(b, times) - secondsOf(a, times));
+}
+
+/**
+ * Divides the jobs into `count` shards of about equal duration, and returns the shard with this index, counted from 1.
+ * Each job, beginning with the longest, goes to the shard that has the least work so far.
+ */
+export function shardOf(jobs, times, index, count) {
+  const totals = Array.from({ length: count }, () => 0);
+  return longestFirst(jobs, times).filter((job) => {
+    const lightest = totals.indexOf(Math.min(...totals));
+    totals[lightest] += secondsOf(job, times);
+    return lightest === index - 1;
+  });
+}
+
+function secondsOf({ name }, times) {
+  return times[name] ?? USUAL_SECONDS;
+}
+
+function filesOf(rowName, { files, kind, only = [], except = [] }) {
+  if (files !== undefined) return files;
+  const all = testFiles().filter((file) => (/\.(long|clients)\.test\./.exec(file)?.[1] ?? "quick") === kind);
+  // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its row.
+  const stale = [...only, ...except].find((part) => !all.some((file) => file.includes(part)));
+  if (stale !== undefined) throw new Error(`no test file matches ${stale} in the row ${rowName}`);
+  return all.filter((file) => matches(file, only) && !except.some((part) => file.includes(part)));
+}
+
+let listed;
+
+/** Lists the compiled test files. It reads the sources, because `dist` also has the output of deleted files. */
+function testFiles() {
+  listed ??= workspaces()
+    .flatMap((directory) => walk(path.join(directory, "src")))
+    .filter((file) => file.endsWith(".test.ts"))
+    .map((file) => file.replaceAll(path.sep, "/").replace("/src/", "/dist/").replace(/ts$/, "js"))
+    .toSorted();
+  return listed;
+}
+
+function matches(text, parts) {
+  return parts.length === 0 || parts.some((part) => text.includes(part));
+}
+
+function workspaceOf(file) {
+  return file.includes("/dist/") ? file.split("/dist/")[0] : path.dirname(file);
+}
+
+/** Cuts a list of files into as few parts of equal length as `FILES_PER_JOB` allows. */
+function partsOf(files) {
+  const count = Math.ceil(files.length / FILES_PER_JOB);
+  const size = Math.ceil(files.length / count);
+  return Array.from({ length: count }, (_, i) => files.slice(i * size, (i + 1) * size));
+}
+
+function onEngine(engine, only) {
+  return { command: "peers", kind: "clients", only, env: { QUORATE_TEST_ENGINE: engine } };
+}
+
+function installSite() {
+  execFileSync("npm", ["ci", "--prefix", "site", "--no-audit", "--no-fund", "--loglevel=error"], { stdio: "inherit" });
+}
+
+/** Puts the newest Node first on the PATH, because the tests of the packed package take `node` and `npm` from there. */
+async function withNewestNode() {
+  const { peerFile } = await import("../testkit/dist/peers/installed.js");
+  return { env: { PATH: [peerFile("node", "env/bin"), process.env.PATH].join(path.delimiter) } };
+}

@@ -1,0 +1,83 @@
+/**
+ * Runs test jobs (see test-jobs.mjs) in a pool of processes, and reports their results.
+ *
+ * We start the test files ourselves instead of through `node --test`, because the jobs of one run differ in their
+ * environment and even in their Node, and because the shards need each job's duration.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { stripVTControlCharacters } from "node:util";
+
+/** The summary repeats this many lines from the end of a failed job's output. */
+const SUMMARY_LINES = 60;
+
+/** Runs all jobs, whatever fails, and resolves to `{ name, hasPassed, seconds }` for each. */
+export async function runJobs(jobs, settings) {
+  const began = performance.now();
+  const setups = new Map();
+  for (const row of new Set(jobs.map((job) => job.row))) setups.set(row, await row.prepare?.());
+  const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
+  const results = [];
+  const queue = jobs.entries();
+  const work = async () => {
+    for (const [i, job] of queue) {
+      const result = await runJob(job, setups.get(job.row) ?? {}, path.join(folder, `${i}.txt`), settings);
+      results.push(result);
+      if (settings.isVerbose || !result.hasPassed) process.stdout.write(result.output);
+      console.log(`${result.hasPassed ? "ok    " : "FAILED"} ${result.seconds.toFixed(1).padStart(6)} s  ${job.name}`);
+    }
+  };
+  await Promise.all(Array.from({ length: settings.atOnce }, work));
+  rmSync(folder, { recursive: true });
+  printSummary(results, (performance.now() - began) / 1000);
+  return results;
+}
+
+async function runJob(
+  { name, row, files },
+  { env: prepared, launch },
+  outputFile,
+  { timeoutMs, isVerbose, nodeFlags },
+) {
+  // Source maps take a tenth of the quick tests' time, so only a filtered run has them.
+  const flags = ["--test-reporter=spec", ...(isVerbose ? ["--enable-source-maps"] : []), ...nodeFlags];
+  const args = [...flags, ...(row.kind === "quick" ? ["tools/test-group.mjs"] : []), ...files];
+  const [program, ...rest] = launch?.(args) ?? [process.execPath, ...args];
+  const env = { ...row.env, ...process.env, ...prepared };
+  // Node parses these extra certificates at every start. Only the tests with peers need them, to install packages.
+  if (row.command !== "peers") delete env.NODE_EXTRA_CA_CERTS;
+  // The output goes to a file, because a pipe would stay open if a test left a process behind.
+  const descriptor = openSync(outputFile, "a");
+  const began = performance.now();
+  const child = spawn(program, rest, { env, stdio: ["ignore", descriptor, descriptor], timeout: timeoutMs });
+  const [status, signal] = await once(child, "exit");
+  const seconds = (performance.now() - began) / 1000;
+  closeSync(descriptor);
+  let output = stripVTControlCharacters(readFileSync(outputFile, "utf8"));
+  const count = (what) => Number(output.match(new RegExp(`(?<=^ℹ ${what} )\\d+`, "gm"))?.at(-1) ?? 0);
+  const [passed, skipped, failed] = [count("pass"), count("skipped"), count("fail") + count("cancelled")];
+  // A process that exits before it has reported any test has not passed, whatever its status.
+  const hasPassed = status === 0 && !child.killed && count("tests") > 0;
+  if (!hasPassed)
+    output += `\n${child.killed ? "The job has timed out" : `The job has ended with ${signal ?? status}`}.\n`;
+  return { name, hasPassed, seconds, output, passed, skipped, failed: hasPassed ? 0 : Math.max(1, failed) };
+}
+
+function printSummary(results, seconds) {
+  console.log(`\n== ${results.length} jobs in ${Math.round(seconds)} s`);
+  for (const { name, output } of results) {
+    for (const [, test] of output.matchAll(/^\s*﹣ (.*)/gm)) console.log(`skipped in ${name}: ${test}`);
+  }
+  for (const { name, output } of results.filter(({ hasPassed }) => !hasPassed)) {
+    const failures = output.slice(Math.max(0, output.lastIndexOf("✖ failing tests:"))).split("\n");
+    const lines = output.includes("✖ failing tests:")
+      ? failures.slice(0, SUMMARY_LINES)
+      : failures.slice(-SUMMARY_LINES);
+    console.log(`\nFAILED ${name}\n${lines.map((line) => `  ${line.slice(0, 300)}`).join("\n")}`);
+  }
+  const total = (field) => results.reduce((sum, result) => sum + result[field], 0);
+  console.log(`${total("passed")} passed, ${total("failed")} failed, ${total("skipped")} skipped`);
+}
