@@ -74,6 +74,8 @@ export async function importChain(directory: string): Promise<ExecutionClient> {
   }
   await nodes.write([...all.flatMap((each) => blocks.adding(each)), ...blocks.replacing([], all, -1)]);
   const head = all.at(-1)!;
+  // Calls run under the rules of the head. Ours end with Osaka, and the later forks only change the number of blobs.
+  head.block.common.setHardfork("osaka");
   return Object.assign(client, { chain: Object.assign(chain, { genesis: all[0], head, safe: head, finalized: head }) });
 }
 
