@@ -12,7 +12,7 @@ import { beginSession, LockClient } from "./lock-client.ts";
 type Pair = () => Promise<void>;
 
 /** The ports of the lock service. */
-export function lockPorts({ ports }: Cluster): readonly number[] {
+function lockPorts({ ports }: Cluster): readonly number[] {
   return ports.map((port) => port - 2);
 }
 
@@ -86,7 +86,7 @@ export async function etcdPairs(cluster: Cluster, clients: number, ms: number): 
 }
 
 /** Gets an etcd lease for the locks through the JSON gateway, and returns its id. */
-export async function grantLease(port: number): Promise<bigint> {
+async function grantLease(port: number): Promise<bigint> {
   const body = JSON.stringify({ TTL: 600 });
   const response = await fetch(`http://${HOST}:${port}/v3/lease/grant`, { method: "POST", body });
   const { ID } = (await response.json()) as { readonly ID: string };

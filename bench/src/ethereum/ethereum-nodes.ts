@@ -1,8 +1,5 @@
 /** Starts Ethereum development nodes for the benchmarks, each in its own process. */
 
-import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
-import { hasPeer } from "@quorate/testkit/peers/installed";
-
 import { checkoutOf, OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
 
@@ -42,22 +39,6 @@ export class EthereumNode {
       return result;
     });
   }
-}
-
-/**
- * Starts this project's node, the node of the `--beside` checkout, and Hardhat's node if it is installed.
- *
- * @param intervalMs - Time between blocks. By default, each transaction gets its own block.
- */
-export async function startNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
-  const nodes = [...(await startQuorateNodes(intervalMs))];
-  if (hasPeer("hardhat")) {
-    const peer = await EthereumPeer.hardhat(
-      intervalMs === undefined ? {} : { mining: { auto: false, interval: intervalMs } },
-    );
-    nodes.push(new EthereumNode("hardhat", peer.url, peer.pids[0]!, () => peer.stop()));
-  }
-  return nodes;
 }
 
 /** Starts this project's node, and that of the `--beside` or `--peer` checkout if there is one. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
-import { getCreateAddress, Wallet } from "ethers";
+import { Wallet } from "ethers";
 
 export interface Signed {
   readonly raw: string;
@@ -16,12 +16,10 @@ interface Fields {
   readonly gasLimit?: number;
 }
 
-export const CHAIN_ID = 31_337;
+const CHAIN_ID = 31_337;
 /** The first funded account of Hardhat and of this project. */
 const wallet = new Wallet("0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80");
 const RECIPIENT = "0x00000000000000000000000000000000000000aa";
-/** The function selector of `transfer(address,uint256)`. */
-const TRANSFER = "0xa9059cbb";
 const TOKEN = new URL("../../../services/ethereum/dist/clients/token.fixture.js", import.meta.url);
 
 /** Transactions with consecutive nonces: transfers of 1 wei, unless `fields` say otherwise. */
@@ -40,12 +38,6 @@ export async function signTransfers(count: number, nonce: number, fields: Fields
 export function tokenDeployment(): Fields & { readonly value: bigint } {
   const [bytecode = ""] = /0x60[0-9a-f]{500,}/.exec(readFileSync(TOKEN, "utf8")) ?? [];
   return { to: null, data: bytecode + word(10n ** 18n), gasLimit: 2_000_000, value: 0n };
-}
-
-export function tokenCall({ from, nonce }: Signed): Fields & { readonly value: bigint } {
-  const to = getCreateAddress({ from, nonce });
-  const data = TRANSFER + word(BigInt(RECIPIENT)) + word(1n);
-  return { to, data, gasLimit: 100_000, value: 0n };
 }
 
 function word(value: bigint): string {

@@ -1,6 +1,4 @@
-/** Rates of transactions, and their ratios. */
-
-import type { Row } from "../report.ts";
+/** Measures rates of transactions. */
 
 const ROUNDS = 3;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
@@ -18,14 +16,6 @@ export async function compare(
     }
   }
   return best;
-}
-
-/** Formats the rates as table rows, each with its ratio to the last load's rate. */
-export function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
-  const floor = [...best.values()].at(-1)!;
-  return Array.from(best, ([what, rate]) => {
-    return { what, clients, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2) };
-  });
 }
 
 /** Runs `work` in `clients` concurrent loops for `ms`, and resolves to the completed calls per second. */

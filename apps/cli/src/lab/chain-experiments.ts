@@ -10,7 +10,7 @@ import {
   selfishMiningReport,
 } from "@quorate/specs/blockchain-experiments";
 
-import type { Experiments } from "./experiments.ts";
+import type { Experiments } from "./experiment.ts";
 
 export const CHAIN_EXPERIMENTS: ReadonlyMap<string, Experiments> = new Map<string, Experiments>([
   [

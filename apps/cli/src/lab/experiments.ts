@@ -4,23 +4,7 @@ import { writeFileSync } from "node:fs";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-
-export interface ExperimentFlags {
-  readonly experiment?: string;
-  /** One cluster size, or several to compare. */
-  readonly nodes?: number | readonly number[];
-  readonly seed?: number;
-  readonly seeds?: number;
-  readonly svg?: string;
-}
-
-interface Report {
-  readonly table: string;
-  readonly svg?: string;
-}
-
-/** The experiments of a protocol, by name. The first one is the default. */
-export type Experiments = ReadonlyMap<string, (flags: ExperimentFlags, terminal: Terminal) => Report>;
+import type { ExperimentFlags, Experiments } from "./experiment.ts";
 
 /**
  * Whether the flags ask for an experiment (a measurement) instead of a search for bugs. `--svg` alone asks for an

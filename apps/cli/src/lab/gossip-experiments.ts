@@ -10,7 +10,7 @@ import {
   stormReport,
 } from "@quorate/specs/gossip-experiments";
 
-import type { ExperimentFlags, Experiments } from "./experiments.ts";
+import type { ExperimentFlags, Experiments } from "./experiment.ts";
 
 export const GOSSIP_EXPERIMENTS: Experiments = new Map([
   [
