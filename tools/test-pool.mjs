@@ -42,7 +42,7 @@ async function runJob(
   outputFile,
   { timeoutMs, isVerbose, nodeFlags },
 ) {
-  // Source maps take a tenth of the quick tests' time, so only a filtered run has them.
+  // Source maps slow the loading of every module down, so only a run of selected files has them.
   const flags = ["--test-reporter=spec", ...(isVerbose ? ["--enable-source-maps"] : []), ...nodeFlags];
   const args = [...flags, ...(row.kind === "quick" ? ["tools/test-group.mjs"] : []), ...files];
   const [program, ...rest] = launch?.(args) ?? [process.execPath, ...args];

@@ -6,7 +6,8 @@
  *     npm run test:peers    [-- FILTER ... OPTION ...]
  *
  * A filter is a part of a job's name, which is `ROW:FILE` with a row of the table in test-jobs.mjs. So `wal` selects
- * files, and `paxos:` selects a row. With a filter, `npm test` also runs the matching long tests, and prints every test.
+ * files, and `paxos:` selects a row. With a filter, `npm test` also runs the matching long tests, with few seeds.
+ * A run that selects files prints every test, and other runs print only the failures.
  *
  *     --shard I/N      runs only the I-th of N parts of about equal duration, counted from 1
  *     --changed REF    runs only the jobs of workspaces that differ from the commit REF
@@ -43,7 +44,7 @@ else {
   const results = await runJobs(jobs, {
     atOnce: availableParallelism() + EXTRA_JOBS[command],
     timeoutMs: 60_000 * Number(options.timeout),
-    isVerbose: filters.length > 0,
+    isVerbose: filters.some((filter) => !filter.endsWith(":")),
     nodeFlags,
   });
   if (options.record) record(results);

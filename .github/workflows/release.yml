@@ -13,9 +13,12 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  all-tests:
+    uses: ./.github/workflows/all-tests.yml
+
   package:
     name: Publish the package
-    needs: test
+    needs: [test, all-tests]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions:

@@ -31,7 +31,7 @@ jobs:
       - run: npm test
 
   ci:
-    name: All checks, with real clients and servers
+    name: All checks, and one shard of the long tests and of those with peers
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
@@ -51,3 +51,6 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+        env:
+          # A push may bring several commits. A pull request is checked out as one merge, so it needs no base.
+          CI_BASE: ${{ github.ref == 'refs/heads/main' && !github.event.created && github.event.before || '' }}

@@ -1,0 +1,47 @@
+# Runs every shard of the long tests and of the tests with peers, of which each change runs only one.
+# This workflow passes actionlint, but it has not run on GitHub yet.
+name: All tests
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+  # release.yml calls this workflow before it publishes anything.
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  shard:
+    name: Shard ${{ matrix.shard }}
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/4, 2/4, 3/4, 4/4]
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # test.yml explains the container and the first steps.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    env:
+      SHARD: ${{ matrix.shard }}
+      QUORATE_EXECUTION_APIS: /tmp/execution-apis/tests
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Fetch Ethereum's public tests for JSON-RPC, in the version for which we list the expected failures
+        run: |
+          git clone https://github.com/ethereum/execution-apis /tmp/execution-apis
+          git -C /tmp/execution-apis checkout 033ca6e69da000445840d2060ff47e5e56172a86
+      - run: npm run peers
+      - run: npm run test:long -- --shard "$SHARD"
+      - if: ${{ !cancelled() }}
+        run: npm run test:peers -- --shard "$SHARD"
