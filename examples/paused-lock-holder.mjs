@@ -46,7 +46,7 @@ function testOf(issue) {
       const storage = (request) => self.call("storage", request);
       while (issued.length < 4) {
         // An outage, a timeout or the loss of the lock makes an attempt fail. The worker then tries again.
-        await q.lock("invoices", (lock) => issue(lock, storage), { ttl: 5 }).catch(() => sleep(500));
+        await q.lock("invoices", (lock) => issue(lock, storage), { ttlMs: 5000 }).catch(() => sleep(500));
       }
       await q.close();
     });

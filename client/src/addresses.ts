@@ -29,7 +29,11 @@ export interface Addresses {
  */
 export function readAddresses(given: string | readonly string[] | undefined): Addresses {
   const source = given ?? process.env["QUORATE_ENDPOINTS"] ?? LOCAL;
-  const texts = [source].flat().join(",").split(",");
+  const list = [source].flat();
+  if (list.some((each) => typeof each !== "string")) {
+    throw new TypeError("the addresses must be a string or an array of strings; options go into the second argument");
+  }
+  const texts = list.join(",").split(",");
   const parts = texts.map((text) => {
     const [, scheme, rest = "", path] = /^(?:(\w+):\/\/)?(.*?)(\/.+?)?\/?$/.exec(text.trim()) ?? [];
     return { text, scheme, rest, path };

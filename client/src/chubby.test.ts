@@ -46,11 +46,11 @@ test("Chubby: keys are written, read, listed, changed in a transaction and delet
 test("Chubby: keys of a lease disappear with it", async (t) => {
   const { client } = await startLockNode(t);
   const [a, b] = [client(), client()];
-  const lease = await a.lease(10);
+  const lease = await a.lease({ ttlMs: 10_000 });
   await lease.put("nodes/a", "10.0.0.1");
   await lease.put("nodes/a", "10.0.0.2");
   assert.equal(await b.get("nodes/a"), "10.0.0.2");
-  await lease.end();
+  await lease.close();
   assert.equal(await b.get("nodes/a"), undefined);
   await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "lost", outcome: "never" });
 });
@@ -58,12 +58,12 @@ test("Chubby: keys of a lease disappear with it", async (t) => {
 test("Chubby: a lease writes its key again after another client has deleted it", async (t) => {
   const { client } = await startLockNode(t);
   const [a, b] = [client(), client()];
-  const lease = await a.lease(10);
+  const lease = await a.lease({ ttlMs: 10_000 });
   await lease.put("nodes/a", "1");
   assert.equal(await b.delete("nodes/a"), 1);
   await lease.put("nodes/a", "2");
   assert.equal(await b.get("nodes/a"), "2");
-  await lease.end();
+  await lease.close();
 });
 
 test("Chubby: a deletion removes the empty file of a key, so that a lease can write it", async (t) => {
@@ -74,7 +74,7 @@ test("Chubby: a deletion removes the empty file of a key, so that a lease can wr
   await q.txn(async (tx) => ((await tx.get("nodes/a")) === "1" ? tx.delete("nodes/a") : undefined));
   assert.equal(await q.delete("nodes/a"), 0);
   assert.equal(await q.delete("nodes"), 0);
-  await (await q.lease(10)).put("nodes/a", "2");
+  await (await q.lease({ ttlMs: 10_000 })).put("nodes/a", "2");
   assert.equal(await q.get("nodes/a"), "2");
 });
 
@@ -91,7 +91,7 @@ test("Chubby: after a lock was broken its holder can write nothing through it", 
     });
     const signal = AbortSignal.timeout(100);
     const busy = b.lock("jobs", () => assert.fail("the lock is held"), { signal });
-    await assert.rejects(busy, { name: "TimeoutError" });
+    await assert.rejects(busy, { code: "cancelled" });
     await CELL_QUEUES.revoke(address, "jobs");
     await next;
     const refused = { code: "lost", outcome: "never" };

@@ -15,16 +15,16 @@ for (const [server, start] of [
   test(`${server}: a lease that is ending when its client is closed ends at once`, async (t) => {
     const { client } = await start(t);
     const q = client();
-    const lease = await q.lease(30);
+    const lease = await q.lease({ ttlMs: 30_000 });
     await lease.put("nodes/a", "1");
-    await Promise.all([lease.end(), q.close()]);
+    await Promise.all([lease.close(), q.close()]);
     assert.equal(await client().get("nodes/a"), undefined);
   });
 
   test(`${server}: a second call of close waits until the leases have ended`, async (t) => {
     const { client } = await start(t);
     const q = client();
-    await (await q.lease(30)).put("nodes/a", "1");
+    await (await q.lease({ ttlMs: 30_000 })).put("nodes/a", "1");
     const ended: string[] = [];
     await Promise.all(["first", "second"].map((call) => q.close().then(() => ended.push(call))));
     assert.deepEqual(ended, ["first", "second"]);

@@ -1,11 +1,11 @@
 /**
  * Tracks whether the cluster is serving this client. An idle connection reveals nothing, so we ping the cluster, but
- * only while there are listeners.
+ * only while there are listeners. Each running election or scheduled job has one.
  */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { notify, pause, QuorateError } from "@quorate/calls";
+import type { Log } from "@quorate/net/log";
 
-import { notify } from "./notify.ts";
 import type { Service } from "./service.ts";
 
 /**
@@ -27,26 +27,35 @@ const TEST_MS = 2000;
 
 export class ConnectionMonitor {
   private readonly service: Service;
+  private readonly logger: Log;
   private readonly listeners = new Set<Listener>();
   /** The current state, or undefined until the first ping has finished. */
   private state: ConnectionState | undefined;
   /** Aborted to stop the pings. */
   private stopping = new AbortController();
 
-  constructor(service: Service) {
+  constructor(service: Service, logger: Log) {
+    this.logger = logger;
     this.service = service;
   }
 
-  /** Returns a function that removes the listener. */
+  /** Calls an application's listener whenever the type of the state changes. Returns a function that removes it. */
   add(listener: Listener): () => void {
     let last: ConnectionState["type"] | undefined;
-    const own: Listener = (state) => {
-      if (state.type === last || !this.listeners.has(own)) return;
+    return this.observe((state) => {
+      if (state.type === last) return;
       last = state.type;
-      notify(() => listener(state));
+      notify(this.logger, "the listener of onState", () => listener(state));
+    });
+  }
+
+  /** Calls `listener` with the result of each ping. Returns a function that removes it. */
+  observe(listener: Listener): () => void {
+    const own: Listener = (state) => {
+      if (this.listeners.has(own)) listener(state);
     };
     this.listeners.add(own);
-    // Report the current state asynchronously, because the listener may use the function that `add` returns.
+    // Report the current state asynchronously, because the listener may use the function that we return.
     queueMicrotask(() => this.state && own(this.state));
     if (this.listeners.size === 1 && this.state?.type !== "closed") void this.run();
     return () => {

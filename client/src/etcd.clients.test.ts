@@ -36,7 +36,7 @@ for (const [server, start] of [
     await once(holder.stdout, "data");
     const signal = AbortSignal.timeout(300);
     const busy = q.lock("jobs", () => assert.fail("etcdctl has the lock"), { signal });
-    await assert.rejects(busy, { name: "TimeoutError" });
+    await assert.rejects(busy, { code: "cancelled" });
     const waiting = q.lock("jobs", async () => {
       const other = spawn(etcdProgram("etcdctl"), command, { env, stdio: ["ignore", "pipe", "inherit"] });
       const isFirst = once(other.stdout, "data").then(() => "etcdctl");

@@ -1,21 +1,24 @@
-export { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/calls";
+export {
+  type CallOptions,
+  type CallOutcome,
+  type CloseOptions,
+  QuorateError,
+  type QuorateErrorCode,
+} from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 
 export { type Addresses, readAddresses } from "./addresses.ts";
 export { lockPath } from "./chubby/locks.ts";
 export { type ConnectionState } from "./connection-state.ts";
 export { type EveryOptions, type Run } from "./every.ts";
 export { type Entry, type Keys } from "./keys.ts";
+export { type Lease, type LeaseOptions } from "./lease.ts";
 export { type LiveMap, type OnChange } from "./live-map.ts";
 export { type Lock, type LockOptions, processName, type Tried } from "./lock.ts";
-export {
-  type CloseOptions,
-  connect,
-  type ConnectOptions,
-  connectThrough,
-  Quorate,
-  type WatchOptions,
-} from "./quorate.ts";
+export { connect, type ConnectOptions, connectThrough, Quorate } from "./quorate.ts";
 export { type Discovery, type RegisterOptions, type Registration } from "./registry.ts";
+export { type CronSchedule, loadCron } from "./schedule.ts";
 export { type SemaphoreOptions } from "./semaphore.ts";
-export { type Change, type ClusterMember, type Lease, type LockStatus } from "./service.ts";
+export { type Change, type ClusterMember, type LockStatus } from "./service.ts";
+export { type Watch, type WatchOptions } from "./watch.ts";
 export { type Transaction } from "./writes.ts";

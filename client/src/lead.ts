@@ -2,10 +2,9 @@
 
 import { hasCode, pause } from "@quorate/calls";
 
-import { type Lock, type Locking, type LockOptions, withLock } from "./lock.ts";
+import { Holder, type Locking, type LockSettings, type Work } from "./lock.ts";
 import { type Settled, settled } from "./settled.ts";
-
-type Term<T> = Settled<T> | { readonly type: "lost" };
+import { isAbortOf } from "./trouble.ts";
 
 const RETRY_MS = 200;
 
@@ -13,34 +12,43 @@ const RETRY_MS = 200;
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
  * run's result, or throws its error.
  */
-export async function lead<T>(
-  locking: Locking,
-  name: string,
-  work: (leader: Lock) => T | Promise<T>,
-  options: LockOptions,
-): Promise<T> {
+export async function lead<T>(locking: Locking, name: string, work: Work<T>, settings: LockSettings): Promise<T> {
   for (;;) {
-    const term = await elected(locking, name, work, options);
-    if (term.type === "ended") return term.value;
-    if (term.type === "failed") throw term.error;
+    const term = await elected(locking, name, work, settings);
+    if (term?.type === "ended") return term.value;
+    if (term?.type === "failed") throw term.error;
+    locking.wait.isBusy = false;
     await pause(RETRY_MS, { signal: locking.stop });
     locking.stop.throwIfAborted();
   }
 }
 
+/** Campaigns once. Returns undefined if the cluster was out of reach, or the leadership was lost. */
 async function elected<T>(
   locking: Locking,
   name: string,
-  work: (leader: Lock) => T | Promise<T>,
-  options: LockOptions,
-): Promise<Term<T>> {
+  work: Work<T>,
+  settings: LockSettings,
+): Promise<Settled<T> | undefined> {
+  const { wait, logger } = locking;
+  /** The error of `work`, unless it has only obeyed its signal. */
+  let err: unknown;
+  const term: Work<Settled<T>> = async (leader) => {
+    // From now on, a cancelled call can no longer claim that it has changed nothing.
+    wait.writes = 1;
+    const result = await settled(() => work(leader));
+    if (result.type === "failed" && !isAbortOf(leader.signal, result.error)) err = result.error;
+    return result;
+  };
   try {
-    return await withLock(locking, name, (leader) => settled(() => work(leader)), options);
+    return await (await Holder.acquire(locking, name, settings)).run(term);
   } catch (error) {
     // These errors come from the election, because `settled` turns the work's own errors into values. After a lost
-    // leadership we ignore the work's result and campaign again.
-
-    if (hasCode(error, "lost", "unavailable")) return { type: "lost" };
-    throw error;
+    // leadership we campaign again, so only the log can report what the work has thrown.
+    if (!hasCode(error, "lost", "unavailable")) throw error;
+    if (err !== undefined && !hasCode(err, "lost")) {
+      logger.warn({ err }, `the leader of ${name} has thrown an error, and has lost its leadership`);
+    }
+    return undefined;
   }
 }

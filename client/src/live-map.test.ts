@@ -29,7 +29,7 @@ for (const [server, start] of [
 ] as const) {
   test(`${server}: a client that is being closed returns no empty map for existing keys`, async (t) => {
     const q = (await start(t)).client();
-    await (await q.lease(30)).put("nodes/a", "1");
+    await (await q.lease({ ttlMs: 30_000 })).put("nodes/a", "1");
     await q.put("limits/rate", "10");
     await Promise.all([q.close(), assert.rejects(q.live("limits/"), { code: "closed" })]);
   });

@@ -1,11 +1,23 @@
 /** A local map that stays up to date with the keys under a prefix. */
 
-import { closed } from "@quorate/calls";
+import { closed, type CloseOptions, closeTimeout, type Limit, notify } from "@quorate/calls";
+import type { Log } from "@quorate/net/log";
 
 import type { Entry } from "./keys.ts";
-import { notify } from "./notify.ts";
 import { isData } from "./queue.ts";
 import type { Batch, Service, State } from "./service.ts";
+import { anyOf } from "./signals.ts";
+import { Trouble } from "./trouble.ts";
+
+/**
+ * The parts of a client that live maps depend on.
+ * @internal
+ */
+export interface Following {
+  readonly service: Service;
+  readonly logger: Log;
+  readonly closing: AbortSignal;
+}
 
 /** Called after each change of the map; `value` is undefined if the key was deleted. */
 export type OnChange = (name: string, value: string | undefined) => void;
@@ -22,15 +34,17 @@ export type OnChange = (name: string, value: string | undefined) => void;
 export class LiveMap implements ReadonlyMap<string, string> {
   private readonly prefix: string;
   private readonly onChange: OnChange;
+  private readonly logger: Log;
   private readonly stopping = new AbortController();
   /** Aborts when the map or its client is closed. */
   private readonly signal: AbortSignal;
   private readonly map = new Map<string, string>();
 
-  private constructor(prefix: string, onChange: OnChange, closing: AbortSignal) {
+  private constructor(prefix: string, onChange: OnChange, { logger, closing }: Following) {
+    this.logger = logger;
     this.prefix = prefix;
     this.onChange = onChange;
-    this.signal = AbortSignal.any([this.stopping.signal, closing]);
+    this.signal = anyOf(this.stopping.signal, closing).signal;
   }
 
   /**
@@ -38,10 +52,15 @@ export class LiveMap implements ReadonlyMap<string, string> {
    * @throws QuorateError `closed` if the client is closed before
    * @internal
    */
-  static async open(service: Service, prefix: string, onChange: OnChange, closing: AbortSignal): Promise<LiveMap> {
-    const live = new LiveMap(prefix, onChange, closing);
-    const news = service.follow(prefix, live.signal);
-    const { value: first } = await news.next();
+  static async open(client: Following, prefix: string, onChange: OnChange, limit?: Limit): Promise<LiveMap> {
+    const live = new LiveMap(prefix, onChange, client);
+    const trouble = new Trouble(client.logger, `the live map of "${prefix}"`);
+    const news = client.service.follow(prefix, { signal: live.signal, limit, trouble });
+    limit?.signal.addEventListener("abort", () => live.stopping.abort());
+    const { value: first } = await news.next().catch((error: unknown): never => {
+      live.stopping.abort();
+      throw error;
+    });
     // The first item is always the complete state, unless the client was closed in the meantime.
     if (first === undefined || !("entries" in first)) throw closed();
     for (const [name, value] of live.named(first.entries)) live.map.set(name, value);
@@ -84,10 +103,16 @@ export class LiveMap implements ReadonlyMap<string, string> {
   /**
    * Stops updating the map, which keeps its last state.
    * @example
-   * limits.close();
+   * await limits.close();
    */
-  close(): void {
+  async close(options: CloseOptions = {}): Promise<void> {
+    // The options are only checked, because a map has no work in progress to wait for.
+    closeTimeout(options, 0);
     this.stopping.abort();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   private async run(news: AsyncIterable<State | Batch>): Promise<void> {
@@ -130,7 +155,8 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private report(name: string, value: string | undefined): void {
-    if (!this.signal.aborted) notify(() => this.onChange(name, value));
+    if (this.signal.aborted) return;
+    notify(this.logger, `the listener for "${this.prefix}"`, () => this.onChange(name, value));
   }
 
   private nameOf(key: string): string {

@@ -17,7 +17,7 @@ const MARKER = /\/quorate-lock-(?:shared-)?(\d+)-running$/;
 
 /** Resolves when no earlier holder can be working, or when the signal of the request aborts. */
 export async function awaitMarkers(service: Service, request: LockRequest, place: HeldLock): Promise<void> {
-  const { name, isShared, ifFree, delay, signal } = request;
+  const { name, isShared, ifFree, lockDelayMs, signal } = request;
   const isEarlier = ({ key }: { readonly key: string }): boolean => {
     return Number(MARKER.exec(key)?.[1]) < place.token && waitsFor(isShared, key);
   };
@@ -29,10 +29,11 @@ export async function awaitMarkers(service: Service, request: LockRequest, place
       // An etcd role that was set up for `etcdctl lock` may access the lock's queue, but not the marker keys that
       // implement the lock-delay. If such a user asked for no delay, we take the lock without waiting for earlier
       // holders' delays.
-      if (delay === 0 && hasCode(error, "refused")) return;
+      if (lockDelayMs === 0 && hasCode(error, "refused")) return;
       throw error;
     }
     if (ifFree) throw busy(name);
+    request.onBusy?.();
     await pause(POLL_MS, { signal });
   }
 }

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { type Locking, withLock } from "./lock.ts";
-import type { HeldLock, Service, Session } from "./service.ts";
+import { consoleLog } from "@quorate/net/log";
+
+import { Quorate } from "./quorate.ts";
+import type { HeldLock, Session } from "./service.ts";
 
 /** A session that gets every lock at once. */
 class TestSession implements Session {
@@ -22,28 +24,16 @@ class TestSession implements Session {
     this.hasEnded = true;
     return Promise.resolve();
   }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.end();
-  }
 }
 
-function locking(openSession: () => Promise<Session>): Locking {
-  return {
-    service: { hasLockDelay: true, openSession } as unknown as Service,
-    stop: new AbortController().signal,
-    defaultValue: "",
-  };
+function clientWith(openSession: () => Promise<Session>): Quorate {
+  // The constructor is internal, so its declaration is not visible to tests.
+  return Reflect.construct(Quorate, [{ hasLockDelay: true, openSession }, 1000, consoleLog]) as Quorate;
 }
 
 /** Runs `work` under a lock, and expects that the lock is lost. */
 function loses(session: Session, work: () => void, outcome: "never" | "unknown"): Promise<void> {
-  const locked = withLock(
-    locking(() => Promise.resolve(session)),
-    "jobs",
-    work,
-    {},
-  );
+  const locked = clientWith(() => Promise.resolve(session)).lock("jobs", work);
   return assert.rejects(locked, { code: "lost", outcome });
 }
 
@@ -68,13 +58,8 @@ test("a signal ends the call also while the cluster does not answer, and a late 
   const controller = new AbortController();
   setTimeout(() => controller.abort(), 10);
   const work = (): void => assert.fail("the call has ended");
-  const locked = withLock(
-    locking(() => opening),
-    "jobs",
-    work,
-    { signal: controller.signal },
-  );
-  await assert.rejects(locked, { name: "AbortError" });
+  const locked = clientWith(() => opening).lock("jobs", work, { signal: controller.signal });
+  await assert.rejects(locked, { code: "cancelled" });
   open(session);
   await opening;
   await new Promise(setImmediate);

@@ -5,38 +5,42 @@
 
 import { hostname } from "node:os";
 
-import { hasCode, pause, QuorateError } from "@quorate/calls";
+import { atMost, CALL_OPTIONS, type CallOptions, hasCode, type Limit, pause, QuorateError } from "@quorate/calls";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
-import { checkKey, type Keys } from "./keys.ts";
+import { checkFlag, checkText, type Keys } from "./keys.ts";
 import { awaitMarkers, putMarker } from "./lock-delay.ts";
 import type { LockRequest, HeldLock, Service, Session } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { checkTtl, lostLock, TTL_SECONDS } from "./validity.ts";
+import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
-export interface LockOptions {
+export interface LockOptions extends CallOptions {
   /**
-   * Seconds after which the lock is released if its holder crashes or loses contact. A whole number, at least 2.
-   * Default 10.
+   * Milliseconds after which the lock is released if its holder crashes or loses contact. It must be at least 2,000, and
+   * is rounded up to whole seconds. Default 10,000.
    */
-  readonly ttl?: number;
+  readonly ttlMs?: number | undefined;
   /**
-   * Cancels the wait for the lock, and the call then fails with the signal's reason. With `lead`, it also aborts the
-   * leader's signal.
+   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock, and
+   * otherwise as `unavailable`. It does not limit your function. By default there is no limit.
    */
-  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number | undefined;
+  /** Cancels the wait for the lock, and the call then rejects as `cancelled`. With `lead`, it also aborts the leader's signal. */
+  readonly signal?: AbortSignal | undefined;
   /**
    * Text that other clients can read from the lock's key, such as the holder's address. By default it names this host
    * and process, as in `web-1 pid 4242`. On Chubby, where the text replaces the file's contents, there is no default.
    */
-  readonly value?: string;
+  readonly value?: string | undefined;
   /**
-   * The lock-delay: how many seconds the next holder waits after the lock is lost, so that your work has time to stop.
-   * A whole number up to 60. Default 0.
+   * The lock-delay: how many milliseconds the next holder waits after the lock is lost, so that your work has time to stop.
+   * It can be up to 60,000, and etcd and ZooKeeper round it up to whole seconds. Default 0.
    */
-  readonly delay?: number;
+  readonly lockDelayMs?: number | undefined;
   /** Takes the lock in shared mode, so that other shared holders can hold it at the same time. Default false. */
-  readonly shared?: boolean;
+  readonly shared?: boolean | undefined;
 }
 
 /** A lock while it is held. */
@@ -60,7 +64,7 @@ export interface Lock {
    * @example
    * await lock.put("owner", "web-1");
    */
-  readonly put: (key: string, value: string | Uint8Array) => Promise<number>;
+  readonly put: (key: string, value: string | Uint8Array, options?: CallOptions) => Promise<number>;
   /**
    * Deletes a key or a prefix, provided that the lock is still held. Returns the number of keys that existed.
    * @throws QuorateError `lost` if the lock is no longer held. If its `outcome` is `unknown`, some keys of the prefix were
@@ -70,7 +74,7 @@ export interface Lock {
    * @example
    * await lock.delete({ prefix: "drafts/" });
    */
-  readonly delete: (keys: Keys) => Promise<number>;
+  readonly delete: (keys: Keys, options?: CallOptions) => Promise<number>;
   /**
    * Runs a transaction like `Quorate.txn`, which commits only if the lock is still held.
    * @throws QuorateError `lost` if the lock is no longer held. Nothing was written then.
@@ -80,7 +84,7 @@ export interface Lock {
    * @example
    * await lock.txn(async (tx) => tx.put("log", `${(await tx.get("log")) ?? ""}sent;`));
    */
-  readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>) => Promise<T>;
+  readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions) => Promise<T>;
 }
 
 /** The result of `tryLock`. If the lock was acquired, `value` is what the work returned. */
@@ -88,16 +92,39 @@ export type Tried<T> = { readonly isAcquired: true; readonly value: T } | { read
 
 export type Work<T> = (lock: Lock) => T | Promise<T>;
 
-/** The parts of a client that locks depend on. */
+/** The parts of a client that one call of `lock`, `semaphore`, `lead` or `every` depends on. */
 export interface Locking {
   readonly service: Service;
-  /** Cancels the wait for a lock, or asks running work to stop. A held lock is kept until the work has finished. */
+  readonly logger: Log;
+  /** Ends the wait for the lock, because of the call's signal or timeout, or because the client is closing. */
+  readonly wait: Limit;
+  /** Asks running work to stop. A held lock is kept until the work has finished. */
   readonly stop: AbortSignal;
-  /** The text to store in a lock's key if the caller passes no `value` option. */
-  readonly defaultValue: string;
 }
 
-const MOST_DELAY_SECONDS = 60;
+/** The options of a lock after they have been checked, with their defaults. */
+export interface LockSettings {
+  readonly ttlSeconds: number;
+  readonly lockDelayMs: number;
+  readonly value: string;
+  readonly isShared: boolean;
+  /** Whether to fail as `busy` instead of waiting. */
+  readonly ifFree?: boolean;
+  /** Withdraws only this request, for a call that waits for several locks at once. */
+  readonly signal?: AbortSignal;
+}
+
+/** The options that locks, semaphores, elections and scheduled jobs all have. */
+export const HOLDER_OPTIONS = { ttlMs: true, lockDelayMs: true, value: true } as const;
+export const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLDER_OPTIONS, shared: true, ...CALL_OPTIONS };
+
+const MOST_DELAY_MS = 60_000;
+const RETRY_MS = 200;
+/**
+ * How long a call that has given up waits until its place in the queue is removed. If the cluster is slower than that,
+ * the call rejects, and the removal goes on in the background.
+ */
+const LEAVE_MS = 500;
 /**
  * Maps each `Lock` to its `Holder`. The holder is not a field of the `Lock`, because user code receives that object and
  * must not reach the holder.
@@ -118,11 +145,32 @@ export function isStillHeld(lock: Lock): boolean {
 }
 
 /**
- * Waits for the lock, runs `work` and releases the lock.
- * @throws QuorateError `lost` if the lock was lost before the work was done, even if `work` itself has not failed
+ * @param defaultValue - The text to store in the lock's key if the caller passes no `value` option.
+ * @throws TypeError or RangeError for a wrong option.
  */
-export async function withLock<T>(locking: Locking, name: string, work: Work<T>, options: LockOptions): Promise<T> {
-  return (await Holder.acquire(locking, name, options)).run(work);
+export function lockSettings(options: LockOptions, defaultValue: string): LockSettings {
+  const { ttlMs, lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
+  checkWholeNumber("lockDelayMs", lockDelayMs, 0, MOST_DELAY_MS);
+  checkText("value", value);
+  checkFlag("shared", isShared);
+  return { ttlSeconds: ttlSecondsOf(ttlMs), lockDelayMs, value, isShared };
+}
+
+/**
+ * Acquires a lock or a permit. If the call has a timeout, an outage does not end it early: it tries again until that time
+ * has passed.
+ */
+export async function patiently<T>({ wait }: Locking, acquire: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await acquire();
+    } catch (error) {
+      wait.signal.throwIfAborted();
+      if (wait.timeoutMs === undefined || !hasCode(error, "unavailable", "lost")) throw error;
+    }
+    wait.isBusy = false;
+    await pause(RETRY_MS, { signal: wait.signal });
+  }
 }
 
 /** One acquisition of a lock, from the wait until the release. */
@@ -141,33 +189,29 @@ export class Holder {
   private timer: NodeJS.Timeout | undefined;
 
   /** Waits for the lock. The caller must {@link run} or {@link release} the result. */
-  static async acquire(locking: Locking, name: string, options: LockOptions, ifFree: boolean = false): Promise<Holder> {
-    const { ttl = TTL_SECONDS, delay = 0, shared: isShared = false } = options;
-    const { value = locking.defaultValue } = options;
-    checkKey(name);
-    checkTtl(ttl);
-    if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
-      throw new RangeError(`the lock-delay must be a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
-    }
-    const { signal, detach } = anyOf(locking.stop, options.signal);
-    const holder = new Holder(locking, { name, value, delay, isShared, ifFree, signal });
+  static async acquire(locking: Locking, name: string, settings: LockSettings): Promise<Holder> {
+    const { wait } = locking;
+    const { ttlSeconds, ifFree = false, signal: withdrawal, ...rest } = settings;
+    const { signal, detach } = withdrawal ? anyOf(wait.signal, withdrawal) : { signal: wait.signal };
+    const onBusy = wait.timeoutMs === undefined ? undefined : () => void (wait.isBusy = true);
+    const holder = new Holder(locking, { ...rest, name, ifFree, signal, onBusy });
     try {
-      holder.place = await holder.enter(ttl);
+      holder.place = await holder.enter(ttlSeconds);
       return holder;
     } catch (error) {
-      await holder.release();
+      await holder.leave();
       throw error;
     } finally {
-      detach();
+      detach?.();
     }
   }
 
   /** Like {@link acquire}, but returns undefined instead of waiting if the lock is busy. */
-  static async tryAcquire(locking: Locking, name: string, options: LockOptions): Promise<Holder | undefined> {
+  static async tryAcquire(locking: Locking, name: string, settings: LockSettings): Promise<Holder | undefined> {
     try {
-      return await Holder.acquire(locking, name, options, true);
+      return await Holder.acquire(locking, name, { ...settings, ifFree: true });
     } catch (error) {
-      if (hasCode(error, "busy") && error !== options.signal?.reason) return undefined;
+      if (hasCode(error, "busy") && error !== locking.wait.signal.reason) return undefined;
       throw error;
     }
   }
@@ -177,13 +221,17 @@ export class Holder {
     this.request = request;
   }
 
-  /** Runs `work` and releases the lock. */
+  /**
+   * Runs `work` and releases the lock.
+   * @throws QuorateError `lost` if the lock was lost before the work was done, even if `work` itself has not failed
+   */
   async run<T>(work: Work<T>): Promise<T> {
     const { name, signal } = this.request;
     try {
       signal.throwIfAborted();
       // Check again, because the process may have been paused since the server granted the lock.
       if (!this.isHeld()) throw lostLock(name);
+      this.locking.wait.endTimeout();
       const lock = this.lockAt(this.place!);
       holders.set(lock, this);
       void keepProcessRunning(lock.signal);
@@ -201,18 +249,26 @@ export class Holder {
     await Promise.all(this.sessions.toReversed().map((session) => session.end()));
   }
 
+  /** Releases a lock under which no work has run. A call that has given up does not wait long for that. */
+  async leave(): Promise<void> {
+    const released = this.release();
+    await (this.locking.wait.signal.aborted ? atMost(LEAVE_MS, released) : released);
+  }
+
   isHeld(): boolean {
     return !this.loss.signal.aborted && this.sessions.every(({ isCertain }) => isCertain);
   }
 
-  private async enter(ttl: number): Promise<HeldLock> {
+  private async enter(ttlSeconds: number): Promise<HeldLock> {
     const { request } = this;
     const { service } = this.locking;
-    const { signal, delay } = request;
-    const place = await orAborted((await this.open(ttl, 0)).acquire(request), signal);
+    const { signal, lockDelayMs } = request;
+    const place = await orAborted((await this.open(ttlSeconds, 0)).acquire(request), signal);
     if (service.hasLockDelay) return place;
     await orAborted(awaitMarkers(service, request, place), signal);
-    if (delay > 0) await orAborted(putMarker(service, await this.open(ttl, delay), request, place), signal);
+    if (lockDelayMs === 0) return place;
+    const marking = await this.open(ttlSeconds, Math.ceil(lockDelayMs / 1000));
+    await orAborted(putMarker(service, marking, request, place), signal);
     return place;
   }
 
@@ -228,16 +284,16 @@ export class Holder {
       token: place.token,
       // Releasing the lock also aborts this signal.
       signal: anyOf(this.loss.signal, this.locking.stop).signal,
-      put: (key, value) => writes.put(key, value),
-      delete: (keys) => writes.delete(keys),
-      txn: (change) => writes.transact(change),
+      put: (key, value, options) => writes.put(key, value, options),
+      delete: (keys, options) => writes.delete(keys, options),
+      txn: (change, options) => writes.transact(change, options),
     };
   }
 
-  private async open(ttl: number, graceSeconds: number): Promise<Session> {
+  private async open(ttlSeconds: number, graceSeconds: number): Promise<Session> {
     const { signal } = this.request;
     signal.throwIfAborted();
-    const opening = this.locking.service.openSession(ttl, graceSeconds);
+    const opening = this.locking.service.openSession(ttlSeconds, graceSeconds, this.locking.wait);
     const session = await orAborted(opening, signal).catch((error: unknown): never => {
       // The session may still open after we have given up. End it then, or it would be renewed forever.
       void opening.then((late) => late.end()).catch(() => {});
@@ -249,9 +305,9 @@ export class Holder {
   }
 
   private lose(): void {
-    const { name, delay } = this.request;
+    const { name, lockDelayMs } = this.request;
     this.loss.abort(lostMeanwhile(name));
-    if (delay > 0) this.timer ??= setTimeout(() => void this.release(), 1000 * delay).unref();
+    if (lockDelayMs > 0) this.timer ??= setTimeout(() => void this.release(), lockDelayMs).unref();
   }
 }
 

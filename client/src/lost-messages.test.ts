@@ -14,24 +14,24 @@ for (const [server, start] of [
   test(`${server}: a lease ends at once, also if the first request to end it is lost`, async (t) => {
     const { address, client } = await start(t);
     const proxy = await startProxy(t, address);
-    const lease = await proxy.client.lease(30);
+    const lease = await proxy.client.lease({ ttlMs: 30_000 });
     await lease.put("nodes/a", "1");
     proxy.loseRequest("");
-    await lease.end();
+    await lease.close();
     assert.equal(await client().get("nodes/a"), undefined);
   });
 
   test(`${server}: the outcome of a write is unknown if its lease ends before the reply`, async (t) => {
     const { address, client } = await start(t);
     const [proxy, other] = [await startProxy(t, address), client()];
-    const lease = await proxy.client.lease(30);
+    const lease = await proxy.client.lease({ ttlMs: 30_000 });
     // The proxy cannot match text in Chubby's requests, because WebSocket masks them. For Chubby it matches any request
     // instead, which works because the write comes first.
     proxy.loseReplies(start === startLockNode ? "" : "10.0.0.1");
     const failed = assert.rejects(lease.put("nodes/a", "10.0.0.1"), { outcome: "unknown" });
     while ((await other.get("nodes/a")) === undefined) await pause(5);
     proxy.disconnect();
-    await Promise.all([lease.end(), failed]);
+    await Promise.all([lease.close(), failed]);
   });
 }
 
@@ -40,10 +40,10 @@ test("etcd: late requests do not bring back a lease that has ended", async (t) =
   const proxy = await startProxy(t, address);
   // These bytes are the protobuf encoding of the field `TTL` with the value 30.
   const grant = proxy.delayRequest("\u0008\u001E");
-  const lease = await proxy.client.lease(30);
+  const lease = await proxy.client.lease({ ttlMs: 30_000 });
   const put = proxy.delayRequest("nodes/a");
   await assert.rejects(lease.put("nodes/a", "1"), { outcome: "unknown" });
-  await lease.end();
+  await lease.close();
   for (const deliver of await Promise.all([grant, put])) await deliver();
   assert.equal(await client().get("nodes/a"), undefined);
 });

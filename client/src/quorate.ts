@@ -2,25 +2,53 @@
 
 import { setMaxListeners } from "node:events";
 
-import { type ClientTls, closed } from "@quorate/calls";
+import {
+  atMost,
+  type CallOptions,
+  checkCall,
+  checkClientTls,
+  checkTimeout,
+  type ClientTls,
+  closed,
+  type CloseOptions,
+  closeTimeout,
+  Limit,
+  limited,
+} from "@quorate/calls";
 import type { Dial } from "@quorate/grpc/client";
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { type Addresses, readAddresses } from "./addresses.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import { Etcd } from "./etcd/etcd.ts";
-import { every, type EveryOptions, type Run } from "./every.ts";
-import type { Entry, Keys } from "./keys.ts";
+import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
+import { checkFlag, checkFunction, checkKey, checkKeys, checkText, type Entry, type Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
-import { LiveMap, type OnChange } from "./live-map.ts";
-import { Holder, type Lock, type Locking, type LockOptions, processName, type Tried, withLock } from "./lock.ts";
-import { checkDataKey, isData } from "./queue.ts";
+import { type Lease, LEASE_OPTIONS, leaseOf, type LeaseOptions } from "./lease.ts";
+import { type Following, LiveMap, type OnChange } from "./live-map.ts";
+import {
+  Holder,
+  type Lock,
+  LOCK_OPTIONS,
+  type Locking,
+  type LockOptions,
+  lockSettings,
+  type LockSettings,
+  patiently,
+  processName,
+  type Tried,
+} from "./lock.ts";
+import { isData } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
-import { type SemaphoreOptions, withPermit } from "./semaphore.ts";
-import type { Batch, Change, ClusterMember, Lease, LockStatus, Service, Session } from "./service.ts";
+import { type CronSchedule, readSchedule } from "./schedule.ts";
+import { acquirePermit, SEMAPHORE_OPTIONS, type SemaphoreOptions } from "./semaphore.ts";
+import type { ClusterMember, LockStatus, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
-import { anyOf, atMost } from "./signals.ts";
 import { Spans } from "./spans.ts";
-import { checkTtl, TTL_SECONDS } from "./validity.ts";
+import { Trouble } from "./trouble.ts";
+import { ttlSecondsOf } from "./validity.ts";
+import { type Watch, watch, WATCH_OPTIONS, type WatchOptions } from "./watch.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface ConnectOptions {
@@ -28,66 +56,93 @@ export interface ConnectOptions {
    * TLS certificates in PEM format. Addresses that begin with `https://` use TLS even without this option, and `ca` is
    * optional for them.
    */
-  readonly tls?: ClientTls;
-  readonly user?: string;
+  readonly tls?: ClientTls | undefined;
+  readonly user?: string | undefined;
   /** The password of `user`. For Chubby, pass the token that proves the client's name instead. */
-  readonly password?: string;
+  readonly password?: string | undefined;
   /**
    * Timeout for a call in milliseconds, including retries on other nodes. A large read from etcd does not time out
-   * while its response is still arriving. Default 10 s.
+   * while its response is still arriving. A call's own `timeoutMs` takes its place. Default 10 s.
    */
-  readonly timeoutMs?: number;
-}
-
-export interface WatchOptions {
+  readonly timeoutMs?: number | undefined;
   /**
-   * Reports the changes after this revision, for example after an entry's `revision`. By default the watch starts from
-   * the time of the call.
+   * Receives the problems that have no call to reject, such as a scheduled job that throws. `console` and a pino logger
+   * both fit. By default, warnings and errors are printed to the console.
    */
-  readonly after?: number;
-  /** Aborting this signal ends the watch. */
-  readonly signal?: AbortSignal;
+  readonly logger?: Log | undefined;
 }
 
-export interface CloseOptions {
-  /** How long to wait for running work and pending writes, in milliseconds. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number;
-}
-
+const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
+  tls: true,
+  user: true,
+  password: true,
+  timeoutMs: true,
+  logger: true,
+};
 const TIMEOUT_MS = 10_000;
+/**
+ * The default logger in a simulation. It drops warnings, because outages are normal there. It rethrows the error of a job or
+ * a listener, so that a failed assertion in one of them fails the run.
+ */
+const SIMULATION_LOG: Log = {
+  ...consoleLog,
+  warn() {},
+  error(facts: string | { readonly err?: unknown }) {
+    queueMicrotask(() => {
+      throw typeof facts === "string" ? new Error(facts) : facts.err;
+    });
+  },
+};
 
 /**
  * Creates a client for a cluster. The connection is opened on the first call.
  * @param addresses - `HOST:PORT` of one or more nodes, as an array or a comma-separated string. For a ZooKeeper
  *   ensemble, begin with `zookeeper://` and optionally end with a chroot such as `/app`. For Chubby's HTTP ports, begin
  *   with `chubby://`. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this machine.
- * @throws TypeError for an invalid address
+ * @throws TypeError for an invalid address or an unknown option
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
  */
 export function connect(addresses?: string | readonly string[], options: ConnectOptions = {}): Quorate {
-  const { timeoutMs = TIMEOUT_MS } = options;
+  checkOptionNames(options, CONNECT_OPTIONS);
+  const { tls, user, password, timeoutMs = TIMEOUT_MS, logger = consoleLog } = options;
+  checkClientTls(tls);
+  if (user !== undefined) checkText("user", user);
+  // The message must not show the value, because it is a secret.
+  if (password !== undefined && typeof password !== "string") throw new TypeError("password must be a string");
+  checkTimeout(timeoutMs);
+  checkLogger(logger);
   const cluster = readAddresses(addresses);
-  return new Quorate(serviceAt(cluster, { ...options, timeoutMs }), timeoutMs, cluster);
+  return new Quorate(serviceAt(cluster, { tls, user, password, timeoutMs }), timeoutMs, logger, cluster);
 }
 
 /**
  * Creates the same client as {@link connect} does for etcd's API, but on connections that `dial` opens. The simulator
  * uses it to run the production client on a simulated network.
  */
-export function connectThrough(dial: Dial, endpoints: readonly string[], timeoutMs: number = TIMEOUT_MS): Quorate {
+export function connectThrough(
+  dial: Dial,
+  endpoints: readonly string[],
+  timeoutMs: number = TIMEOUT_MS,
+  logger: Log = SIMULATION_LOG,
+): Quorate {
+  checkTimeout(timeoutMs);
+  checkLogger(logger);
   const anonymous = { tls: undefined, user: undefined, password: undefined };
-  return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs);
+  return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs, logger);
 }
 
 /**
  * The client that {@link connect} returns: keys, watches, locks and leaders. The class is exported for `instanceof`,
  * and as a token for dependency injection. Always create a client with `connect`.
+ *
+ * Every call that waits takes `{ signal, timeoutMs }` in its last argument. An aborted signal rejects it as `cancelled`.
  * @example
  * const provider = { provide: Quorate, useFactory: () => connect() }; // in a NestJS module
  */
 export class Quorate {
   private readonly service: Service;
+  private readonly logger: Log;
   private readonly writes: Writes;
   private readonly spans: Spans;
   /** Whether a lock's value defaults to this process's host name and pid. Otherwise it defaults to the empty string. */
@@ -99,13 +154,16 @@ export class Quorate {
   private readonly timeoutMs: number;
   private readonly closing = new AbortController();
   private ended: Promise<void> | undefined;
+  /** Whether `close` has stopped waiting. Until then, running work may still read and write. */
+  private isDisconnected = false;
 
   /**
    * @param addresses - The cluster's addresses. A simulation omits them, which turns off tracing and keeps the host
    *   name out of locks, so that a run is the same on every machine.
    * @internal Use {@link connect}.
    */
-  constructor(service: Service, timeoutMs: number, addresses?: Addresses) {
+  constructor(service: Service, timeoutMs: number, logger: Log, addresses?: Addresses) {
+    this.logger = logger;
     this.timeoutMs = timeoutMs;
     this.spans = new Spans(addresses);
     // On Chubby, a lock's value would overwrite the contents of the lock's file.
@@ -113,7 +171,7 @@ export class Quorate {
     setMaxListeners(0, this.closing.signal);
     this.service = service;
     this.writes = new Writes(service);
-    this.monitor = new ConnectionMonitor(service);
+    this.monitor = new ConnectionMonitor(service, logger);
   }
 
   /**
@@ -123,8 +181,9 @@ export class Quorate {
    * @example
    * const rate = (await q.get("limits/rate")) ?? "100";
    */
-  async get(key: string): Promise<string | undefined> {
-    return (await this.read("get", key))[0]?.value;
+  async get(key: string, options?: CallOptions): Promise<string | undefined> {
+    checkKey(key);
+    return (await this.read("get", key, options))[0]?.value;
   }
 
   /**
@@ -135,8 +194,8 @@ export class Quorate {
    * @example
    * for (const { key, value } of await q.list({ prefix: "jobs/" })) console.log(key, value);
    */
-  list(keys: Keys): Promise<readonly Entry[]> {
-    return this.read("list", keys);
+  list(keys: Keys, options?: CallOptions): Promise<readonly Entry[]> {
+    return this.read("list", keys, options);
   }
 
   /**
@@ -147,8 +206,8 @@ export class Quorate {
    * @example
    * await q.put("limits/rate", "100");
    */
-  put(key: string, value: string | Uint8Array): Promise<number> {
-    return this.track(this.spans.request("put", () => this.writes.put(key, value)));
+  put(key: string, value: string | Uint8Array, options?: CallOptions): Promise<number> {
+    return this.track(this.spans.request("put", () => this.writes.put(key, value, options)));
   }
 
   /**
@@ -160,13 +219,14 @@ export class Quorate {
    * @example
    * await q.delete({ prefix: "jobs/" });
    */
-  delete(keys: Keys): Promise<number> {
-    return this.track(this.spans.request("delete", () => this.writes.delete(keys)));
+  delete(keys: Keys, options?: CallOptions): Promise<number> {
+    return this.track(this.spans.request("delete", () => this.writes.delete(keys, options)));
   }
 
   /**
    * Runs `work` as a transaction: its changes are committed atomically, and only if no other client has changed a key
-   * that `work` has read. Otherwise `work` runs again, so it should have no side effects.
+   * that `work` has read. Otherwise `work` runs again, so it should have no side effects. The
+   * `timeoutMs` option limits the whole transaction, including `work` and its repetitions.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the
    *   transaction may have committed, or may still; the client does not repeat the write. `refused` if a node rejects it.
    * @throws QuorateError `conflict` if other clients keep changing the same keys for 10 s, or the error of `work`. Nothing was
@@ -174,65 +234,54 @@ export class Quorate {
    * @example
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
-  txn<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    return this.track(this.spans.request("txn", () => this.writes.transact(work)));
+  txn<T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
+    return this.track(this.spans.request("txn", () => this.writes.transact(work, options)));
   }
 
   /**
    * Watches one key, or all keys with a prefix. Resolves to the stream of changes once the watch has begun. Changes
-   * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts or the client is
-   * closed.
+   * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts, or when it or the
+   * client is closed.
    * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was removed or
    *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper and
    *   Chubby, which store no history: use {@link live} there.
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */
-  async watch(keys: Keys, { after, signal }: WatchOptions = {}): Promise<AsyncIterableIterator<Change>> {
+  async watch(keys: Keys, options: WatchOptions = {}): Promise<Watch> {
+    checkKeys(keys);
+    checkCall(options, WATCH_OPTIONS);
     const { signal: closing } = this.closing;
-    const stop = signal === undefined ? closing : AbortSignal.any([closing, signal]);
-    const batches = this.service.watch(keys, { after, signal: stop });
-    const first = await this.spans.request("watch", () => batches.next());
-    return changesOf(first.done === true ? [] : first.value.changes, batches);
+    const begin = (limit: Limit): Promise<Watch> => watch(this.service, keys, options, closing, limit);
+    return this.spans.request("watch", () => new Limit(options, { parent: closing }).run(begin));
   }
 
   /**
    * Returns a map that stays up to date with all keys that have a prefix. The map's keys do not include the prefix.
+   * @param onChange - Called after each change. Its errors are logged. Pass `undefined` if you only want to give options.
    * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the map keeps its last state.
    * @example
    * const limits = await q.live("limits/");
    * limits.get("rate"); // the latest value of limits/rate
    */
-  live(prefix: string, onChange: OnChange = () => {}): Promise<LiveMap> {
-    return this.spans.request("live", () => LiveMap.open(this.service, prefix, onChange, this.closing.signal));
+  async live(prefix: string, onChange: OnChange = () => {}, options?: CallOptions): Promise<LiveMap> {
+    checkText("prefix", prefix);
+    checkFunction("onChange", onChange);
+    return this.request("live", options, (limit) => LiveMap.open(this.following, prefix, onChange, limit));
   }
 
   /**
    * Creates a lease, for keys that should disappear when this process dies or loses contact with the cluster. The
    * client renews it in the background.
-   * @param ttl - Seconds until the keys disappear after the process has died or lost contact. A whole number, at least
-   *   2.
    * @throws QuorateError `unavailable` if no node answers in time, or `refused`. A lease may have been created all the same,
    *   but it has no keys and expires by itself.
    * @example
-   * const lease = await q.lease(10);
+   * const lease = await q.lease({ ttlMs: 10_000 });
    * await lease.put("servers/web-1", "10.0.0.5:80");
    */
-  async lease(ttl: number): Promise<Lease> {
-    checkTtl(ttl);
-    this.closing.signal.throwIfAborted();
-    const session = await this.spans.request("lease", () => this.service.openSession(ttl));
-    // If `close` was called while the session was being opened, it has missed this session, so end it here.
-    if (this.closing.signal.aborted) {
-      await session.end();
-      throw closed();
-    }
-    this.leases.add(session);
-    // End the session as soon as the client gives up on it. Otherwise the servers might still renew it, and its keys
-    // would remain.
-    const end = (): void => void session.end().then(() => this.leases.delete(session));
-    session.signal.addEventListener("abort", end, { once: true });
-    return leaseOf(session, this.spans);
+  async lease(options: LeaseOptions = {}): Promise<Lease> {
+    const open = (limit?: Limit): Promise<Session> => this.open(ttlSecondsOf(options.ttlMs), limit);
+    return leaseOf(await this.request("lease", options, open, LEASE_OPTIONS), this.spans, this.closing.signal);
   }
 
   /**
@@ -242,13 +291,16 @@ export class Quorate {
    *   least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
    *   run then.
-   * @throws the error of `work`, or the abort reason of `options.signal` if that ends the wait.
+   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the wait.
+   * @throws the error of `work`.
    * @example
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
   lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(undefined, (locking) =>
-      this.spans.lock("lock", name, work, (held) => withLock(locking, name, held, options)),
+    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
+      this.spans.lock("lock", name, work, async (held) => {
+        return (await patiently(locking, () => Holder.acquire(locking, name, settings))).run(held);
+      }),
     );
   }
 
@@ -259,9 +311,9 @@ export class Quorate {
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
   tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<Tried<T>> {
-    return this.hold(undefined, (locking) =>
+    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
       this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
-        const holder = await Holder.tryAcquire(locking, name, options);
+        const holder = await patiently(locking, () => Holder.tryAcquire(locking, name, settings));
         return holder ? { isAcquired: true, value: await holder.run(held) } : { isAcquired: false };
       }),
     );
@@ -279,7 +331,8 @@ export class Quorate {
    *   at least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
    *   run then.
-   * @throws the error of `work`, or the abort reason of `options.signal` if that ends the wait.
+   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the wait.
+   * @throws the error of `work`.
    * @example
    * await q.semaphore("exports", 3, ({ signal }) => exportOrders(signal));
    */
@@ -289,8 +342,10 @@ export class Quorate {
     work: (permit: Lock) => T | Promise<T>,
     options: SemaphoreOptions = {},
   ): Promise<T> {
-    return this.hold(undefined, (locking) =>
-      this.spans.lock("semaphore", name, work, (held) => withPermit(locking, name, permits, held, options)),
+    return this.hold(name, work, options, SEMAPHORE_OPTIONS, (locking, settings) =>
+      this.spans.lock("semaphore", name, work, async (held) => {
+        return (await patiently(locking, () => acquirePermit(locking, name, permits, settings))).run(held);
+      }),
     );
   }
 
@@ -300,32 +355,48 @@ export class Quorate {
    *
    * The call resolves once `work` returns without having lost the leadership. To step down, abort `options.signal`. The
    * next leader is elected when `work` has returned.
-   * @throws the error of `work`, the abort reason of `options.signal`, or QuorateError `refused` or `closed`. An outage or a
-   *   lost leadership is not an error: the client campaigns again.
+   * @throws the error of `work`, or QuorateError `cancelled`, `refused` or `closed`. An outage or a lost leadership is not an
+   *   error: the client logs the outage, and campaigns again.
+   * @throws QuorateError `busy` or `unavailable` if this client is not elected for the first time within `timeoutMs`.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
    *   while (!signal.aborted) await sendNextMail();
    * });
    */
   lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(options.signal, (locking) => lead(locking, name, this.spans.term(work), options));
+    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
+      this.campaign(`the election ${name}`, locking, (own) => lead(own, name, this.spans.term(work), settings)),
+    );
   }
 
   /**
-   * Runs `work` once per period, like a cron job, on one of the clients that call this with the same name. Periods
-   * begin at multiples of `periodMs` since 1970 UTC, by that client's clock. If the current period has had no run yet,
-   * one starts immediately. Runs do not overlap.
+   * Runs `work` on a schedule, like a cron job, on one of the clients that call this with the same name. Runs do not
+   * overlap. If a run throws, its error is logged, and the schedule goes on.
    *
-   * Periods that pass during an outage or a long run are skipped, and counted in `run.missed`. An interrupted run is
-   * not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
+   * If due times pass during an outage or a long run, only the latest is made up, and `run.missed` counts the others. An
+   * interrupted run is not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
+   * @param schedule - Either a period in milliseconds, or `{ cron, timeZone }`. Periods begin at multiples of their length
+   *   since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron schedule
+   *   waits for its next due time.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
-   * @throws the error of `work`; the other clients then continue with the next period. QuorateError `refused` if a node rejects
-   *   a request. An outage is not an error: the client keeps trying.
+   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone.
+   * @throws QuorateError `refused` if a node rejects a request. An outage is not an error: the client logs it, and keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
+   * await q.every("report", { cron: "0 4 * * *", timeZone: "Europe/Berlin" }, sendReport);
    */
-  every(name: string, periodMs: number, work: (run: Run) => unknown, options: EveryOptions = {}): Promise<void> {
-    return this.hold(options.signal, (locking) => every(locking, name, periodMs, this.spans.run(work), options));
+  every(
+    name: string,
+    schedule: number | CronSchedule,
+    work: (run: Run) => unknown,
+    options: EveryOptions = {},
+  ): Promise<void> {
+    return this.hold(name, work, options, EVERY_OPTIONS, async (locking, settings) => {
+      const { repeatInterrupted = false } = options;
+      checkFlag("repeatInterrupted", repeatInterrupted);
+      const job = { name, schedule: await readSchedule(schedule), work: this.spans.run(work), repeatInterrupted };
+      return this.campaign(`the job ${name}`, locking, (own) => every(own, job, settings));
+    });
   }
 
   /**
@@ -333,24 +404,32 @@ export class Quorate {
    * expires during an outage, the client restores it afterwards.
    * @param address - Any text, such as `HOST:PORT` or JSON.
    * @throws QuorateError `unavailable`, `refused` or `lost` if the first registration fails. If its `outcome` is `unknown`, the
-   *   address may be listed until its `ttl` has passed.
+   *   address may be listed until its `ttlMs` has passed.
    * @example
    * await q.register("web", "10.0.0.5:80");
    */
-  register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
-    return register(this, name, address, options.ttl ?? TTL_SECONDS, this.closing.signal);
+  async register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
+    const client = { ...this.following, open: this.open.bind(this) };
+    const add = (limit?: Limit): Promise<Registration> => {
+      return register(client, name, address, ttlSecondsOf(options.ttlMs), limit);
+    };
+    return this.request("register", options, add, LEASE_OPTIONS);
   }
 
   /**
    * Returns a live list of the addresses that are registered under a name.
-   * @param onChange - Called with the new list whenever it changes.
+   * @param onChange - Called with the new list whenever it changes. Its errors are logged.
    * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the last known list stays.
    * @example
    * const web = await q.discover("web");
    * await fetch(`http://${web.addresses[0]}/`);
    */
-  discover(name: string, onChange: (addresses: readonly string[]) => void = () => {}): Promise<Discovery> {
-    return discover(this, name, onChange);
+  discover(
+    name: string,
+    onChange: (addresses: readonly string[]) => void = () => {},
+    options?: CallOptions,
+  ): Promise<Discovery> {
+    return this.request("discover", options, (limit) => discover(this.following, name, onChange, limit));
   }
 
   /**
@@ -362,8 +441,9 @@ export class Quorate {
    * const [election] = await q.locks("mailer");
    * console.log(election?.holders[0]?.value ?? "no leader");
    */
-  locks(names: Keys): Promise<readonly LockStatus[]> {
-    return this.spans.request("locks", () => this.service.locks(names));
+  async locks(names: Keys, options?: CallOptions): Promise<readonly LockStatus[]> {
+    checkKeys(names);
+    return this.request("locks", options, (limit) => this.service.locks(names, limit));
   }
 
   /**
@@ -373,51 +453,126 @@ export class Quorate {
    * @example
    * for (const { name, urls } of await q.members()) console.log(name, urls);
    */
-  members(): Promise<readonly ClusterMember[]> {
-    return this.spans.request("members", () => this.service.members());
+  members(options?: CallOptions): Promise<readonly ClusterMember[]> {
+    return this.request("members", options, (limit) => this.service.members(limit));
   }
 
   /**
    * Calls `listener` with the connection state as soon as it is known, and again whenever it changes. While there are
-   * listeners, the client pings the cluster every two seconds.
+   * listeners, or `lead` or `every` is running, the client pings the cluster every two seconds.
    * @returns A function that removes the listener.
    * @example
    * q.onState((state) => console.log(state.type === "disconnected" ? state.error.message : state.type));
    */
   onState(listener: (state: ConnectionState) => void): () => void {
+    checkFunction("listener", listener);
     return this.monitor.add(listener);
   }
 
   /**
    * Shuts the client down. Watches, leases and registrations end, and the signals of held locks abort. The client then
-   * waits for work that runs under locks and for pending writes, and closes the connection. A lock stays held until its
-   * work has finished, even if `close` stops waiting before that.
+   * waits for work that runs under locks and for pending writes, and closes the connection.
    *
-   * It never rejects. Later calls throw a QuorateError `closed`.
+   * It waits for at most `timeoutMs`, which defaults to the client's. A lock whose work is still running then is not handed
+   * over. The client only stops renewing it, so it expires after its `ttlMs`.
+   *
+   * It rejects only for a wrong option. Later calls reject with a QuorateError `closed`.
    * @example
    * process.once("SIGTERM", () => q.close({ timeoutMs: 25_000 }));
    */
-  close({ timeoutMs = this.timeoutMs }: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, this.timeoutMs);
     if (this.ended === undefined) {
       // Set the promise before aborting, because abort listeners may call `close` again.
       this.ended = Promise.resolve().then(() => this.end(timeoutMs));
       this.closing.abort(closed());
       this.monitor.close();
     }
-    return this.ended;
+    await this.ended;
   }
 
-  private async read(operation: "get" | "list", keys: Keys): Promise<readonly Entry[]> {
-    const { entries } = await this.spans.request(operation, () => this.service.read(keys));
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private get following(): Following {
+    return { service: this.service, logger: this.logger, closing: this.closing.signal };
+  }
+
+  private async read(operation: "get" | "list", keys: Keys, options?: CallOptions): Promise<readonly Entry[]> {
+    checkKeys(keys);
+    const { entries } = await this.request(operation, options, (limit) => this.service.read(keys, undefined, limit));
     return entries.filter(isData);
   }
 
-  private hold<T>(signal: AbortSignal | undefined, use: (locking: Locking) => Promise<T>): Promise<T> {
-    const { signal: stop, detach } = anyOf(this.closing.signal, signal);
+  /** Traces a call, and runs it under its signal and its timeout. */
+  private async request<T>(
+    operation: string,
+    options: CallOptions | undefined,
+    call: (limit: Limit | undefined) => Promise<T>,
+    known?: Readonly<Record<string, true>>,
+  ): Promise<T> {
+    if (this.isDisconnected) throw closed();
+    return this.spans.request(operation, () => limited(options, call, known));
+  }
+
+  /** Opens a session for a lease or a registration, which ends when the client is closed. */
+  private async open(ttlSeconds: number, limit?: Limit): Promise<Session> {
+    this.closing.signal.throwIfAborted();
+    const session = await this.service.openSession(ttlSeconds, 0, limit);
+    // End the session as soon as the client gives up on it. Otherwise the servers might still renew it, and its keys
+    // would remain.
+    const end = (): void => void session.end().then(() => this.leases.delete(session));
+    // The call may have given up, or the client may have been closed, while the session was being opened.
+    if (this.closing.signal.aborted || limit?.signal.aborted === true) {
+      await session.end();
+      throw closed();
+    }
+    this.leases.add(session);
+    session.signal.addEventListener("abort", end, { once: true });
+    limit?.signal.addEventListener("abort", end);
+    return session;
+  }
+
+  /** Checks the arguments of a call that takes a lock, and runs it. `close` waits for such a call. */
+  private async hold<T>(
+    name: string,
+    work: unknown,
+    options: LockOptions,
+    known: Readonly<Record<string, true>>,
+    use: (locking: Locking, settings: LockSettings) => Promise<T>,
+  ): Promise<T> {
+    checkKey(name);
+    checkFunction("work", work);
+    checkCall(options, known);
+    const settings = lockSettings(options, this.isNamed ? processName() : "");
+    const { signal: stop } = this.closing;
+    stop.throwIfAborted();
+    const wait = new Limit(options, { parent: stop, lock: name });
     // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
-    setMaxListeners(0, stop);
-    const defaultValue = this.isNamed ? processName() : "";
-    return this.track(use({ service: this.service, stop, defaultValue })).finally(detach);
+    setMaxListeners(0, wait.signal);
+    try {
+      return await this.track(use({ service: this.service, logger: this.logger, wait, stop }, settings));
+    } finally {
+      wait.end();
+    }
+  }
+
+  /**
+   * Runs an election or a scheduled job, whose signal also stops its work. Such a call outlasts any outage, so only the log
+   * can tell the user that the cluster is out of reach.
+   */
+  private async campaign<T>(activity: string, locking: Locking, run: (locking: Locking) => Promise<T>): Promise<T> {
+    const trouble = new Trouble(this.logger, activity);
+    const stopObserving = this.monitor.observe((state) => {
+      if (state.type === "connected") trouble.succeeded();
+      else if (state.type === "disconnected" && state.error.code === "unavailable") trouble.failed(state.error);
+    });
+    try {
+      return await run({ ...locking, stop: locking.wait.signal });
+    } finally {
+      stopObserving();
+    }
   }
 
   private track<T>(call: Promise<T>): Promise<T> {
@@ -426,43 +581,14 @@ export class Quorate {
   }
 
   private async end(timeoutMs: number): Promise<void> {
-    await Promise.all(Array.from(this.leases, (session) => session.end()));
-    if (this.running.size === 0) return this.service.close();
+    for (const session of this.leases) void session.end();
     // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
-    await atMost(
-      timeoutMs,
-      Promise.allSettled(this.running).then(() => this.service.close()),
-    );
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-}
-
-function leaseOf(session: Session, spans: Spans): Lease {
-  return {
-    signal: session.signal,
-    get isCertain() {
-      return session.isCertain;
-    },
-    async put(key, value) {
-      checkDataKey(key);
-      return spans.request("put", () => session.put(key, value));
-    },
-    end: () => session.end(),
-    [Symbol.asyncDispose]: () => session.end(),
-  };
-}
-
-async function* changesOf(
-  first: readonly Change[],
-  batches: AsyncGenerator<Batch, void, undefined>,
-): AsyncGenerator<Change, void, undefined> {
-  try {
-    yield* first.filter(isData);
-    for await (const { changes } of batches) yield* changes.filter(isData);
-  } finally {
-    await batches.return();
+    if (this.running.size > 0 && !(await atMost(timeoutMs, Promise.allSettled(this.running)))) {
+      const consequence = "its locks are no longer renewed, and will expire";
+      if (timeoutMs > 0)
+        this.logger.warn(`close has stopped waiting for running work after ${timeoutMs} ms; ${consequence}`);
+    }
+    this.isDisconnected = true;
+    await this.service.close();
   }
 }

@@ -1,28 +1,30 @@
 /** Service discovery. Each instance has a key under a lease, with a random name and its address as the value. */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { type CallOptions, type CloseOptions, type Limit, pause, QuorateError } from "@quorate/calls";
 
-import { checkKey } from "./keys.ts";
-import type { LiveMap, OnChange } from "./live-map.ts";
-import type { Lease } from "./service.ts";
+import { closable } from "./closable.ts";
+import { checkFunction, checkKey } from "./keys.ts";
+import { type Following, LiveMap } from "./live-map.ts";
+import type { Session } from "./service.ts";
 import { anyOf } from "./signals.ts";
+import { Trouble } from "./trouble.ts";
 
-export interface RegisterOptions {
+export interface RegisterOptions extends CallOptions {
   /**
-   * Seconds until the registration expires after this process has died or lost contact. A whole number, at least 2.
-   * Default 10.
+   * Milliseconds until the registration expires after this process has died or lost contact. It must be at least 2,000,
+   * and is rounded up to whole seconds. Default 10,000.
    */
-  readonly ttl?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** An address that is registered for service discovery. */
 export interface Registration {
   /**
-   * Removes the address. It never rejects: if no node answers, the address disappears after the `ttl`.
+   * Removes the address. It never rejects: if no node answers, the address disappears after `ttlMs`.
    * @example
-   * await registration.end();
+   * await registration.close();
    */
-  end(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -33,62 +35,67 @@ export interface Discovery {
   /**
    * Stops updating the list.
    * @example
-   * web.close();
+   * await web.close();
    */
-  close(): void;
+  close(options?: CloseOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** The calls of the client that this file uses. */
-interface Calls {
-  get(key: string): Promise<string | undefined>;
-  lease(ttl: number): Promise<Lease>;
-  live(prefix: string, onChange: OnChange): Promise<LiveMap>;
+/** The parts of a client that registrations depend on. */
+interface Registering extends Following {
+  /** Opens a session that ends when the client is closed. */
+  readonly open: (ttlSeconds: number, limit?: Limit) => Promise<Session>;
 }
 
 interface Instance {
-  readonly lease: Lease;
+  readonly lease: Session;
   readonly key: string;
 }
 
 const RETRY_MS = 500;
 
 export async function register(
-  client: Calls,
+  client: Registering,
   name: string,
   address: string,
-  ttl: number,
-  closing: AbortSignal,
+  ttlSeconds: number,
+  limit: Limit | undefined,
 ): Promise<Registration> {
   const prefix = prefixOf(name);
   if (typeof address !== "string" || address === "") {
     throw new TypeError("an address must be a non-empty string");
   }
-  const add = async (): Promise<Instance> => {
-    const lease = await client.lease(ttl);
+  const add = async (within?: Limit): Promise<Instance> => {
+    const lease = await client.open(ttlSeconds, within);
     const key = prefix + crypto.randomUUID();
     try {
-      await lease.put(key, address);
+      await lease.put(key, address, within);
+      // The call may have given up during the write. Nobody could then remove this address.
+      within?.signal.throwIfAborted();
       return { lease, key };
     } catch (error) {
       await lease.end();
       throw error;
     }
   };
-  let instance = await add();
+  let instance = await add(limit);
+  const trouble = new Trouble(client.logger, `the registration under ${name}`);
   const ending = new AbortController();
-  const { signal } = anyOf(closing, ending.signal);
+  const { signal } = anyOf(client.closing, ending.signal);
   const isOver = (): boolean => signal.aborted;
   const maintain = async (): Promise<void> => {
     while (!isOver()) {
       const { lease, key } = instance;
-      await pause(1000 * ttl, { signal: lease.signal, isBackground: true });
+      await pause(1000 * ttlSeconds, { signal: lease.signal, isBackground: true });
       if (isOver()) break;
       try {
         if (lease.signal.aborted) instance = await add();
         // Another client may have deleted the key.
-        else if ((await client.get(key)) === undefined) await lease.put(key, address);
+        else if ((await client.service.read(key)).entries.length === 0) await lease.put(key, address);
+        trouble.succeeded();
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
+        if (error.code !== "lost" && !isOver()) trouble.failed(error);
         await pause(RETRY_MS, { signal, isBackground: true });
       }
     }
@@ -96,21 +103,24 @@ export async function register(
     await instance.lease.end();
   };
   void maintain();
-  const end = (): Promise<void> => {
+  const registration = closable(() => {
     ending.abort();
     return instance.lease.end();
-  };
-  return { end, [Symbol.asyncDispose]: end };
+  });
+  limit?.signal.addEventListener("abort", () => void registration.close());
+  return registration;
 }
 
 export async function discover(
-  client: Calls,
+  client: Following,
   name: string,
   onChange: (addresses: readonly string[]) => void,
+  limit: Limit | undefined,
 ): Promise<Discovery> {
+  checkFunction("onChange", onChange);
   const read = (): readonly string[] => Object.freeze([...new Set(live.values())].toSorted());
   let addresses: readonly string[] | undefined;
-  const live: LiveMap = await client.live(prefixOf(name), () => {
+  const update = (): void => {
     const before = addresses;
     // The caller has not been given the initial list yet. That list will include this change, so there is nothing to
     // report.
@@ -118,14 +128,16 @@ export async function discover(
     const now = read();
     if (now.length === before.length && now.every((each, index) => each === before[index])) return;
     addresses = now;
-    onChange(now);
-  });
+    // Pass the result on, so that the map can log it if the listener is async and rejects.
+    return onChange(now);
+  };
+  const live = await LiveMap.open(client, prefixOf(name), update, limit);
   addresses = read();
   return {
     get addresses() {
       return addresses!;
     },
-    close: () => live.close(),
+    ...closable(() => live.close()),
   };
 }
 

@@ -4,12 +4,15 @@
  * them.
  */
 
-import { checkKey } from "./keys.ts";
-import { Holder, type Locking, type LockOptions, type Work } from "./lock.ts";
-import { orAborted } from "./signals.ts";
+import { CALL_OPTIONS } from "@quorate/calls";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
+
+import { Holder, HOLDER_OPTIONS, type Locking, type LockOptions, type LockSettings } from "./lock.ts";
 
 /** The options of a lock, except for `shared`. They apply to the permit. */
 export type SemaphoreOptions = Omit<LockOptions, "shared">;
+
+export const SEMAPHORE_OPTIONS: OptionNames<SemaphoreOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
 
 /**
  * Upper limit on the number of permits. While all permits are taken, the first waiting client queues for every one of
@@ -17,50 +20,47 @@ export type SemaphoreOptions = Omit<LockOptions, "shared">;
  */
 const MOST_PERMITS = 1000;
 
-export async function withPermit<T>(
+/** Waits for a permit. The caller must run or release the result. */
+export async function acquirePermit(
   locking: Locking,
   name: string,
   permits: number,
-  work: Work<T>,
-  options: SemaphoreOptions,
-): Promise<T> {
-  checkKey(name);
-  if (!Number.isInteger(permits) || permits < 1 || permits > MOST_PERMITS) {
-    throw new RangeError(`permits must be a whole number from 1 to ${MOST_PERMITS}`);
-  }
+  settings: LockSettings,
+): Promise<Holder> {
+  if (typeof permits !== "number") throw new TypeError("the second argument must be the number of permits");
+  checkWholeNumber("permits", permits, 1, MOST_PERMITS);
   const prefix = `${name}/permit-`;
   const names = Array.from({ length: permits }, (_, index) => `${prefix}${index + 1}`);
-  const own = { ...options, shared: false };
-  const queue = await Holder.acquire(locking, `${name}/queue`, { ...own, delay: 0 });
+  const queue = await Holder.acquire(locking, `${name}/queue`, { ...settings, lockDelayMs: 0 });
   let permit: Holder | undefined;
   try {
-    const held = new Set((await locking.service.locks({ prefix })).map((lock) => lock.name));
+    const held = new Set((await locking.service.locks({ prefix }, locking.wait)).map((lock) => lock.name));
     for (const free of names.filter((each) => !held.has(each))) {
       // A permit that looks free may still be in its lock-delay, so the attempt can fail.
-      permit ??= await Holder.tryAcquire(locking, free, own);
+      permit ??= await Holder.tryAcquire(locking, free, settings);
     }
-    permit ??= await firstOf(locking, names, own);
+    permit ??= await firstOf(locking, names, settings);
+    return permit;
   } finally {
-    await queue.release();
+    await queue.leave();
   }
-  return permit.run(work);
 }
 
 /** Waits for all the locks at once, and keeps whichever is granted first. */
-async function firstOf(locking: Locking, names: readonly string[], options: LockOptions): Promise<Holder> {
+async function firstOf(locking: Locking, names: readonly string[], settings: LockSettings): Promise<Holder> {
   const attempts = names.map((name) => {
     const stop = new AbortController();
-    return { stop, holder: Holder.acquire(locking, name, { ...options, signal: stop.signal }) };
+    return { stop, holder: Holder.acquire(locking, name, { ...settings, signal: stop.signal }) };
   });
   const racing = Promise.race(attempts.map(({ holder }) => holder));
   let first: Holder | undefined;
   try {
-    first = await (options.signal ? orAborted(racing, options.signal) : racing);
+    first = await racing;
     return first;
   } finally {
     for (const { stop } of attempts) stop.abort();
     // Withdraw the other attempts before returning, so that the next client in the queue finds those permits free.
-    const releases = attempts.map(async ({ holder }) => (await holder) === first || (await holder).release());
+    const releases = attempts.map(async ({ holder }) => (await holder) === first || (await holder).leave());
     await Promise.allSettled(releases);
   }
 }

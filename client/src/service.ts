@@ -3,9 +3,10 @@
  * all of them.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { type Limit, QuorateError } from "@quorate/calls";
 
 import type { Entry, Keys } from "./keys.ts";
+import type { Trouble } from "./trouble.ts";
 
 /** The result of reading a key or a prefix. */
 export interface State {
@@ -78,41 +79,22 @@ export interface FollowOptions {
   /** Whether the process may exit while the watch is still running. */
   readonly isBackground?: boolean;
   readonly signal: AbortSignal;
+  /** Limits the wait until the watch has begun. */
+  readonly limit?: Limit | undefined;
+}
+
+export interface LiveOptions {
+  readonly signal: AbortSignal;
+  /** Limits the wait for the first result. */
+  readonly limit: Limit | undefined;
+  /** Is told of the failures after the first result, and of the reads that succeed. */
+  readonly trouble: Trouble;
 }
 
 export interface ClusterMember {
   readonly name: string;
   /** Addresses for clients, as URLs. */
   readonly urls: readonly string[];
-}
-
-/**
- * A lease owns keys that disappear when this process exits or loses contact with the cluster. The client renews it in
- * the background.
- */
-export interface Lease {
-  /** Aborts when the lease ends, or when it may have expired. */
-  readonly signal: AbortSignal;
-  /**
-   * Whether the lease is certainly still valid. Unlike `signal`, this checks the clock, so it is correct even right
-   * after the process was paused.
-   */
-  readonly isCertain: boolean;
-  /**
-   * Sets a key that disappears with the lease. Returns the revision of the change.
-   * @throws QuorateError `lost` if the lease has ended, `refused` if a node rejects the write, or `unavailable`. If its
-   *   `outcome` is `unknown`, the key may have been set; it still disappears with the lease.
-   * @example
-   * await lease.put("servers/web-1", "10.0.0.5:80");
-   */
-  put(key: string, value: string | Uint8Array): Promise<number>;
-  /**
-   * Ends the lease and deletes its keys. It never rejects: if no node answers, the keys disappear when the lease expires.
-   * @example
-   * await lease.end();
-   */
-  end(): Promise<void>;
-  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface LockRequest {
@@ -122,10 +104,11 @@ export interface LockRequest {
   readonly isShared: boolean;
   /** Whether to fail as `busy` instead of waiting. */
   readonly ifFree: boolean;
-  /** The lock-delay in seconds. */
-  readonly delay: number;
+  readonly lockDelayMs: number;
   /** Cancels the wait for the lock. Once it has aborted, the result of the request is ignored. */
   readonly signal: AbortSignal;
+  /** Called when the request has to wait for another client. It is only set if the wait has a timeout. */
+  readonly onBusy?: (() => void) | undefined;
 }
 
 /** A lock that is in use. */
@@ -145,7 +128,15 @@ export interface LockStatus {
  * A lease that can hold a lock. An aborted signal does not release the lock, because the work may still be running.
  * Only `end` releases it before it expires.
  */
-export interface Session extends Lease {
+export interface Session {
+  /** Aborts when the session ends, or when it may have expired. */
+  readonly signal: AbortSignal;
+  /** Whether the session is certainly still valid, according to the clock. */
+  readonly isCertain: boolean;
+  /** Sets a key that disappears with the session. Returns the revision of the change. */
+  put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number>;
+  /** Ends the session and deletes its keys. It never rejects: if no node answers, the session expires. */
+  end(): Promise<void>;
   /**
    * Waits for the lock, behind the sessions that have asked before. The session's signal aborts if the lock is taken away.
    * @throws QuorateError `lost` if the session ends meanwhile
@@ -153,7 +144,10 @@ export interface Session extends Lease {
   acquire(request: LockRequest): Promise<HeldLock>;
 }
 
-/** A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. */
+/**
+ * A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. A method that is
+ * given a `limit` sends no further request once that limit has been reached.
+ */
 export interface Service {
   /** Whether {@link read} can return the state of an earlier revision. */
   readonly hasSnapshots: boolean;
@@ -164,24 +158,27 @@ export interface Service {
    * @param revision - The revision to read at. The default is the current one, which is also used if the backend has no
    *   snapshots.
    */
-  read(keys: Keys, revision?: number): Promise<State>;
-  commit(commit: Commit): Promise<Committed>;
+  read(keys: Keys, revision?: number, limit?: Limit): Promise<State>;
+  commit(commit: Commit, limit?: Limit): Promise<Committed>;
   /**
    * Opens a session, which the client renews in the background.
    * @param graceSeconds - Extra time for which the servers keep an unrenewed session after `ttlSeconds` has passed.
    */
-  openSession(ttlSeconds: number, graceSeconds?: number): Promise<Session>;
-  locks(names: Keys): Promise<readonly LockStatus[]>;
+  openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session>;
+  locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]>;
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
    * Yields the current keys under a prefix, and then either changes or complete new states, until the signal aborts.
    * After the first result it throws no QuorateError, and (except on Chubby) no longer keeps the process alive.
    */
-  follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
-  members(): Promise<readonly ClusterMember[]>;
-  /** Succeeds if the cluster is serving requests. Except on Chubby, it stops retrying once the signal has aborted. */
+  follow(prefix: string, options: LiveOptions): AsyncGenerator<State | Batch, void, undefined>;
+  members(limit?: Limit): Promise<readonly ClusterMember[]>;
+  /** Succeeds if the cluster is serving requests. It stops retrying once the signal has aborted. */
   ping(signal: AbortSignal): Promise<void>;
-  /** Closes the connection. Pending calls fail. */
+  /**
+   * Closes the connections, so that pending calls fail. A session that has not been ended is neither ended nor renewed. It
+   * expires, because work may still be running under its lock.
+   */
   close(): Promise<void>;
 }

@@ -9,9 +9,9 @@ import type { Service } from "./service.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
 export interface ServiceOptions {
-  readonly tls?: ClientTls;
-  readonly user?: string;
-  readonly password?: string;
+  readonly tls?: ClientTls | undefined;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
   readonly timeoutMs: number;
 }
 

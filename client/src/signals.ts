@@ -1,6 +1,4 @@
-/** Helpers for waits that a signal or a timeout can cut short. */
-
-import { pause } from "@quorate/calls";
+/** Helpers for waits that a signal can cut short. */
 
 /**
  * Like `AbortSignal.any`, which we avoid because in Node 20 it leaks memory with long-lived source signals. Call
@@ -33,10 +31,4 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
     signal.addEventListener("abort", stop, { once: true });
     void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
   });
-}
-
-/** Waits for a promise for at most `ms`. */
-export async function atMost(ms: number, promise: Promise<void>): Promise<void> {
-  const waiting = new AbortController();
-  await Promise.race([promise, pause(ms, { signal: waiting.signal })]).finally(() => waiting.abort());
 }

@@ -75,9 +75,9 @@ export class Spans {
       "quorate.lock.token": lock.token,
     });
     const writes: Pick<Lock, "put" | "delete" | "txn"> = {
-      put: (key, value) => this.request("put", () => lock.put(key, value)),
-      delete: (keys) => this.request("delete", () => lock.delete(keys)),
-      txn: (work) => this.request("txn", () => lock.txn(work)),
+      put: (key, value, options) => this.request("put", () => lock.put(key, value, options)),
+      delete: (keys, options) => this.request("delete", () => lock.delete(keys, options)),
+      txn: (work, options) => this.request("txn", () => lock.txn(work, options)),
     };
     return { ...lock, ...writes };
   }

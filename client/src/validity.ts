@@ -4,9 +4,14 @@
  */
 
 import { type CallOutcome, QuorateError } from "@quorate/calls";
+import { checkWholeNumber } from "@quorate/kernel";
 
 /** The default TTL of locks and registrations. */
-export const TTL_SECONDS = 10;
+const TTL_MS = 10_000;
+/** etcd grants no shorter lease than this. */
+const LEAST_TTL_MS = 2000;
+/** About 23 days, which a timer can still measure. */
+const MOST_TTL_MS = 2_000_000_000;
 /** Without a renewal, the client treats the session as lost after this fraction of its TTL. */
 const CERTAIN = 0.9;
 
@@ -58,8 +63,14 @@ export function lostLock(name: string): QuorateError {
   return new QuorateError("lost", `the lock ${name} is lost: nothing was written`);
 }
 
-/** @throws RangeError unless the TTL is a whole number of seconds, at least 2. */
-export function checkTtl(seconds: number): void {
-  if (Number.isInteger(seconds) && seconds >= 2) return;
-  throw new RangeError("the ttl of a lease must be a whole number of seconds, at least 2");
+/**
+ * Converts a `ttlMs` option to the whole seconds in which servers count, and rounds up.
+ * @throws TypeError or RangeError for a wrong value, such as a number of seconds.
+ */
+export function ttlSecondsOf(ttlMs: number = TTL_MS): number {
+  if (typeof ttlMs === "number" && ttlMs < LEAST_TTL_MS) {
+    throw new RangeError(`ttlMs is ${ttlMs}, but must be at least ${LEAST_TTL_MS}, because it counts milliseconds`);
+  }
+  checkWholeNumber("ttlMs", ttlMs, LEAST_TTL_MS, MOST_TTL_MS);
+  return Math.ceil(ttlMs / 1000);
 }

@@ -1,14 +1,17 @@
 /** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
-import type { QuorateError } from "@quorate/calls";
+import { type CallOptions, type Limit, limited, type QuorateError } from "@quorate/calls";
 
 import { Conflicts } from "./conflicts.ts";
-import { bytesOfValue, checkKey, type Keys, textOf } from "./keys.ts";
+import { bytesOfValue, checkFunction, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
 import { checkDataKey } from "./queue.ts";
 import type { Committed, Condition, KeyChange, HeldLock, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
 
-/** The reads and writes of a transaction. Its writes are applied atomically at the end, or not at all. */
+/**
+ * The reads and writes of a transaction. Its writes are applied atomically at the end, or not at all. The
+ * `signal` and `timeoutMs` of `txn` also apply to its reads.
+ */
 export interface Transaction {
   /**
    * Reads a key as it was at the beginning of the transaction, or as the transaction itself has written it.
@@ -59,21 +62,28 @@ export class Writes {
   }
 
   /** Returns the revision of the change. */
-  async put(key: string, value: string | Uint8Array): Promise<number> {
-    return (await this.change({ type: "put", key, value })).revision;
+  async put(key: string, value: string | Uint8Array, options?: CallOptions): Promise<number> {
+    checkKey(key);
+    return (await this.change({ type: "put", key, value: bytesOfValue(value) }, options)).revision;
   }
 
   /** Returns the number of keys that existed. */
-  async delete(keys: Keys): Promise<number> {
-    return (await this.change({ type: "delete", keys })).deleted;
+  async delete(keys: Keys, options?: CallOptions): Promise<number> {
+    checkKeys(keys);
+    return (await this.change({ type: "delete", keys }, options)).deleted;
   }
 
-  async transact<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    const conflicts = new Conflicts();
+  async transact<T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
+    checkFunction("work", work);
+    return limited(options, (limit) => this.retry(work, limit));
+  }
+
+  private async retry<T>(work: (transaction: Transaction) => T | Promise<T>, limit: Limit | undefined): Promise<T> {
+    const conflicts = new Conflicts(limit);
     for (;;) {
-      const attempt = new Attempt(this.service);
+      const attempt = new Attempt(this.service, limit);
       const outcome = await settled(() => work(attempt));
-      if (await this.takesEffect(attempt, outcome.type === "failed")) {
+      if (await this.takesEffect(attempt, outcome.type === "failed", limit)) {
         if (outcome.type === "failed") throw outcome.error;
         return outcome.value;
       }
@@ -85,19 +95,19 @@ export class Writes {
    * Commits an attempt's changes, or only validates its reads if the work has thrown. Returns false if another client
    * has since changed a key that it read.
    */
-  private async takesEffect(attempt: Attempt, hasFailed: boolean): Promise<boolean> {
+  private async takesEffect(attempt: Attempt, hasFailed: boolean, limit: Limit | undefined): Promise<boolean> {
     const conditions = attempt.conditions();
     const changes = hasFailed ? [] : attempt.changes();
     // On a backend with snapshots, all reads came from one revision, so a read-only transaction needs no validation.
     const isConsistent = this.service.hasSnapshots || conditions.length === 0;
     const needsLock = this.guard !== undefined && !hasFailed;
     if (isConsistent && changes.length === 0 && !needsLock) return true;
-    return (await this.commit(changes, conditions)) !== undefined;
+    return (await this.commit(changes, conditions, limit)) !== undefined;
   }
 
-  private async change(change: KeyChange): Promise<Success> {
+  private change(change: KeyChange, options: CallOptions | undefined): Promise<Success> {
     // A commit without conditions cannot conflict, so there is always a result.
-    return (await this.commit([change]))!;
+    return limited(options, (limit) => this.commit([change], [], limit)) as Promise<Success>;
   }
 
   /**
@@ -106,11 +116,12 @@ export class Writes {
    */
   private async commit(
     changes: readonly KeyChange[],
-    conditions: readonly Condition[] = [],
+    conditions: readonly Condition[],
+    limit: Limit | undefined,
   ): Promise<Success | undefined> {
     for (const change of changes) if (change.type === "put") checkDataKey(change.key);
     const { guard } = this;
-    const result = await this.service.commit({ changes, conditions, place: guard?.place });
+    const result = await this.service.commit({ changes, conditions, place: guard?.place }, limit);
     // Only a commit under a lock can report `lost`, so `guard` is defined.
     if (result.type === "lost") throw guard!.onLost(result.isPartial === true);
     return result.type === "committed" ? result : undefined;
@@ -120,17 +131,20 @@ export class Writes {
 /** One execution of a transaction's function. */
 class Attempt implements Transaction {
   private readonly service: Service;
+  private readonly limit: Limit | undefined;
   private readonly observed = new Map<string, Observed>();
   /** The buffered writes, by key. A value of undefined means that the key is deleted. */
   private readonly written = new Map<string, string | Uint8Array | undefined>();
   /** The attempt's first read. All later reads use its revision. */
   private first: Promise<State> | undefined;
 
-  constructor(service: Service) {
+  constructor(service: Service, limit: Limit | undefined) {
+    this.limit = limit;
     this.service = service;
   }
 
   readonly get = async (key: string): Promise<string | undefined> => {
+    checkKey(key);
     if (this.written.has(key)) {
       const value = this.written.get(key);
       return value instanceof Uint8Array ? textOf(value) : value;
@@ -159,7 +173,7 @@ class Attempt implements Transaction {
   };
 
   private async read(key: string, first: Promise<State> | undefined): Promise<State> {
-    return this.service.read(key, (await first)?.revision);
+    return this.service.read(key, (await first)?.revision, this.limit);
   }
 
   conditions(): readonly Condition[] {

@@ -40,6 +40,6 @@ test("a holder stops before the next one begins if its server is cut off before 
     await cluster.cut(cluster.nodes[follower]!);
     hasStopped = await second.lock("job", () => signal.aborted);
   };
-  await assert.rejects(first.lock("job", work, { ttl: 4 }), { code: "lost" });
+  await assert.rejects(first.lock("job", work, { ttlMs: 4000 }), { code: "lost" });
   assert.ok(hasStopped, "both clients have held the lock");
 });

@@ -1,10 +1,10 @@
 /** Writes and deletes keys on Chubby, which can only change one file at a time. */
 
-import { QuorateError } from "@quorate/calls";
+import { type CallOptions, type Limit, QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 
 import { afterPart, type Commit, type Committed, type Condition, type KeyChange } from "../service.ts";
-import { contentsOf, pathOf, readState } from "./files.ts";
+import { contentsOf, optionsOf, pathOf, readState } from "./files.ts";
 import { withoutLocks } from "./locks.ts";
 
 interface FileChange {
@@ -18,7 +18,12 @@ interface FileChange {
 }
 
 /** Applies changes to a single key, or deletes the keys with a prefix one at a time. */
-export async function commit(cell: Chubby, { changes, conditions = [], place }: Commit): Promise<Committed> {
+export async function commit(
+  cell: Chubby,
+  { changes, conditions = [], place }: Commit,
+  limit?: Limit,
+): Promise<Committed> {
+  const options = optionsOf(limit);
   const changed = changes.map((each) => (each.type === "put" ? each.key : each.keys));
   if (new Set([...changed, ...conditions.map(({ key }) => key)]).size > 1) {
     const advice = "change them one by one under a lock, or use a cluster with etcd";
@@ -26,17 +31,17 @@ export async function commit(cell: Chubby, { changes, conditions = [], place }: 
   }
   const [condition] = conditions;
   const sequencer = place?.proof;
-  if (sequencer !== undefined && !(await cell.check(sequencer))) return { type: "lost" };
-  const files = (await Promise.all(changes.map((change) => filesOf(cell, change)))).flat();
+  if (sequencer !== undefined && !(await cell.check(sequencer, options))) return { type: "lost" };
+  const files = (await Promise.all(changes.map((change) => filesOf(cell, change, options)))).flat();
   // Check the condition even if there is nothing to delete, because another client may have deleted the key since it
   // was read.
-  if (files.length === 0 && condition !== undefined && !(await holds(cell, condition))) {
+  if (files.length === 0 && condition !== undefined && !(await holds(cell, condition, options))) {
     return { type: "conflict" };
   }
   let [revision, deleted] = [0, 0];
   for (const file of files) {
     const isPartial = deleted > 0;
-    const changing = changeFile(cell, { ...file, revision: condition?.revision, sequencer });
+    const changing = changeFile(cell, { ...file, revision: condition?.revision, sequencer }, limit);
     const result = await changing.catch((error: unknown): never => {
       throw isPartial ? afterPart(error) : error;
     });
@@ -48,12 +53,16 @@ export async function commit(cell: Chubby, { changes, conditions = [], place }: 
   return { type: "committed", revision, deleted };
 }
 
-async function holds(cell: Chubby, { key, revision }: Condition): Promise<boolean> {
-  const { entries } = await readState(cell, key);
+async function holds(cell: Chubby, { key, revision }: Condition, options?: CallOptions): Promise<boolean> {
+  const { entries } = await readState(cell, key, options);
   return (entries[0]?.revision ?? 0) === revision;
 }
 
-async function filesOf(cell: Chubby, change: KeyChange): Promise<readonly Pick<FileChange, "path" | "contents">[]> {
+async function filesOf(
+  cell: Chubby,
+  change: KeyChange,
+  options?: CallOptions,
+): Promise<readonly Pick<FileChange, "path" | "contents">[]> {
   if (change.type === "put") {
     return [{ path: pathOf(change.key), contents: contentsOf(change.value) }];
   }
@@ -61,27 +70,29 @@ async function filesOf(cell: Chubby, change: KeyChange): Promise<readonly Pick<F
     const path = pathOf(change.keys);
     // Delete the file even if it is empty and so counts as a missing key. Otherwise a lease could not create that key
     // later, because the file would still exist.
-    const isFile = (await cell.read(path))?.stat.isDirectory === false;
+    const isFile = (await cell.read(path, options))?.stat.isDirectory === false;
     return isFile ? [{ path, contents: undefined }] : [];
   }
-  const { entries } = await withoutLocks(cell, await readState(cell, change.keys));
+  const { entries } = await withoutLocks(cell, await readState(cell, change.keys, options), options);
   return entries.map(({ key }) => ({ path: pathOf(key), contents: undefined }));
 }
 
-async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> {
+async function changeFile(cell: Chubby, change: FileChange, limit?: Limit): Promise<Committed> {
+  const options = optionsOf(limit);
   const { path, contents, revision, sequencer } = change;
   for (;;) {
     let mayHaveChanged = false;
     try {
       const create = contents === undefined ? "never" : "may";
-      const file = await cell.open(path, { create });
+      const file = await cell.open(path, { create, ...options });
       try {
-        if (sequencer !== undefined) await file.setSequencer(sequencer);
+        if (sequencer !== undefined) await file.setSequencer(sequencer, options);
         mayHaveChanged = true;
-        return await changeOpened(file, change);
+        if (limit !== undefined) limit.writes++;
+        return await changeOpened(file, change, options);
       } finally {
         // A failure to close is harmless, because the handle is released with the session.
-        void file.close().catch(() => {});
+        void file.closeNow().catch(() => {});
       }
     } catch (error) {
       // The session has expired, for example because the process was paused. The next attempt opens a new session.
@@ -97,20 +108,24 @@ async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> 
   }
 }
 
-async function changeOpened(file: OpenFile, { contents, revision }: FileChange): Promise<Committed> {
+async function changeOpened(
+  file: OpenFile,
+  { contents, revision }: FileChange,
+  options?: CallOptions,
+): Promise<Committed> {
   if (contents !== undefined && revision === undefined) {
-    return { type: "committed", revision: await file.write(contents), deleted: 0 };
+    return { type: "committed", revision: await file.write(contents, options), deleted: 0 };
   }
-  const { contents: before, stat } = await file.read();
+  const { contents: before, stat } = await file.read(options);
   const current = before.length === 0 ? 0 : stat.contentGeneration;
   if (revision !== undefined && revision !== current) return { type: "conflict" };
   const deleted = contents === undefined && current > 0 ? 1 : 0;
   if (contents === undefined && revision === undefined) {
-    await file.delete();
+    await file.delete(options);
     return { type: "committed", revision: current, deleted };
   }
   // Chubby has no conditional delete, so we write empty contents instead. An empty file counts as a missing key.
   const expected = revision === undefined ? undefined : stat.contentGeneration;
-  const written = await file.write(contents ?? "", expected);
+  const written = await file.write(contents ?? "", { generation: expected, ...options });
   return { type: "committed", revision: written, deleted };
 }

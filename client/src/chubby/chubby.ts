@@ -1,13 +1,23 @@
 /** Implements the client's `Service` on Chubby. It suits keys that are small and rarely change. */
 
-import { type ClientTls, pause, QuorateError } from "@quorate/calls";
+import { type CallOptions, type ClientTls, closed, Limit, pause, QuorateError } from "@quorate/calls";
 import { Chubby, type ChubbyOptions, type OpenFile } from "@quorate/chubby/client";
 
 import type { Keys } from "../keys.ts";
-import type { Batch, ClusterMember, Commit, Committed, LockStatus, Service, Session, State } from "../service.ts";
+import type {
+  Batch,
+  ClusterMember,
+  Commit,
+  Committed,
+  LiveOptions,
+  LockStatus,
+  Service,
+  Session,
+  State,
+} from "../service.ts";
 import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";
-import { readState } from "./files.ts";
+import { optionsOf, readState } from "./files.ts";
 import { ChubbyLease } from "./lease.ts";
 import { readLocks, withoutLocks } from "./locks.ts";
 
@@ -27,44 +37,42 @@ export class ChubbyService implements Service {
   readonly hasSnapshots = false;
   private readonly options: ChubbyOptions;
   private readonly cell: Chubby;
+  /** The further clients of leases and live maps, each of which needs a session of its own. */
+  private readonly others = new Set<Chubby>();
+  private isClosed = false;
 
   constructor({ endpoints, tls, password, timeoutMs }: ChubbyServiceOptions) {
-    this.options = {
-      endpoints,
-      patienceMs: timeoutMs,
-      ...(tls && { tls }),
-      ...(password !== undefined && { token: password }),
-    };
+    this.options = { endpoints, timeoutMs, tls, token: password };
     this.cell = new Chubby(this.options);
   }
 
-  async read(keys: Keys): Promise<State> {
-    const state = await readState(this.cell, keys);
-    return typeof keys === "string" ? state : withoutLocks(this.cell, state);
+  async read(keys: Keys, _revision?: number, limit?: Limit): Promise<State> {
+    const state = await readState(this.cell, keys, optionsOf(limit));
+    return typeof keys === "string" ? state : withoutLocks(this.cell, state, optionsOf(limit));
   }
 
-  commit(changes: Commit): Promise<Committed> {
-    return commit(this.cell, changes);
+  commit(changes: Commit, limit?: Limit): Promise<Committed> {
+    return commit(this.cell, changes, limit);
   }
 
   /** Opens a session. It takes no TTL, because Chubby's master chooses the lease time. */
-  async openSession(): Promise<Session> {
+  async openSession(_ttlSeconds: number, _graceSeconds: number, limit?: Limit): Promise<Session> {
     const ended = new AbortController();
     const onEvent = (event: string): void => {
       if (event === "jeopardy" || event === "expired") ended.abort(lostLease());
     };
-    const cell = new Chubby({ ...this.options, onEvent });
+    const cell = this.another(onEvent);
     try {
-      await cell.connect();
+      await cell.connect(optionsOf(limit));
     } catch (error) {
-      await cell.close();
+      await this.closeOther(cell);
       throw error;
     }
-    return new ChubbyLease(cell, ended);
+    return new ChubbyLease(cell, ended, () => this.closeOther(cell));
   }
 
-  locks(names: Keys): Promise<readonly LockStatus[]> {
-    return readLocks(this.cell, names);
+  locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
+    return readLocks(this.cell, names, optionsOf(limit));
   }
 
   watch(): AsyncGenerator<Batch, void, undefined> {
@@ -74,30 +82,39 @@ export class ChubbyService implements Service {
     );
   }
 
-  async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State, void, undefined> {
+  async *follow(prefix: string, { signal, limit, trouble }: LiveOptions): AsyncGenerator<State, void, undefined> {
     let wake = (): void => {};
     const onEvent = (): void => wake();
     // Events can be lost when the session or the master changes, so every wake-up reads all keys again.
-    const cell = new Chubby({ ...this.options, onEvent });
+    const cell = this.another(onEvent);
     const directories = new Directories(cell, onEvent);
-    signal.addEventListener("abort", onEvent, { once: true });
+    const onAbort = (): void => {
+      wake();
+      // Closing the session also ends a read that is waiting for a master.
+      void this.closeOther(cell);
+    };
+    signal.addEventListener("abort", onAbort, { once: true });
+    const isOver = (): boolean => signal.aborted;
     let isFirst = true;
     try {
-      while (!signal.aborted) {
+      while (!isOver()) {
         const event = new Promise<void>((resolve) => (wake = resolve));
         try {
-          const state = await readState(cell, { prefix }, (path) => directories.watch(path));
-          yield await withoutLocks(cell, state);
+          const options = isFirst ? optionsOf(limit) : undefined;
+          const state = await readState(cell, { prefix }, options, (path) => directories.watch(path, options));
+          yield await withoutLocks(cell, state, options);
+          trouble.succeeded();
           isFirst = false;
           await event;
         } catch (error) {
-          if (isFirst) throw error;
+          if (isFirst || !(error instanceof QuorateError)) throw error;
+          if (!isOver()) trouble.failed(error);
           await pause(RETRY_MS, { signal, isBackground: true });
         }
       }
     } finally {
-      signal.removeEventListener("abort", onEvent);
-      await cell.close();
+      signal.removeEventListener("abort", onAbort);
+      await this.closeOther(cell);
     }
   }
 
@@ -107,12 +124,31 @@ export class ChubbyService implements Service {
     return Promise.reject(new QuorateError("refused", reason));
   }
 
-  async ping(): Promise<void> {
-    await this.cell.lockStatus("/");
+  async ping(signal: AbortSignal): Promise<void> {
+    const limit = new Limit({ signal });
+    try {
+      await limit.run(() => this.cell.call("lock", { path: "/" }, limit));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      throw new QuorateError("unavailable", limit.failure ?? "no master answers");
+    }
   }
 
-  close(): Promise<void> {
-    return this.cell.close();
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([this.cell.close({ timeoutMs: 0 }), ...Array.from(this.others, (cell) => cell.abandon())]);
+  }
+
+  private another(onEvent: (event: string) => void): Chubby {
+    if (this.isClosed) throw closed();
+    const cell = new Chubby({ ...this.options, onEvent });
+    this.others.add(cell);
+    return cell;
+  }
+
+  private async closeOther(cell: Chubby): Promise<void> {
+    await cell.close({ timeoutMs: 0 });
+    this.others.delete(cell);
   }
 }
 
@@ -127,7 +163,7 @@ class Directories {
     this.onEvent = onEvent;
   }
 
-  async watch(path: string): Promise<void> {
+  async watch(path: string, options: CallOptions | undefined): Promise<void> {
     if (this.open.get(path)?.isOpen === true) return;
     const onEvent = (event: string): void => {
       if (event === "handleInvalid") this.open.delete(path);
@@ -139,6 +175,7 @@ class Directories {
       create: "may",
       isDirectory: true,
       onEvent,
+      ...options,
     });
     this.open.set(path, file);
   }

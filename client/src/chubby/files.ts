@@ -3,11 +3,16 @@
  * create the file first, which no lock can guard, and then set the key with a write that a lock does guard.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { type CallOptions, type Limit, QuorateError } from "@quorate/calls";
 import { type Chubby, type FileContents, hasReason } from "@quorate/chubby/client";
 
 import { bytesOfValue, checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { State } from "../service.ts";
+
+/** Returns the options that make one of Chubby's calls stop together with the application's call. */
+export function optionsOf(limit: Limit | undefined): CallOptions | undefined {
+  return limit && { signal: limit.signal, timeoutMs: limit.timeoutMs };
+}
 
 export function pathOf(key: string): string {
   checkKey(key);
@@ -30,13 +35,14 @@ function directoryOf(prefix: string): string {
 export async function readState(
   cell: Chubby,
   keys: Keys,
+  options: CallOptions | undefined,
   onDirectory: (path: string) => Promise<void> = () => Promise.resolve(),
 ): Promise<State> {
   const paths =
     typeof keys === "string"
       ? [pathOf(keys)]
-      : await filesIn(cell, directoryOf(keys.prefix), `/${keys.prefix}`, onDirectory);
-  const files = await Promise.all(paths.map(async (path) => entryOf(path, await cell.read(path))));
+      : await filesIn(cell, directoryOf(keys.prefix), `/${keys.prefix}`, options, onDirectory);
+  const files = await Promise.all(paths.map(async (path) => entryOf(path, await cell.read(path, options))));
   const entries = files.filter((entry) => entry !== undefined);
   return { revision: Math.max(0, ...entries.map(({ revision }) => revision)), entries };
 }
@@ -45,17 +51,18 @@ async function filesIn(
   cell: Chubby,
   directory: string,
   prefix: string,
+  options: CallOptions | undefined,
   onDirectory: (path: string) => Promise<void>,
 ): Promise<readonly string[]> {
   await onDirectory(directory);
-  const children = await cell.list(directory).catch((error: unknown) => {
+  const children = await cell.list(directory, options).catch((error: unknown) => {
     if (hasReason(error, "notFound")) return [];
     throw error;
   });
   const paths: string[] = [];
   for (const { path, isDirectory } of children) {
     if (!path.startsWith(prefix)) continue;
-    if (isDirectory) paths.push(...(await filesIn(cell, path, prefix, onDirectory)));
+    if (isDirectory) paths.push(...(await filesIn(cell, path, prefix, options, onDirectory)));
     else paths.push(path);
   }
   return paths;

@@ -11,12 +11,12 @@ async function setUp(t: TestContext) {
   const { address, client } = await startLockNode(t);
   const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
   await cell.connect();
-  return { address, cell, lease: new ChubbyLease(cell, new AbortController()), other: client() };
+  return { address, cell, lease: new ChubbyLease(cell, new AbortController(), () => cell.close()), other: client() };
 }
 
 test("a lease can put a key again after a put with an unknown outcome has created it", async (t) => {
   const { cell, lease, other } = await setUp(t);
-  await using _ = lease;
+  await using _ = cell;
   const call = cell.call.bind(cell);
   const losingReply: typeof call = async (...request) => {
     await call(...request);
@@ -32,8 +32,8 @@ test("a lease can put a key again after a put with an unknown outcome has create
 });
 
 test("concurrent puts of a new key through one lease both succeed", async (t) => {
-  const { lease, other } = await setUp(t);
-  await using _ = lease;
+  const { cell, lease, other } = await setUp(t);
+  await using _ = cell;
   await Promise.all([lease.put("nodes/a", "1"), lease.put("nodes/a", "2")]);
   assert.equal(await other.get("nodes/a"), "2");
   await lease.put("nodes/a", "3");
@@ -42,20 +42,20 @@ test("concurrent puts of a new key through one lease both succeed", async (t) =>
 
 test("a lock that is broken while its value is written is lost, also before the event arrives", async (t) => {
   const { address, cell, lease } = await setUp(t);
-  await using _ = lease;
-  const open = cell.open.bind(cell);
+  await using _ = cell;
+  const open = cell.openHandle.bind(cell);
   const withoutEvents: typeof open = async (...request) => {
     const file = await open(...request);
     t.mock.method(file, "notify", () => {});
     return file;
   };
-  t.mock.method(cell, "open", withoutEvents);
+  t.mock.method(cell, "openHandle", withoutEvents);
   const call = cell.call.bind(cell);
   const breaking: typeof call = async (name, ...rest) => {
     if (name === "set") await CELL_QUEUES.revoke(address, "jobs");
     return call(name, ...rest);
   };
   t.mock.method(cell, "call", breaking);
-  const request = { name: "jobs", value: "me", isShared: false, ifFree: false, delay: 0, signal: t.signal };
+  const request = { name: "jobs", value: "me", isShared: false, ifFree: false, lockDelayMs: 0, signal: t.signal };
   await assert.rejects(lease.acquire(request), { code: "lost", outcome: "never" });
 });

@@ -3,7 +3,7 @@
  * number in its sequencer.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { type Limit, QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason } from "@quorate/chubby/client";
 
 import { busy } from "../queue.ts";
@@ -17,14 +17,17 @@ import { lockPath } from "./locks.ts";
 export class ChubbyLease implements Session {
   private readonly cell: Chubby;
   private readonly ended: AbortController;
+  private readonly close: () => Promise<void>;
   /** The lease's ephemeral files, by path. */
   private readonly files = new Map<string, EphemeralFile>();
 
   /**
    * @param cell - A Chubby client for this lease alone, because a client has only one session.
    * @param ended - Aborted as soon as the session may have expired.
+   * @param close - Closes `cell`.
    */
-  constructor(cell: Chubby, ended: AbortController) {
+  constructor(cell: Chubby, ended: AbortController, close: () => Promise<void>) {
+    this.close = close;
     this.cell = cell;
     this.ended = ended;
   }
@@ -37,14 +40,14 @@ export class ChubbyLease implements Session {
     return !this.signal.aborted && this.cell.isCertain;
   }
 
-  async put(key: string, value: string | Uint8Array): Promise<number> {
+  async put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number> {
     const path = pathOf(key);
     const contents = contentsOf(value);
     if (!this.isCertain) throw lostLease();
     const file = this.files.get(path) ?? new EphemeralFile(this.cell, path);
     this.files.set(path, file);
     try {
-      return await file.write(contents);
+      return await file.write(contents, limit);
     } catch (error) {
       if (this.signal.aborted && error instanceof QuorateError) throw lostLease(error.outcome);
       if (!hasReason(error, "exists")) throw error;
@@ -52,15 +55,17 @@ export class ChubbyLease implements Session {
     }
   }
 
-  async acquire({ name, value, isShared, ifFree, delay, signal }: LockRequest): Promise<HeldLock> {
+  async acquire({ name, value, isShared, ifFree, lockDelayMs, signal, onBusy }: LockRequest): Promise<HeldLock> {
     const path = lockPath(name);
     const mode = isShared ? "shared" : "exclusive";
-    const open = { create: "may", lockDelayMs: 1000 * delay } as const;
+    const open = { create: "may", lockDelayMs } as const;
     try {
-      const lock = ifFree
-        ? await (await this.cell.open(path, open)).tryAcquire(mode)
-        : await this.cell.lock(path, { ...open, mode, signal: anyOf(signal, this.signal).signal });
-      if (lock === undefined) throw busy(name);
+      // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is busy.
+      let lock =
+        ifFree || onBusy !== undefined ? await (await this.cell.open(path, open)).tryAcquire({ mode }) : undefined;
+      if (lock === undefined && ifFree) throw busy(name);
+      if (lock === undefined) onBusy?.();
+      lock ??= await this.cell.lock(path, { ...open, mode, signal: anyOf(signal, this.signal).signal });
       lock.signal.addEventListener("abort", () => this.ended.abort(lostLock(name)), { once: true });
       if (value !== "" && !(await this.cell.writeAsHolder(lock, path, value))) throw lostLock(name);
       return { token: lock.generation, proof: lock.sequencer };
@@ -75,10 +80,6 @@ export class ChubbyLease implements Session {
 
   async end(): Promise<void> {
     this.ended.abort(lostLease());
-    await this.cell.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.end();
+    await this.close();
   }
 }

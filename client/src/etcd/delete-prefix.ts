@@ -19,7 +19,7 @@ import {
 import { textOf } from "../keys.ts";
 import { isData } from "../queue.ts";
 import { afterPart, type Committed, type HeldLock } from "../service.ts";
-import type { Endpoints } from "./endpoints.ts";
+import type { Caller } from "./endpoints.ts";
 import { deleteOf, type KeyRange, rangeOf } from "./messages.ts";
 import { transact } from "./transaction.ts";
 
@@ -27,11 +27,7 @@ import { transact } from "./transaction.ts";
 const MOST_RANGES = 100;
 const ATTEMPTS = 3;
 
-export async function deletePrefix(
-  endpoints: Endpoints,
-  prefix: string,
-  place: HeldLock | undefined,
-): Promise<Committed> {
+export async function deletePrefix(endpoints: Caller, prefix: string, place: HeldLock | undefined): Promise<Committed> {
   const all = rangeOf({ prefix });
   const whole = await transact(endpoints, [hasNoLease(all)], [deleteOf(all)], place);
   if (whole.type !== "conflict") return whole;
@@ -46,7 +42,7 @@ export async function deletePrefix(
 }
 
 async function deleteEach(
-  endpoints: Endpoints,
+  endpoints: Caller,
   kvs: readonly KeyValueMessage[],
   place: HeldLock | undefined,
 ): Promise<Committed> {

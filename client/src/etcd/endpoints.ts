@@ -3,15 +3,20 @@
  * executed.
  */
 
+import { setMaxListeners } from "node:events";
+
 import {
+  attemptMs,
   type Backoff,
   type ClientTls,
   closed,
   Connections,
   Failover,
+  type Limit,
   NodeFailure,
   type PauseOptions,
   QuorateError,
+  requestMs,
 } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
@@ -42,7 +47,14 @@ export interface CallOptions {
   readonly isBackground?: boolean;
   /** Once this signal aborts, the call is not retried. */
   readonly signal?: AbortSignal;
+  /** The signal and the timeout of the application's call, if it has any. */
+  readonly limit?: Limit | undefined;
+  /** Called just before each attempt is sent. */
+  readonly onSend?: () => void;
 }
+
+/** Sends unary calls. It is either {@link Endpoints} itself, or its view for one call of the application. */
+export type Caller = Pick<Endpoints, "call">;
 
 /** An open connection, with the metadata for its calls. */
 interface Route {
@@ -64,11 +76,6 @@ const CONNECT_MS = 2000;
  * connection. Each lock uses a watch stream, which ends with a reset.
  */
 const STREAMS = 1000;
-/**
- * A call that is safe to repeat gets this many attempts within its timeout, each with an equal share of the time. If a
- * node does not answer within its share, we try another node.
- */
-const ATTEMPTS = 3;
 /** With this metadata, a node that has no leader rejects a call before executing anything. */
 const REQUIRE_LEADER = { hasleader: "true" };
 /**
@@ -90,6 +97,8 @@ export class Endpoints {
   private readonly options: EndpointsOptions;
   private readonly failover: Failover;
   private readonly connections: Connections<Route>;
+  /** Aborted to close all connections, including those that are being opened or have been retired. */
+  private readonly closing = new AbortController();
   private wasConnected = false;
   /** Calls that must finish before the connection is closed. */
   private readonly finishing = new Set<Promise<unknown>>();
@@ -97,6 +106,7 @@ export class Endpoints {
   constructor(options: EndpointsOptions) {
     this.options = options;
     const { endpoints } = options;
+    setMaxListeners(0, this.closing.signal);
     this.failover = new Failover(endpoints, { isRandom: true, advice: adviceFor(endpoints) });
     this.connections = new Connections(this.failover, (endpoint) => this.open(endpoint));
   }
@@ -104,6 +114,12 @@ export class Endpoints {
   /** Timeout for a call, including all its retries. */
   get timeoutMs(): number {
     return this.options.timeoutMs;
+  }
+
+  /** Returns a view whose requests all obey `limit`. */
+  within(limit: Limit | undefined): Caller {
+    if (limit === undefined) return this;
+    return { call: (method, fields, options) => this.call(method, fields, { ...options, limit }) };
   }
 
   /**
@@ -115,15 +131,16 @@ export class Endpoints {
     fields: Partial<Request>,
     options: CallOptions = {},
   ): Promise<Response> {
-    const { mayRepeat = method.isRead, isBackground = false, signal } = options;
-    const { timeoutMs = this.options.timeoutMs } = options;
+    const { mayRepeat = method.isRead, isBackground = false, signal, limit } = options;
+    const { timeoutMs = requestMs(this.options.timeoutMs, limit) } = options;
     const message = method.request.create(fields);
     const deadline = performance.now() + timeoutMs;
     const effect = method.isRead ? "none" : mayRepeat ? "idempotent" : "once";
-    let isUnknown = false;
+    let [isUnknown, attempts] = [false, 0];
     const attempt = async ({ endpoint, connection, metadata }: Route, leftMs: number): Promise<Response> => {
+      options.onSend?.();
       const { response, ...status } = await connection.unary(method, message, {
-        timeoutMs: mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
+        timeoutMs: attemptMs(timeoutMs, leftMs, mayRepeat, ++attempts),
         isOfAnySize: method.path === METHODS.range.path,
         metadata,
         isBackground,
@@ -135,7 +152,7 @@ export class Endpoints {
       isUnknown ||= type === "unknown";
       throw new NodeFailure(type, reason);
     };
-    return this.connections.run(attempt, { effect, deadline, isBackground, signal });
+    return this.connections.run(attempt, { effect, deadline, isBackground, signal }, limit);
   }
 
   /**
@@ -145,9 +162,10 @@ export class Endpoints {
   async stream<Request, Response>(
     method: EtcdMethod<Request, Response>,
     { timeoutMs = this.options.timeoutMs, ...options }: PauseOptions & { timeoutMs?: number } = {},
+    limit?: Limit,
   ): Promise<OpenStream<Request, Response>> {
     const deadline = performance.now() + timeoutMs;
-    const route = await this.connections.run(async (open) => open, { ...options, effect: "none", deadline });
+    const route = await this.connections.run(async (open) => open, { ...options, effect: "none", deadline }, limit);
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
     if (++route.streams === STREAMS) this.connections.replace(route);
@@ -183,11 +201,12 @@ export class Endpoints {
   async close(): Promise<void> {
     await Promise.all(this.finishing);
     this.connections.close();
+    this.closing.abort();
   }
 
   private async open(endpoint: string): Promise<Route> {
     const { tls, dial, failsFast = false } = this.options;
-    const options = { tls, dial, timeoutMs: CONNECT_MS };
+    const options = { tls, dial, timeoutMs: CONNECT_MS, signal: this.closing.signal };
     const connection = await GrpcConnection.open(endpoint, options).catch((error: unknown) => {
       throw notConnected(endpoint, error, options, failsFast && !this.wasConnected);
     });
@@ -202,7 +221,7 @@ export class Endpoints {
     const { response, ...status } = await connection.unary(
       METHODS.authenticate,
       { name, password },
-      { timeoutMs: Math.max(CONNECT_MS, this.timeoutMs / ATTEMPTS) },
+      { timeoutMs: Math.max(CONNECT_MS, attemptMs(this.timeoutMs, Infinity, true, 1)) },
     );
     if (response !== undefined) return { token: response.token };
     if (status.message.includes("authentication is not enabled")) return {};

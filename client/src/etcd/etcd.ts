@@ -1,6 +1,6 @@
 /** Implements the client's `Service` over etcd's API, for Quorate and etcd clusters. */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
 import type { Keys } from "../keys.ts";
@@ -10,13 +10,14 @@ import type {
   Commit,
   Committed,
   FollowOptions,
+  LiveOptions,
   LockStatus,
   Service,
   Session,
   State,
 } from "../service.ts";
 import { deletePrefix } from "./delete-prefix.ts";
-import { Endpoints, type EndpointsOptions } from "./endpoints.ts";
+import { type CallOptions, Endpoints, type EndpointsOptions } from "./endpoints.ts";
 import { readLocks } from "./lock-queue.ts";
 import { entryOf, isAt, operationOf, rangeOf } from "./messages.ts";
 import { openSession } from "./session.ts";
@@ -34,53 +35,62 @@ export class Etcd implements Service {
     this.endpoints = new Endpoints(options);
   }
 
-  async read(keys: Keys, revision = 0, isBackground = false): Promise<State> {
-    const range = { ...rangeOf(keys), revision };
-    const { header, kvs } = await this.endpoints.call(METHODS.range, range, { isBackground });
-    return { revision: header?.revision ?? 0, entries: kvs.map(entryOf) };
+  read(keys: Keys, revision = 0, limit?: Limit): Promise<State> {
+    return this.range(keys, revision, { limit });
   }
 
-  async commit({ changes, conditions = [], place }: Commit): Promise<Committed> {
+  async commit({ changes, conditions = [], place }: Commit, limit?: Limit): Promise<Committed> {
+    const caller = this.endpoints.within(limit);
     const [first] = changes;
     if (first?.type === "delete" && typeof first.keys !== "string") {
-      return deletePrefix(this.endpoints, first.keys.prefix, place);
+      return deletePrefix(caller, first.keys.prefix, place);
     }
     const unchanged = conditions.map(({ key, revision }) => isAt("modRevision", key, revision));
-    return transact(this.endpoints, unchanged, changes.map(operationOf), place);
+    return transact(caller, unchanged, changes.map(operationOf), place);
   }
 
-  openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
-    return openSession(this.endpoints, ttlSeconds, graceSeconds);
+  openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session> {
+    return openSession(this.endpoints, ttlSeconds, graceSeconds, limit);
   }
 
-  locks(names: Keys): Promise<readonly LockStatus[]> {
-    return readLocks(this.endpoints, names);
+  locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
+    return readLocks(this.endpoints.within(limit), names);
   }
 
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined> {
     return follow(this.endpoints, keys, options);
   }
 
-  async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined> {
-    let state: State | undefined = await this.read({ prefix });
-    while (!signal.aborted) {
+  async *follow(
+    prefix: string,
+    { signal, limit, trouble }: LiveOptions,
+  ): AsyncGenerator<State | Batch, void, undefined> {
+    let state: State | undefined = await this.range({ prefix }, 0, { signal, limit });
+    const isOver = (): boolean => signal.aborted;
+    while (!isOver()) {
       try {
-        state ??= await this.read({ prefix }, 0, true);
+        state ??= await this.range({ prefix }, 0, { signal, isBackground: true });
         yield state;
         const options = { after: state.revision, signal, isBackground: true, isSingleStream: true };
-        yield* follow(this.endpoints, { prefix }, options);
+        for await (const batch of follow(this.endpoints, { prefix }, options)) {
+          trouble.succeeded();
+          yield batch;
+        }
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         // After a failed watch, read all keys again at once, because the cluster may have been compacted, restored or
-        // emptied. Pause only if the read itself failed.
-        if (state === undefined) await pause(RETRY_MS, { signal, isBackground: true });
+        // emptied. Pause only if the read itself failed, or if the watch is not allowed.
+        if (state === undefined || error.code === "refused") {
+          if (!isOver()) trouble.failed(error);
+          await pause(RETRY_MS, { signal, isBackground: true });
+        }
         state = undefined;
       }
     }
   }
 
-  async members(): Promise<readonly ClusterMember[]> {
-    const { members } = await this.endpoints.call(METHODS.memberList, {});
+  async members(limit?: Limit): Promise<readonly ClusterMember[]> {
+    const { members } = await this.endpoints.call(METHODS.memberList, {}, { limit });
     return members.map(({ name, clientUrls }) => ({ name, urls: clientUrls }));
   }
 
@@ -94,5 +104,10 @@ export class Etcd implements Service {
 
   close(): Promise<void> {
     return this.endpoints.close();
+  }
+
+  private async range(keys: Keys, revision: number, options: CallOptions): Promise<State> {
+    const { header, kvs } = await this.endpoints.call(METHODS.range, { ...rangeOf(keys), revision }, options);
+    return { revision: header?.revision ?? 0, entries: kvs.map(entryOf) };
   }
 }

@@ -11,7 +11,7 @@ import { busy, lockKeyName, queuesOf, statusOf, waitsFor } from "../queue.ts";
 import type { FollowOptions, LockRequest, LockStatus, HeldLock } from "../service.ts";
 import { anyOf } from "../signals.ts";
 import { lostLock, type Validity } from "../validity.ts";
-import type { Endpoints } from "./endpoints.ts";
+import type { Caller, Endpoints } from "./endpoints.ts";
 import { isAt, putOf, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 import { follow } from "./watch.ts";
 
@@ -29,10 +29,10 @@ export async function enterQueue(
 ): Promise<HeldLock> {
   const { name, value, isShared, ifFree } = request;
   const queue = new LockQueue(endpoints, name, `${name}/${lockKeyName(lease, isShared)}`);
-  const token = await queue.enter(value, lease);
+  const token = await queue.enter(value, lease, request.signal);
   const { signal } = anyOf(request.signal, validity.signal);
   while (!signal.aborted) {
-    const { revision, previous } = await queue.look(token, isShared);
+    const { revision, previous } = await queue.look(token, isShared, signal);
     if (previous === undefined) {
       const end = (): void => validity.end();
       // Treat the lock as lost if the watch fails too, because we could no longer notice that our key was deleted.
@@ -40,13 +40,14 @@ export async function enterQueue(
       return { token, proof: queue.key };
     }
     if (ifFree) throw busy(name);
+    request.onBusy?.();
     await queue.deletionOf(previous, { after: revision, signal });
   }
   throw lostLock(name);
 }
 
 /** Returns the status of the named locks. It reads all keys in their range, but fetches only the holders' values. */
-export async function readLocks(endpoints: Endpoints, names: Keys): Promise<readonly LockStatus[]> {
+export async function readLocks(endpoints: Caller, names: Keys): Promise<readonly LockStatus[]> {
   const { header, kvs } = await endpoints.call(METHODS.range, { ...rangeOf(queuesOf(names)), keysOnly: true });
   const contenders = kvs
     .filter(({ key, lease }) => lease !== "" && textOf(key).endsWith(lease))
@@ -73,7 +74,7 @@ class LockQueue {
   }
 
   /** Creates the key, and returns the revision of its creation. */
-  async enter(value: string, lease: string): Promise<number> {
+  async enter(value: string, lease: string, signal: AbortSignal): Promise<number> {
     const request = {
       compare: [isAt("createRevision", this.key, 0)],
       success: [putOf(this.key, value, lease)],
@@ -81,7 +82,7 @@ class LockQueue {
     };
     // Retrying is safe because the key is unique to this call. If the key already exists, an earlier attempt created
     // it.
-    const options = { mayRepeat: true };
+    const options = { mayRepeat: true, signal };
     const { header, succeeded, responses } = await this.endpoints
       .call(METHODS.txn, request, options)
       .catch((error: unknown): never => {
@@ -100,6 +101,7 @@ class LockQueue {
   async look(
     token: number,
     isShared: boolean,
+    signal: AbortSignal,
   ): Promise<{ readonly revision: number; readonly previous: string | undefined }> {
     for (let maxCreateRevision = token - 1; ;) {
       const before = rangeOperation({
@@ -114,7 +116,7 @@ class LockQueue {
       const { header, responses } = await this.endpoints.call(
         METHODS.txn,
         { compare: [], success: [before, own], failure: [] },
-        { mayRepeat: true },
+        { mayRepeat: true, signal },
       );
       if (rangeIn(responses[1]).kvs[0]?.createRevision !== token) throw lostLock(this.name);
       const [previous] = rangeIn(responses[0]).kvs;

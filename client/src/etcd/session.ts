@@ -3,7 +3,7 @@
  * lock`, `etcdctl elect` and etcd's Go library.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { type Limit, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
 import type { LockRequest, HeldLock, Session } from "../service.ts";
@@ -15,11 +15,18 @@ import { putOf } from "./messages.ts";
 const RENEWALS = 3;
 const REVOKE_MS = 2000;
 
-export async function openSession(endpoints: Endpoints, ttlSeconds: number, graceSeconds: number): Promise<Session> {
-  const askedAt = performance.now();
+export async function openSession(
+  endpoints: Endpoints,
+  ttlSeconds: number,
+  graceSeconds: number,
+  limit?: Limit,
+): Promise<Session> {
+  let askedAt = 0;
+  // The lease counts from the attempt that created it, because earlier attempts may have taken longer than its TTL.
+  const options = { mayRepeat: true, limit, onSend: () => void (askedAt = performance.now()) };
   // Let the server choose the lease's id. A retry may then create a second lease, but the unused one is empty and
   // simply expires. If all attempts shared one id, a delayed attempt could revive the lease after it had ended.
-  const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds + graceSeconds }, { mayRepeat: true });
+  const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds + graceSeconds }, options);
   return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt);
 }
 
@@ -47,12 +54,12 @@ class EtcdSession implements Session {
     return this.validity.isCertain;
   }
 
-  async put(key: string, value: string | Uint8Array): Promise<number> {
+  async put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number> {
     if (!this.isCertain) throw lostLease();
     const success = [putOf(key, value, this.id)];
     try {
       const fields = { compare: [], success, failure: [] };
-      const { header } = await this.endpoints.call(METHODS.txn, fields);
+      const { header } = await this.endpoints.call(METHODS.txn, fields, { limit });
       return header?.revision ?? 0;
     } catch (error) {
       if (!(error instanceof QuorateError && /lease not found/.test(error.message))) throw error;
@@ -70,10 +77,6 @@ class EtcdSession implements Session {
     const options = { mayRepeat: true, timeoutMs: REVOKE_MS };
     this.revoked ??= this.endpoints.finish(this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options));
     return this.revoked;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.end();
   }
 
   private renewed(askedAt: number): void {

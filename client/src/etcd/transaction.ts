@@ -3,11 +3,11 @@
 import { type CompareMessage, METHODS, type RequestOpMessage } from "@quorate/etcd/wire";
 
 import type { Committed, HeldLock } from "../service.ts";
-import type { Endpoints } from "./endpoints.ts";
+import type { Caller } from "./endpoints.ts";
 import { isAt, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 
 export async function transact(
-  endpoints: Endpoints,
+  endpoints: Caller,
   conditions: readonly CompareMessage[],
   operations: readonly RequestOpMessage[],
   place: HeldLock | undefined,

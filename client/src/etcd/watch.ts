@@ -7,7 +7,7 @@
  * omits that revision's deletions. We therefore resume one revision earlier and drop the duplicates.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { QuorateError, requestMs } from "@quorate/calls";
 import {
   type EventMessage,
   METHODS,
@@ -65,12 +65,13 @@ export async function* followEvents(
   const position = new Position(endpoints, rangeOf(keys), followOptions);
   const backoff = endpoints.backoff();
   // The deadline applies only to starting the watch. Once it has started, we keep resuming it forever.
-  let beginBy = performance.now() + endpoints.timeoutMs;
+  let { limit } = followOptions;
+  let beginBy = performance.now() + requestMs(endpoints.timeoutMs, limit);
   // This is a function because TypeScript would otherwise narrow `signal.aborted` to a constant.
   const isOver = (): boolean => signal.aborted;
   while (!isOver()) {
     const options = { signal, isBackground, timeoutMs: beginBy - performance.now() };
-    const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options));
+    const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options, limit));
     if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
     /** The error that made us abandon this stream, if a new stream may work. */
@@ -81,7 +82,7 @@ export async function* followEvents(
         if (response.canceled) throw canceled(endpoints, response);
         const batch = position.advance(response);
         if (response.created) await position.check(response);
-        beginBy = Number.POSITIVE_INFINITY;
+        [beginBy, limit] = [Number.POSITIVE_INFINITY, undefined];
         backoff.reset();
         yield batch;
       }
@@ -179,7 +180,8 @@ class Position {
       return;
     }
     if (revision < 1) return;
-    const found = await readWitness(this.endpoints, witness?.range ?? this.range, revision, options);
+    const { signal, isBackground = false } = options;
+    const found = await readWitness(this.endpoints, witness?.range ?? this.range, revision, { signal, isBackground });
     // The revision at which we remembered a key has been compacted, so we cannot read that key again to check for a
     // restore. If the compaction also removed changes that we need, the stream itself will fail.
     if (found === "compacted") return;

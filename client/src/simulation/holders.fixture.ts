@@ -61,7 +61,7 @@ export class Holders {
         Object.assign(work, { hasRun: true, wasAlone: this.isLatest(lock) });
       });
     } catch (error) {
-      if (error instanceof DOMException && error.name === "TimeoutError" && !work.hasRun) return false;
+      if (hasCode(error, "cancelled", "busy") && !work.hasRun) return false;
       tolerate(error);
       const isHonest = hasCode(error, "lost") && error instanceof QuorateError && error.outcome === "unknown";
       assert.ok(!work.hasRun || isHonest, `the work has run, but the call says: ${String(error)}`);

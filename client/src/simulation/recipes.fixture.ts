@@ -17,7 +17,7 @@ import {
   pick,
   type Scenario,
   tolerate,
-  TTL,
+  TTL_MS,
 } from "./scenario.fixture.ts";
 
 export const RECIPES = { lock, semaphore, lead, every, register, live } satisfies Record<string, Scenario>;
@@ -34,11 +34,12 @@ async function lock(context: TestContext): Promise<void> {
     numbers.add(number);
   };
   await takeTurns(context, holders, (q) => {
-    const options = { ttl: TTL, delay: pick(0, 0, 0, 1) };
+    const options = { ttlMs: TTL_MS, lockDelayMs: pick(0, 0, 0, 1000) };
     return holders.hold(
       pick<LockCall>(
         (work) => q.lock("orders", work, options),
         (work) => q.lock("orders", work, { ...options, signal: AbortSignal.timeout(pick(8, 500)) }),
+        (work) => q.lock("orders", work, { ...options, timeoutMs: pick(8, 500, 5000) }),
         (work) => q.tryLock("orders", work, options),
       ),
       (held) => takeNumber(q, held).catch(tolerate),
@@ -51,7 +52,7 @@ async function semaphore(context: TestContext): Promise<void> {
   const holders = new Holders();
   await takeTurns(context, holders, (q) =>
     holders.hold(
-      (work) => q.semaphore("pool", 2, work, { ttl: TTL }),
+      (work) => q.semaphore("pool", 2, work, { ttlMs: TTL_MS, timeoutMs: pick(undefined, undefined, 300, 5000) }),
       ({ name }) => assert.match(name, /^pool\/permit-[12]$/),
     ),
   );
@@ -66,7 +67,7 @@ async function lead(context: TestContext): Promise<void> {
       await holders.work(leader, pick(20, 300, 1500, 4000));
       return leader.signal.aborted;
     };
-    const wasDeposed = await q.lead("mailer", loudly(term), { ttl: TTL });
+    const wasDeposed = await q.lead("mailer", loudly(term), { ttlMs: TTL_MS });
     assert.ok(!wasDeposed, "lead returned the result of a leader that was deposed");
     return true;
   });
@@ -119,7 +120,7 @@ async function every(context: TestContext): Promise<void> {
     const q = connect(context);
     while (!stop.signal.aborted) {
       const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(pick(1500, 9000))]);
-      await q.every("cleanup", periodMs, loudly(job), { ttl: TTL, signal });
+      await q.every("cleanup", periodMs, loudly(job), { ttlMs: TTL_MS, signal });
     }
   });
   await endure(context);
@@ -145,12 +146,12 @@ async function register(context: TestContext): Promise<void> {
     lists.set(name, () => web.addresses);
     for (;;) {
       const address = `${name}:${++phase.addresses}`;
-      const registration = await persist(() => q.register("web", address, { ttl: TTL }));
+      const registration = await persist(() => q.register("web", address, { ttlMs: TTL_MS }));
       current.set(name, address);
       await idle(4000);
       if (phase.isCalm) return;
       current.delete(name);
-      await registration.end();
+      await registration.close();
     }
   });
   const q = context.cluster.connect();
@@ -189,7 +190,7 @@ async function live(context: TestContext): Promise<void> {
       maps.set(name, map);
       await idle(4000);
       if (phase.isCalm) return;
-      map.close();
+      await map.close();
       const last = new Map(map);
       setTimeout(() => assert.deepEqual(new Map(map), last, "a closed live map has changed"), 3000);
     }

@@ -5,7 +5,7 @@ import { pause } from "@quorate/calls";
 import { simulate } from "quorate/testing";
 
 import { RECIPES } from "./recipes.fixture.ts";
-import { eventually, TTL } from "./scenario.fixture.ts";
+import { eventually, TTL_MS } from "./scenario.fixture.ts";
 
 const seeds = Number(process.env["QUORATE_SEEDS"] ?? 100);
 
@@ -21,7 +21,7 @@ test("a client reports the loss of the quorum, and its registration returns", ()
     const [q, reader] = [cluster.connect(), cluster.connect()];
     const states: string[] = [];
     q.onState(({ type }) => states.push(type));
-    await q.register("web", "a:80", { ttl: TTL });
+    await q.register("web", "a:80", { ttlMs: TTL_MS });
     const web = await reader.discover("web");
     const instances = async (): Promise<string[]> =>
       (await reader.list({ prefix: "web.instances/" })).map(({ key }) => key);

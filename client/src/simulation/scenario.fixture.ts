@@ -13,8 +13,8 @@ import type { Quorate } from "../index.ts";
 
 export type Scenario = (context: TestContext) => Promise<void>;
 
-/** The TTL of all locks and registrations in seconds. It is the shortest possible, so that faults often outlast it. */
-export const TTL = 2;
+/** The TTL of all locks and registrations. It is the shortest possible, so that faults often outlast it. */
+export const TTL_MS = 2000;
 /** How long faults are injected. */
 const FAULTS_MS = 4500;
 /**

@@ -34,28 +34,32 @@ export function testEnsemble(server: string, start: StartServer): void {
     await t.test("100 locks and 100 leases of a client need three connections", async (t) => {
       const proxy = await startProxy(t, address);
       const numbers = Array.from({ length: 100 }, (_, n) => n);
-      const leases = await Promise.all(numbers.map(() => proxy.client.lease(30)));
+      const leases = await Promise.all(numbers.map(() => proxy.client.lease({ ttlMs: 30_000 })));
       await Promise.all(leases.map((lease, n) => lease.put(`leased/${n}`, "")));
       let held = 0;
       const work = async (): Promise<void> => {
         held++;
         await until(() => held === 100);
       };
-      await Promise.all(numbers.map((n) => proxy.client.lock(`many/${n}`, work, { ttl: 15 })));
+      await Promise.all(numbers.map((n) => proxy.client.lock(`many/${n}`, work, { ttlMs: 15_000 })));
       assert.ok(proxy.accepted <= 3, `${proxy.accepted} connections`);
-      await Promise.all(leases.slice(1).map((lease) => lease.end()));
+      await Promise.all(leases.slice(1).map((lease) => lease.close()));
       await until(async () => (await other.list({ prefix: "leased/" })).length === 1);
       await until(async () => (await other.locks({ prefix: "many/" })).length === 0);
     });
 
     await t.test("the end of a lease spares keys that other leases have taken over", async () => {
       const q = client();
-      const [first, same, foreign] = [await q.lease(10), await q.lease(10), await other.lease(10)];
+      const [first, same, foreign] = [
+        await q.lease({ ttlMs: 10_000 }),
+        await q.lease({ ttlMs: 10_000 }),
+        await other.lease({ ttlMs: 10_000 }),
+      ];
       for (const key of ["a", "ab", "b"]) await first.put(`taken/${key}`, "first");
       await same.put("taken/ab", "same");
       await foreign.put("taken/b", "foreign");
       await other.put("taken/a", "changed");
-      await first.end();
+      await first.close();
       await until(async () => (await other.get("taken/a")) === undefined);
       const values = (await other.list({ prefix: "taken/" })).map(({ value }) => value);
       assert.deepEqual(values, ["same", "foreign"]);
@@ -63,7 +67,7 @@ export function testEnsemble(server: string, start: StartServer): void {
 
     await t.test("a session that lives on keeps no node of a request that was given up", async (t) => {
       const proxy = await startProxy(t, address);
-      const options = { ttl: 20 };
+      const options = { ttlMs: 20_000 };
       await other.lock("abandoned", () => {});
       const work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
         const stop = new AbortController();
@@ -72,7 +76,7 @@ export function testEnsemble(server: string, start: StartServer): void {
         await until(async () => (await other.locks("abandoned")).length === 1);
         stop.abort();
         // The call stops waiting for the release, which continues in the background once the connection is back.
-        await assert.rejects(call, { name: "AbortError" });
+        await assert.rejects(call, { code: "cancelled" });
         proxy.disconnect();
         await until(async () => (await other.locks("abandoned")).length === 0);
         assert.ok(!signal.aborted);

@@ -58,9 +58,9 @@ export function testFaults(
       txn: () => q.txn(async (tx) => tx.put("a", `${await tx.get("a")}+`)),
       ...(!missing.includes("watch") && { watch: () => q.watch("a") }),
       live: () => q.live("a"),
-      lease: async () => (await q.lease(30)).end(),
-      lock: () => q.lock("l", () => "held", { ttl: 30 }),
-      lead: () => q.lead("e", () => "led", { ttl: 30 }),
+      lease: async () => (await q.lease({ ttlMs: 30_000 })).close(),
+      lock: () => q.lock("l", () => "held", { ttlMs: 30_000 }),
+      lead: () => q.lead("e", () => "led", { ttlMs: 30_000 }),
       ...(!missing.includes("members") && { members: () => q.members() }),
     };
     // The calls arrive shortly before and after the crash.
@@ -113,7 +113,7 @@ export function testFaults(
         stopped.abort();
         signal.throwIfAborted();
       },
-      { ttl: 2, signal: stopped.signal },
+      { ttlMs: 2000, signal: stopped.signal },
     );
     leading.catch(() => {});
     await elected;
@@ -121,7 +121,7 @@ export function testFaults(
     await cluster.cut(node);
     await next;
     assert.deepEqual(events, ["first leads", "first stops", "second leads"]);
-    await assert.rejects(leading, { name: "AbortError" });
+    await assert.rejects(leading, { code: "cancelled" });
   });
 }
 

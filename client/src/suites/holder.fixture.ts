@@ -26,7 +26,7 @@ async function work(lock: Lock): Promise<void> {
 }
 
 try {
-  await q.lock("door", work, { ttl: isFirst ? 2 : 30 });
+  await q.lock("door", work, { ttlMs: isFirst ? 2000 : 30_000 });
   console.log("wrote");
 } catch (error) {
   if (!(error instanceof QuorateError)) throw error;

@@ -18,20 +18,20 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
       await Promise.all([once(signal, "abort"), queues.revoke(address, "job")]);
       assert.equal(await tryLock(client()), "busy");
     };
-    await assert.rejects(client().lock("job", work, { delay: 10 }), { code: "lost" });
+    await assert.rejects(client().lock("job", work, { lockDelayMs: 10_000 }), { code: "lost" });
   });
 
   test(`${server}: the lock-delay ends with a release, and also if the work never stops`, async (t) => {
     const { address, client } = await start(t);
     const q = client();
-    await q.lock("job", () => {}, { delay: 10 });
+    await q.lock("job", () => {}, { lockDelayMs: 10_000 });
     assert.equal(await tryLock(q), "free");
     let next = "";
     const work = async (): Promise<void> => {
       await queues.revoke(address, "job");
       next = await q.lock("job", () => "held");
     };
-    await assert.rejects(q.lock("job", work, { delay: 1 }), { code: "lost" });
+    await assert.rejects(q.lock("job", work, { lockDelayMs: 1000 }), { code: "lost" });
     assert.equal(next, "held");
   });
 
@@ -68,7 +68,7 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
       const found = locks.map(({ name, holders: [first] }) => [name, first?.token, first?.value]);
       assert.deepEqual(found, [["orders/7", token, "me"]]);
     };
-    await q.lock("orders/7", work, { value: "me", delay: 1 });
+    await q.lock("orders/7", work, { value: "me", lockDelayMs: 1000 });
     assert.deepEqual(await q.locks("orders/7"), []);
     await assert.rejects(q.put("a/quorate-lock-1", "x"), /reserved for locks/);
   });
@@ -80,7 +80,7 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
       assert.deepEqual([both?.isShared, both?.holders.length, both?.waiting], [true, 2, 0]);
       assert.equal(await tryLock(q), "busy");
     };
-    await q.lock("job", work, { shared: true, delay: 1 });
+    await q.lock("job", work, { shared: true, lockDelayMs: 1000 });
     await q.lock("job", async () => assert.equal(await tryLock(q, true), "busy"));
   });
 }

@@ -63,14 +63,14 @@ export function testKeys(server: string, start: StartServer): void {
   test(`${server}: keys of a lease disappear with it`, async (t) => {
     const { client } = await start(t);
     const [a, b] = [client(), client()];
-    const lease = await a.lease(10);
+    const lease = await a.lease({ ttlMs: 10_000 });
     await lease.put("nodes/a", "10.0.0.1");
     assert.equal(await b.get("nodes/a"), "10.0.0.1");
-    await lease.end();
+    await lease.close();
     assert.ok(lease.signal.aborted);
     assert.equal(await b.get("nodes/a"), undefined);
     await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "lost", outcome: "never" });
-    const other = await a.lease(10);
+    const other = await a.lease({ ttlMs: 10_000 });
     await other.put("nodes/b", "");
     await a.close();
     assert.equal(await b.get("nodes/b"), undefined);
@@ -80,7 +80,7 @@ export function testKeys(server: string, start: StartServer): void {
     const { client } = await start(t);
     const q = client();
     await assert.rejects(q.put("", "x"), TypeError);
-    await assert.rejects(q.lease(0.5), RangeError);
+    await assert.rejects(q.lease({ ttlMs: 30 }), RangeError);
     const large = q.put("a", "x".repeat(2 << 20));
     await assert.rejects(large, { name: "QuorateError", code: "refused", outcome: "never" });
     await q.close();

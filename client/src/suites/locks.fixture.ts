@@ -44,7 +44,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     await a.lock("jobs", async () => {
       const signal = AbortSignal.timeout(100);
       const waiting = b.lock("jobs", () => assert.fail("the lock is held"), { signal });
-      await assert.rejects(waiting, { name: "TimeoutError" });
+      await assert.rejects(waiting, { code: "cancelled" });
       assert.equal(await queues.length(address, "jobs"), 1);
     });
     // A caller that has given up must not get the lock, even if it is free.
@@ -52,7 +52,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     const { signal } = controller;
     const late = b.lock("jobs", () => assert.fail("the caller has given up"), { signal });
     controller.abort();
-    await assert.rejects(late, { name: "AbortError" });
+    await assert.rejects(late, { code: "cancelled" });
   });
 
   test(`${server}: after the loss of a lock its holder can write nothing through it`, async (t) => {

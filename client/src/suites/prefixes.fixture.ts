@@ -17,7 +17,7 @@ export function testPrefixes(server: string, start: StartServer): void {
       await Promise.all(names.map((name) => q.put(name, "open")));
       let [held, isDeleted] = [0, false];
       const work = (): Promise<unknown> => (held++, until(() => isDeleted));
-      const locks = names.map((name) => q.lock(name, work, { ttl: 30 }));
+      const locks = names.map((name) => q.lock(name, work, { ttlMs: 30_000 }));
       await until(() => held === count);
       const before = await q.put("other", "");
       assert.equal(await q.delete({ prefix: "orders/" }), count);

@@ -65,7 +65,7 @@ export function testRecipeFaults(server: string, start: () => Promise<FaultyClus
       const [q, reader] = [client(), client()];
       const states: string[] = [];
       q.onState(({ type }) => states.push(type));
-      await q.register("web", "a:80", { ttl: TTL_SECONDS });
+      await q.register("web", "a:80", { ttlMs: 1000 * TTL_SECONDS });
       const web = await reader.discover("web");
       const instances = async () => (await reader.list({ prefix: "web.instances/" })).map(({ key }) => key);
       await until(() => states.at(-1) === "connected");

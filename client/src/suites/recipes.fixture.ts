@@ -10,6 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "@quorate/testkit/wait";
 
 import type { EveryOptions, Lock, Run } from "../index.ts";
+import { RecordingLogger } from "./logger.fixture.ts";
 import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { Server, StartServer } from "./servers.fixture.ts";
 
@@ -76,7 +77,7 @@ const CASES: Readonly<Record<string, Case>> = {
       const waiting = q.semaphore("seats", 1, () => assert.fail("no permit"), { signal: stop.signal });
       await until(async () => (await q.locks(name))[0]?.waiting === 1);
       stop.abort();
-      await assert.rejects(waiting, { name: "AbortError" });
+      await assert.rejects(waiting, { code: "cancelled" });
       await queues.revoke(server.address, name);
       await q.semaphore("seats", 1, (next) => next.put("seat", "next"));
       await put("seat", "late");
@@ -138,17 +139,20 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.deepEqual(await Promise.all(counts), [1, 2]);
   },
 
-  async "the error of a run ends that copy's call, and the run is not repeated"({ client }) {
-    const q = client();
+  async "the error of a run is logged, and the same instance runs the next period"({ client }) {
+    const logger = new RecordingLogger();
+    const q = client({ logger });
     const failure = new Error("no paper");
-    const options = { repeatInterrupted: true };
+    const stop = new AbortController();
     const dues: number[] = [];
-    const work = ({ due }: Run): never => {
-      dues.push(due);
-      throw failure;
+    const work = ({ due }: Run): void => {
+      if (dues.push(due) < 3) throw failure;
+      stop.abort();
     };
-    for (let n = 0; n < 2; n++) await assert.rejects(q.every("print", 20, work, options), failure);
-    assert.ok(dues[1]! > dues[0]!);
+    await q.every("print", 20, work, { repeatInterrupted: true, signal: stop.signal });
+    assert.equal(new Set(dues).size, 3);
+    assert.deepEqual(logger.errors, [failure, failure]);
+    assert.match(logger.lines[0]!, /^error: the job print, due at .*Z, has thrown an error/);
     await assert.rejects(q.every("print", 0.5, work), RangeError);
     await q.put("print.schedule/last-run", "yesterday");
     await assert.rejects(q.every("print", 20, work), /does not contain the record of a scheduled run/);
@@ -163,7 +167,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.deepEqual(web.addresses, ["b:80"]);
     // Register the same address twice, like a process that restarts before its old registration has expired.
     await b.register("web", "b:80");
-    await first.end();
+    await first.close();
     await b.register("web", "a:80");
     await until(() => web.addresses.includes("a:80") && web.addresses.length > 1);
     assert.deepEqual(lists.at(-1), ["a:80", "b:80"]);
@@ -196,14 +200,14 @@ const CASES: Readonly<Record<string, Case>> = {
   async "a deletion by prefix neither removes nor counts locks"({ client }) {
     const q = client();
     for (const key of ["locks/1", "locks/7.txt", "locks/z"]) await q.put(key, "data");
-    await (await q.lease(10)).put("locks/leased", "data");
+    await (await q.lease({ ttlMs: 10_000 })).put("locks/leased", "data");
     const work = async (lock: Lock): Promise<void> => {
       assert.equal(await lock.delete({ prefix: "locks/" }), 4);
       assert.equal(await q.delete({ prefix: "locks/" }), 0);
       assert.equal((await q.locks(lock.name))[0]?.holders.length, 1);
     };
     // Chubby's locks are below `locks/`, whatever their names.
-    await q.lock("locks/7", work, { value: "me", delay: 1 });
+    await q.lock("locks/7", work, { value: "me", lockDelayMs: 1000 });
     assert.deepEqual(await q.list({ prefix: "locks/" }), []);
   },
 };

@@ -89,7 +89,7 @@ async function startRecipes(q: Quorate): Promise<() => Promise<void>> {
   const dues: number[] = [];
   const failures: unknown[] = [];
   void q.every("tick", 100, ({ due }) => dues.push(due)).catch((error) => failures.push(error));
-  await q.register("web", "10.0.0.5:80", { ttl: 4 });
+  await q.register("web", "10.0.0.5:80", { ttlMs: 4000 });
   const web = await q.discover("web");
   return async () => {
     const runs = dues.length;

@@ -31,7 +31,7 @@ import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
 import { isData } from "../queue.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
-import type { EnsembleSession } from "./session.ts";
+import type { Caller } from "./session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 
 /** The largest request that ZooKeeper servers accept by default. */
@@ -41,12 +41,8 @@ const READ = { mayRepeat: true };
 const RACES: ReadonlySet<number> = new Set([Code.noNode, Code.nodeExists, Code.badVersion, Code.notEmpty]);
 
 /** @param isEphemeral - Whether the keys disappear with the session. */
-export async function commit(
-  session: EnsembleSession,
-  changes: Commit,
-  isEphemeral: boolean = false,
-): Promise<Committed> {
-  const conflicts = new Conflicts();
+export async function commit(session: Caller, changes: Commit, isEphemeral: boolean = false): Promise<Committed> {
+  const conflicts = new Conflicts(session.limit);
   for (;;) {
     const result = await new Attempt(session, isEphemeral).run(changes);
     if (result !== undefined) return result;
@@ -55,7 +51,7 @@ export async function commit(
 }
 
 /** Creates a directory and those above it, if they are missing. */
-export async function makeDirectory(session: EnsembleSession, path: string): Promise<void> {
+export async function makeDirectory(session: Caller, path: string): Promise<void> {
   const { code } = await session.call(create(path, { data: null }), READ);
   if (code === Code.ok || code === Code.nodeExists) return;
   if (code !== Code.noNode) throw refusal(code);
@@ -64,7 +60,7 @@ export async function makeDirectory(session: EnsembleSession, path: string): Pro
 }
 
 class Attempt {
-  private readonly session: EnsembleSession;
+  private readonly session: Caller;
   private readonly isEphemeral: boolean;
   private readonly operations: Operation[] = [];
   /**
@@ -74,7 +70,7 @@ class Attempt {
   private readonly parents = new Map<string, Stat>();
   private deleted = 0;
 
-  constructor(session: EnsembleSession, isEphemeral: boolean) {
+  constructor(session: Caller, isEphemeral: boolean) {
     this.session = session;
     this.isEphemeral = isEphemeral;
   }

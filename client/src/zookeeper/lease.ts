@@ -5,12 +5,12 @@
 
 import { randomUUID } from "node:crypto";
 
-import { pause, QuorateError } from "@quorate/calls";
+import { atMost, type Limit, pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readChildren, readEphemerals, readStat, remove, sync } from "@quorate/zookeeper/client";
 
 import { isData, lockKeyName } from "../queue.ts";
 import type { LockRequest, HeldLock, Session } from "../service.ts";
-import { anyOf, atMost } from "../signals.ts";
+import { anyOf } from "../signals.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { commit } from "./changes.ts";
 import { deletionOf, enterQueue } from "./lock-queue.ts";
@@ -49,10 +49,10 @@ export class ZooKeeperLease implements Session {
     return this.shared.validity.isCertain && !this.signal.aborted;
   }
 
-  async put(key: string, value: string | Uint8Array): Promise<number> {
+  async put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number> {
     const path = pathOf(this.session, key);
     const changes = [{ type: "put", key, value } as const];
-    const result = await this.create(path, () => commit(this.session, { changes }, true));
+    const result = await this.create(path, () => commit(this.session.within(limit), { changes }, true));
     return result.type === "committed" ? result.revision : 0;
   }
 
@@ -72,15 +72,11 @@ export class ZooKeeperLease implements Session {
 
   end(): Promise<void> {
     if (this.ended === undefined) {
-      this.ended = atMost(END_MS, this.deleteAll());
+      this.ended = atMost(END_MS, this.deleteAll()).then(() => {});
       this.loss.abort(lostLease());
-      this.shared.leave();
+      this.shared.leave(this.ended);
     }
     return this.ended;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.end();
   }
 
   private async create<T>(path: string, call: () => Promise<T>): Promise<T> {

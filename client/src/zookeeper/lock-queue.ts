@@ -21,7 +21,7 @@ import { busy, queuesOf, statusOf, waitsFor } from "../queue.ts";
 import type { LockRequest, LockStatus, HeldLock } from "../service.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory } from "./changes.ts";
-import type { EnsembleSession } from "./session.ts";
+import type { Caller, EnsembleSession } from "./session.ts";
 import { isMissing, keyOf, readNodes, refusal } from "./tree.ts";
 
 /** The names that Curator and kazoo give to the nodes of a lock. */
@@ -34,7 +34,7 @@ const READ = { mayRepeat: true };
  */
 export async function enterQueue(
   session: EnsembleSession,
-  { name, value, isShared, ifFree, signal }: LockRequest,
+  { name, value, isShared, ifFree, signal, onBusy }: LockRequest,
   start: string,
 ): Promise<HeldLock> {
   for (let hasEntered = false; ;) {
@@ -54,6 +54,7 @@ export async function enterQueue(
       return { token: readStat(reply.body).czxid, proof: queue[at]! };
     }
     if (ifFree) throw busy(name);
+    onBusy?.();
     await changeOf(session, previous, signal, false);
   }
 }
@@ -70,7 +71,7 @@ export async function deletionOf(session: EnsembleSession, path: string, signal:
   }
 }
 
-export async function readLocks(session: EnsembleSession, names: Keys): Promise<readonly LockStatus[]> {
+export async function readLocks(session: Caller, names: Keys): Promise<readonly LockStatus[]> {
   const { nodes } = await readNodes(session, queuesOf(names));
   const contenders = nodes
     .filter(({ path }) => IN_QUEUE.test(path))

@@ -1,6 +1,17 @@
 /** A ZooKeeper session, which survives broken connections by reconnecting to any server of the ensemble. */
 
-import { type ClientTls, closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
+import {
+  attemptMs,
+  type ClientTls,
+  closed,
+  Connections,
+  Failover,
+  type Limit,
+  NodeFailure,
+  pause,
+  QuorateError,
+  requestMs,
+} from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import { ClientConnection, type Operation, type Reply, ROOT, type SessionKey, sync } from "@quorate/zookeeper/client";
 
@@ -30,7 +41,12 @@ export interface CallOptions {
   readonly isBackground?: boolean;
   /** Once this signal aborts, the call is not retried. */
   readonly signal?: AbortSignal;
+  /** The signal and the timeout of the application's call, if it has any. */
+  readonly limit?: Limit | undefined;
 }
+
+/** Sends operations. It is either an {@link EnsembleSession}, or its view for one call of the application. */
+export type Caller = Pick<EnsembleSession, "chroot" | "call" | "callAll"> & { readonly limit?: Limit };
 
 interface Route {
   readonly connection: ClientConnection;
@@ -51,11 +67,6 @@ const CONNECT_MS = 2000;
 const MOST_MS = 2 ** 31 - 1;
 /** Number of renewals per session timeout. */
 const RENEWALS = 4;
-/**
- * A call that is safe to repeat gets this many attempts within its timeout, each with an equal share of the time. If a
- * server does not answer within its share, we try another server.
- */
-const ATTEMPTS = 3;
 
 export class EnsembleSession {
   /**
@@ -69,6 +80,8 @@ export class EnsembleSession {
   private readonly listener: SessionListener;
   private readonly connections: Connections<Route>;
   private readonly closing = new AbortController();
+  /** Aborted once no request is left to send, which ends an attempt to connect. */
+  private readonly dropping = new AbortController();
   private ended: Promise<void> | undefined;
   private key: SessionKey | undefined;
   private lastZxid = 0;
@@ -92,6 +105,17 @@ export class EnsembleSession {
     return this.closing.signal.aborted;
   }
 
+  /** Returns a view whose requests all obey `limit`. */
+  within(limit: Limit | undefined): Caller {
+    if (limit === undefined) return this;
+    return {
+      limit,
+      chroot: this.chroot,
+      call: (operation, options) => this.call(operation, { ...options, limit }),
+      callAll: (operations, options) => this.callAll(operations, { ...options, limit }),
+    };
+  }
+
   /**
    * Sends one operation. Resolves to the reply, which may carry one of ZooKeeper's error codes.
    * @throws QuorateError if no server replies.
@@ -103,20 +127,21 @@ export class EnsembleSession {
   /** Like {@link call}, but sends several operations to one server, which executes them in order. */
   async callAll<const Operations extends readonly Operation[]>(
     operations: Operations,
-    { mayRepeat, isBackground = false, signal }: CallOptions,
+    { mayRepeat, isBackground = false, signal, limit }: CallOptions,
   ): Promise<{ readonly [Index in keyof Operations]: Reply }> {
-    const { timeoutMs } = this.options;
+    const timeoutMs = requestMs(this.options.timeoutMs, limit);
+    let attempts = 0;
     const deadline = performance.now() + timeoutMs;
     const attempt = ({ connection }: Route, leftMs: number): Promise<Reply[]> => {
       // Send nothing more once the session is closing, because the server would refuse requests that follow the close
       // request.
       if (this.closing.signal.aborted) throw closed();
       const requests = operations.map((each) => connection.request(each, isBackground));
-      const waitMs = mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs;
+      const waitMs = attemptMs(timeoutMs, leftMs, mayRepeat, ++attempts);
       return replyWithin(waitMs, connection, Promise.all(requests));
     };
     const effect = mayRepeat ? "none" : "once";
-    const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal });
+    const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal }, limit);
     for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
     // The cast is safe because there is one reply for each operation.
     return replies as { readonly [Index in keyof Operations]: Reply };
@@ -150,6 +175,14 @@ export class EnsembleSession {
     return this.ended;
   }
 
+  /** Closes the connection without ending the session, so that its ephemeral nodes stay until it expires. */
+  abandon(): void {
+    this.ended ??= Promise.resolve();
+    this.closing.abort();
+    this.connections.close();
+    this.dropping.abort();
+  }
+
   private async end(): Promise<void> {
     this.closing.abort();
     if (this.key !== undefined) {
@@ -158,7 +191,7 @@ export class EnsembleSession {
       // Ignore a failure, which means that no server answers or that the session has already expired.
       await this.connections.run(attempt, options).catch(() => {});
     }
-    this.connections.close();
+    this.abandon();
   }
 
   private async open(endpoint: string): Promise<Route> {
@@ -174,7 +207,7 @@ export class EnsembleSession {
       const failure = notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
       // A server closes the connection without a reason if it has not seen our last zxid, or has no leader. It may only
       // be lagging, or the ensemble may have lost data. `hasGoneBack` checks for lost data.
-      const wasRefused = this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
+      const wasRefused = !this.dropping.signal.aborted && this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
       const isLost = wasRefused && failure.type !== "absent" && (await this.hasGoneBack(endpoint));
       throw isLost ? this.expire("the ensemble was restored or emptied") : failure;
     });
@@ -196,7 +229,13 @@ export class EnsembleSession {
   private get connectionOptions() {
     const { tls, user, password = "" } = this.options;
     const login = user === undefined ? undefined : `${user}:${password}`;
-    return { tls, login, sessionMs: this.sessionMs + this.graceMs, timeoutMs: CONNECT_MS };
+    return {
+      tls,
+      login,
+      sessionMs: this.sessionMs + this.graceMs,
+      timeoutMs: CONNECT_MS,
+      signal: this.dropping.signal,
+    };
   }
 
   /**

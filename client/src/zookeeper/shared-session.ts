@@ -5,7 +5,7 @@
 
 import { setMaxListeners } from "node:events";
 
-import { closed } from "@quorate/calls";
+import { closed, type Limit } from "@quorate/calls";
 import { OneAtATime } from "@quorate/kernel";
 import { ROOT, sync } from "@quorate/zookeeper/client";
 
@@ -26,7 +26,12 @@ export class SharedSession {
    */
   readonly deletions: OneAtATime = new OneAtATime();
   private readonly ttlMs: number;
+  /** Number of leases that use the session or are about to. */
   private leases = 0;
+  /** Number of those that are still waiting in {@link join}. */
+  private joining = 0;
+  /** The leases that have ended, while they are still deleting their nodes. */
+  private readonly ending = new Set<Promise<void>>();
   /** Timer that closes the session once it has had no leases for one TTL. */
   private idle: NodeJS.Timeout | undefined;
 
@@ -49,22 +54,29 @@ export class SharedSession {
    * Adds a lease to the session's count until {@link leave} is called. Returns false if the session is no longer valid.
    * @throws QuorateError if no server answers.
    */
-  async join(): Promise<boolean> {
+  async join(limit?: Limit): Promise<boolean> {
     this.leases++;
+    this.joining++;
     clearTimeout(this.idle);
     let hasJoined = false;
     try {
-      await this.ensemble.call(sync(ROOT), { mayRepeat: true });
+      await this.ensemble.call(sync(ROOT), { mayRepeat: true, limit });
       hasJoined = this.validity.isCertain;
     } catch (error) {
       if (!this.ensemble.isClosed) throw error;
     } finally {
+      this.joining--;
       if (!hasJoined) this.leave();
     }
     return hasJoined;
   }
 
-  leave(): void {
+  /** @param ending - Resolves when the lease has deleted its nodes, or has stopped waiting for that. */
+  leave(ending?: Promise<void>): void {
+    if (ending !== undefined) {
+      this.ending.add(ending);
+      void ending.then(() => this.ending.delete(ending));
+    }
     this.leases--;
     this.closeIfUnused();
   }
@@ -73,6 +85,13 @@ export class SharedSession {
     this.validity.end();
     clearTimeout(this.idle);
     return this.ensemble.close();
+  }
+
+  /** Closes the session, unless it still holds a lock. Then it only stops renewing it, so that the lock expires. */
+  async disconnect(): Promise<void> {
+    if (this.leases > this.joining) await Promise.all(this.ending);
+    if (this.leases > this.joining) this.ensemble.abandon();
+    else await this.close();
   }
 
   private closeIfUnused(): void {
@@ -86,6 +105,8 @@ export class SharedSessions {
   private readonly options: EnsembleOptions;
   /** The sessions that accept new leases, keyed by timeout and grace period. */
   private readonly current = new Map<string, SharedSession>();
+  /** All sessions that may be open, including those that are in doubt but still have leases. */
+  private readonly all = new Set<SharedSession>();
   private isClosed = false;
 
   constructor(options: EnsembleOptions) {
@@ -96,21 +117,23 @@ export class SharedSessions {
    * Returns a valid session with these timeouts, and adds a lease to its count.
    * @throws QuorateError if no server answers or the client is closed.
    */
-  async join(ttlSeconds: number, graceSeconds: number): Promise<SharedSession> {
+  async join(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<SharedSession> {
     const key = `${ttlSeconds}+${graceSeconds}`;
     while (!this.isClosed) {
       let session = this.current.get(key);
       if (session === undefined || session.validity.signal.aborted) {
         session = new SharedSession(this.options, ttlSeconds, graceSeconds);
         this.current.set(key, session);
+        for (const old of this.all) if (old.ensemble.isClosed) this.all.delete(old);
+        this.all.add(session);
       }
-      if (await session.join()) return session;
+      if (await session.join(limit)) return session;
     }
     throw closed();
   }
 
   async close(): Promise<void> {
     this.isClosed = true;
-    await Promise.all(Array.from(this.current.values(), (session) => session.close()));
+    await Promise.all(Array.from(this.all, (session) => session.disconnect()));
   }
 }

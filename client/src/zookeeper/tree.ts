@@ -19,7 +19,7 @@ import {
 
 import { checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { State } from "../service.ts";
-import type { EnsembleSession } from "./session.ts";
+import type { Caller } from "./session.ts";
 
 /** A node in the tree. It has no data if it is only a directory. */
 export interface TreeNode extends NodeData {
@@ -31,7 +31,7 @@ const SYSTEM = "/zookeeper";
 const READ = { mayRepeat: true };
 
 /** @throws QuorateError for a key that cannot be a path */
-export function pathOf({ chroot }: EnsembleSession, key: string): string {
+export function pathOf({ chroot }: Caller, key: string): string {
   checkKey(key);
   const path = `${chroot}/${key}`;
   if (isValidPath(path)) return path;
@@ -39,17 +39,17 @@ export function pathOf({ chroot }: EnsembleSession, key: string): string {
   throw new QuorateError("refused", `"${key}" cannot be a node in ZooKeeper: ${rule}`);
 }
 
-export function keyOf({ chroot }: EnsembleSession, path: string): string {
+export function keyOf({ chroot }: Caller, path: string): string {
   return path.slice(chroot.length + 1);
 }
 
 /** The node that contains all keys with a prefix. */
-export function directoryOf(session: EnsembleSession, prefix: string): string {
+export function directoryOf(session: Caller, prefix: string): string {
   const slash = prefix.lastIndexOf("/");
   return slash < 0 ? session.chroot || ROOT : pathOf(session, prefix.slice(0, slash));
 }
 
-export async function readState(session: EnsembleSession, keys: Keys): Promise<State> {
+export async function readState(session: Caller, keys: Keys): Promise<State> {
   const { revision, nodes } = await readNodes(session, keys);
   const entries = nodes.map((node) => entryOf(session, node)).toSorted((a, b) => (a.key < b.key ? -1 : 1));
   return { revision, entries };
@@ -60,7 +60,7 @@ export async function readState(session: EnsembleSession, keys: Keys): Promise<S
  * state than another client has seen.
  */
 export async function readNodes(
-  session: EnsembleSession,
+  session: Caller,
   keys: Keys,
 ): Promise<{ readonly revision: number; readonly nodes: readonly TreeNode[] }> {
   if (typeof keys === "string") {
@@ -76,7 +76,7 @@ export async function readNodes(
 }
 
 /** Reads the node at a path, if there is one. There is no `sync`, so the result may be stale. */
-export async function readOne(session: EnsembleSession, path: string): Promise<TreeNode | undefined> {
+export async function readOne(session: Caller, path: string): Promise<TreeNode | undefined> {
   return nodeIn(path, await session.call(read("getData", path), READ));
 }
 
@@ -85,7 +85,7 @@ function nodeIn(path: string, reply: Reply): TreeNode | undefined {
 }
 
 /** All nodes below a directory with paths that begin with `prefix`. */
-async function readBelow(session: EnsembleSession, directory: string, prefix: string): Promise<readonly TreeNode[]> {
+async function readBelow(session: Caller, directory: string, prefix: string): Promise<readonly TreeNode[]> {
   const reply = await session.call(read("getChildren2", directory), READ);
   if (isMissing(reply)) return [];
   const children = readChildren(reply.body).map((name) => childOf(directory, name));
@@ -95,13 +95,13 @@ async function readBelow(session: EnsembleSession, directory: string, prefix: st
 }
 
 /** A node and all below it. */
-async function readTree(session: EnsembleSession, path: string, prefix: string): Promise<readonly TreeNode[]> {
+async function readTree(session: Caller, path: string, prefix: string): Promise<readonly TreeNode[]> {
   const node = await readOne(session, path);
   if (node === undefined) return [];
   return node.stat.numChildren === 0 ? [node] : [node, ...(await readBelow(session, path, prefix))];
 }
 
-function entryOf(session: EnsembleSession, { path, data = "", stat }: TreeNode): Entry {
+function entryOf(session: Caller, { path, data = "", stat }: TreeNode): Entry {
   const bytes = Buffer.from(data, "latin1");
   return { key: keyOf(session, path), value: textOf(bytes), bytes, revision: stat.mzxid };
 }

@@ -3,11 +3,21 @@
  * not watches that report every change.
  */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { type Limit, pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeeper/client";
 
 import type { Keys } from "../keys.ts";
-import type { Batch, ClusterMember, Commit, Committed, LockStatus, Service, Session, State } from "../service.ts";
+import type {
+  Batch,
+  ClusterMember,
+  Commit,
+  Committed,
+  LiveOptions,
+  LockStatus,
+  Service,
+  Session,
+  State,
+} from "../service.ts";
 import { commit } from "./changes.ts";
 import { ZooKeeperLease } from "./lease.ts";
 import { readLocks } from "./lock-queue.ts";
@@ -34,20 +44,20 @@ export class ZooKeeper implements Service {
     this.session = new EnsembleSession(options, SESSION_MS);
   }
 
-  read(keys: Keys): Promise<State> {
-    return readState(this.session, keys);
+  read(keys: Keys, _revision?: number, limit?: Limit): Promise<State> {
+    return readState(this.session.within(limit), keys);
   }
 
-  commit(changes: Commit): Promise<Committed> {
-    return commit(this.session, changes);
+  commit(changes: Commit, limit?: Limit): Promise<Committed> {
+    return commit(this.session.within(limit), changes);
   }
 
-  async openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
-    return new ZooKeeperLease(await this.leased.join(ttlSeconds, graceSeconds));
+  async openSession(ttlSeconds: number, graceSeconds: number, limit?: Limit): Promise<Session> {
+    return new ZooKeeperLease(await this.leased.join(ttlSeconds, graceSeconds, limit));
   }
 
-  locks(names: Keys): Promise<readonly LockStatus[]> {
-    return readLocks(this.session, names);
+  locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]> {
+    return readLocks(this.session.within(limit), names);
   }
 
   watch(): AsyncGenerator<Batch, void, undefined> {
@@ -57,29 +67,33 @@ export class ZooKeeper implements Service {
     );
   }
 
-  async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State, void, undefined> {
+  async *follow(prefix: string, { signal, limit, trouble }: LiveOptions): AsyncGenerator<State, void, undefined> {
     const directory = directoryOf(this.session, prefix);
     let isFirst = true;
-    while (!signal.aborted) {
+    const isOver = (): boolean => signal.aborted;
+    while (!isOver()) {
       // Start listening before the keys are read, so that no later change is missed.
       const event = this.session.event(directory, signal, true);
       try {
         // Set the watch again before each read, because it is lost when the connection breaks. Repeating this is
         // harmless, since a server keeps only one such watch.
-        const options = { mayRepeat: true, isBackground: !isFirst };
-        expectOk(await this.session.call(watchTree(directory), options));
-        yield await readState(this.session, { prefix });
+        const options = { mayRepeat: true, isBackground: !isFirst, signal };
+        const caller = this.session.within(isFirst ? limit : undefined);
+        expectOk(await caller.call(watchTree(directory), options));
+        yield await readState(caller, { prefix });
+        trouble.succeeded();
         isFirst = false;
         await event;
       } catch (error) {
         if (isFirst || !(error instanceof QuorateError)) throw error;
+        if (!isOver()) trouble.failed(error);
         await pause(RETRY_MS, { signal, isBackground: true });
       }
     }
   }
 
-  async members(): Promise<readonly ClusterMember[]> {
-    const reply = await this.session.call(read("getData", childOf("/zookeeper", "config")), READ);
+  async members(limit?: Limit): Promise<readonly ClusterMember[]> {
+    const reply = await this.session.call(read("getData", childOf("/zookeeper", "config")), { ...READ, limit });
     const text = isMissing(reply) ? "" : (readNode(reply.body).data ?? "");
     // Each line looks like `server.1=10.0.0.1:2888:3888:participant;0.0.0.0:2181`.
     const lines = text.matchAll(/^server\.(\d+)=([^;\n]*?):\d+:\d+[^;\n]*(?:;(?:(.*):)?(\d+))?$/gm);

@@ -3,18 +3,21 @@
  * @module quorate/chubby
  */
 
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 export {
   type AcquireOptions,
   Cells,
+  type ChangeOptions,
   Chubby,
   ChubbyError,
   type ChubbyReason,
   type ChubbyOptions,
   type FileContents,
+  type FileLockStatus,
   type HeldLock,
-  type LockStatus,
   type OpenFile,
-  type OpenOptions,
+  type OpenFileOptions,
   parseSequencer,
   type SessionEvent,
 } from "@quorate/chubby/client";

@@ -4,6 +4,7 @@
  */
 
 export {
+  type CallOptions,
   type CallOutcome,
   type Change,
   type CloseOptions,
@@ -11,15 +12,18 @@ export {
   connect,
   type ConnectionState,
   type ConnectOptions,
+  type CronSchedule,
   type Discovery,
   type Entry,
   type EveryOptions,
   type Keys,
   type Lease,
+  type LeaseOptions,
   type LiveMap,
   type Lock,
   type LockOptions,
   type LockStatus,
+  type Logger,
   type OnChange,
   Quorate,
   QuorateError,
@@ -30,5 +34,6 @@ export {
   type SemaphoreOptions,
   type Transaction,
   type Tried,
+  type Watch,
   type WatchOptions,
 } from "@quorate/client";

@@ -3,7 +3,7 @@
  * client. Only the bytes between them travel differently: over the simulated network instead of HTTP/2.
  */
 
-import { connectThrough, type Quorate } from "@quorate/client";
+import { connectThrough, type Logger, type Quorate } from "@quorate/client";
 import { dialThrough, EtcdMembers, memberFormat } from "@quorate/etcd/simulated-members";
 import { checkOptionNames } from "@quorate/kernel";
 import type { Packet, ServiceNode } from "@quorate/simulation";
@@ -17,6 +17,8 @@ export interface SimulatedConnectOptions {
   readonly nodes?: readonly string[];
   /** Timeout for a call in virtual milliseconds, including retries on other members. Default 10 s. */
   readonly timeoutMs?: number;
+  /** Receives the client's log lines. By default, warnings are dropped, and an error of a job or a listener fails the run. */
+  readonly logger?: Logger;
 }
 
 const LEADER_MS = 30_000;
@@ -68,7 +70,7 @@ export class SimulatedCluster {
    * await hosts(3, () => cluster.connect().lock("invoices", sendInvoices));
    */
   connect(options: SimulatedConnectOptions = {}): Quorate {
-    checkOptionNames(options, { nodes: true, timeoutMs: true });
+    checkOptionNames(options, { nodes: true, timeoutMs: true, logger: true });
     const { nodes = this.nodes, timeoutMs } = options;
     const host = currentProcess();
     if (host?.world !== this.world) {
@@ -76,7 +78,7 @@ export class SimulatedCluster {
     }
     const dial = dialThrough((member, handler) => this.connections.connect(host, member, handler));
     const endpoints = nodes.map((name) => this.member(name));
-    return connectThrough(dial, endpoints, timeoutMs);
+    return connectThrough(dial, endpoints, timeoutMs, options.logger);
   }
 
   /**

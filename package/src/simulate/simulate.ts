@@ -1,5 +1,6 @@
 /** Deterministic simulation testing for ordinary `async` code. The guide is docs/guides/simulation.md. */
 
+import { loadCron } from "@quorate/client";
 import { checkOptionNames } from "@quorate/kernel";
 
 import { currentProcess } from "./app-process.ts";
@@ -64,6 +65,7 @@ export async function simulate(options: SimulateOptions, test: (context: TestCon
     timeLimitMs: wholeNumber("timeLimitMs", options.timeLimitMs ?? 600_000, 1),
     main: (world, faults, self) => test(createContext(world, faults, self, nodes)),
   };
+  await loadCron();
   await inSandbox(async () => {
     for (let i = 0; i < count; i++) {
       const isRepeated = i % REPEAT_EVERY === 0;

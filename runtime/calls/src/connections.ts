@@ -1,6 +1,7 @@
 /** Manages one connection to the current node of a {@link Failover}. All calls share that connection. */
 
 import { type Failover, NodeFailure, type RunOptions } from "./failover.ts";
+import type { Limit } from "./limit.ts";
 
 /** A connection to one node, reduced to what all client protocols have in common. */
 export interface Route {
@@ -29,8 +30,12 @@ export class Connections<R extends Route> {
     this.open = open;
   }
 
-  /** Works like {@link Failover.run}, but passes each attempt an open connection instead of an endpoint. */
-  run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions): Promise<T> {
+  /**
+   * Works like {@link Failover.run}, but passes each attempt an open connection instead of an endpoint.
+   * @param limit - The signal and the timeout of the call that makes this request. Its signal replaces `options.signal`.
+   */
+  run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions, limit?: Limit): Promise<T> {
+    if (limit !== undefined) return this.runWithin(limit, attempt, options);
     const { deadline = Infinity } = options;
     if (this.route?.connection.isOpen === false) this.leave(this.route);
     return this.failover.run(async (endpoint) => {
@@ -64,6 +69,19 @@ export class Connections<R extends Route> {
   close(): void {
     this.failover.close();
     this.route?.connection.close();
+  }
+
+  private async runWithin<T>(
+    limit: Limit,
+    attempt: (route: R, leftMs: number) => Promise<T>,
+    options: RunOptions,
+  ): Promise<T> {
+    const { signal } = limit;
+    signal.throwIfAborted();
+    const onFailure = (reason: string): void => void (limit.failure = reason);
+    const isWrite = options.effect !== "none";
+    // The limit is checked again before each attempt, because it may be reached while the connection is being opened.
+    return this.run((...args) => limit.attempt(isWrite, () => attempt(...args)), { ...options, signal, onFailure });
   }
 
   private connect(endpoint: string): Promise<R> {

@@ -31,6 +31,8 @@ export interface RunOptions extends PauseOptions {
    * Creates the error to throw if no node has served the call. Default: a `QuorateError` with the code `unavailable`.
    */
   readonly unavailable?: (failure: NodeFailure, outcome: CallOutcome) => unknown;
+  /** Called after each failed attempt, with the explanation that the call would give if it gave up now. */
+  readonly onFailure?: (reason: string) => void;
 }
 
 interface FailureOptions {
@@ -71,6 +73,8 @@ export class Failover {
   private readonly options: FailoverOptions;
   /** Index of the current node in `endpoints`. */
   private index: number;
+  /** The pauses between retries that are under way. `close` ends them, because they keep the process alive. */
+  private readonly pauses = new Set<AbortController>();
 
   /** @throws RangeError if `endpoints` is empty. */
   constructor(endpoints: readonly string[], options: FailoverOptions = {}) {
@@ -101,6 +105,7 @@ export class Failover {
         if (!(error instanceof NodeFailure)) throw error;
         failures ??= new Failures(error, this.backoff());
         failures.add(current, error, effect);
+        options.onFailure?.(this.reasonOf(failures.reported));
         // Move to the next node even if this call gives up now. Otherwise the next call would wait for the same failed
         // node.
         if (!error.stays) this.leave(generation);
@@ -109,7 +114,7 @@ export class Failover {
         (effect === "once" && failures.outcome === "unknown") ||
         failures.areFinal(this.endpoints) ||
         performance.now() >= deadline;
-      if (!isOver) await failures.backoff.wait(options);
+      if (!isOver) await this.pause(failures.backoff, options);
       // The deadline may have passed during the pause. Another attempt would time out at once, and would turn a write
       // that every node has refused into one with an unknown outcome.
       if (isOver || signal?.aborted === true || performance.now() >= deadline) {
@@ -141,6 +146,18 @@ export class Failover {
   /** Prevents any further attempt from starting. */
   close(): void {
     this.isClosed = true;
+    for (const pause of this.pauses) pause.abort();
+  }
+
+  private async pause(backoff: Backoff, { signal, isBackground = false }: PauseOptions): Promise<void> {
+    if (this.isClosed || signal?.aborted === true) return;
+    const pause = new AbortController();
+    const end = (): void => pause.abort();
+    this.pauses.add(pause);
+    signal?.addEventListener("abort", end);
+    await backoff.wait({ signal: pause.signal, isBackground });
+    signal?.removeEventListener("abort", end);
+    this.pauses.delete(pause);
   }
 
   private errorAfter({ reported, outcome }: Failures, { unavailable }: RunOptions): unknown {
@@ -153,9 +170,13 @@ export class Failover {
         outcome,
         reported.cause === undefined ? {} : { cause: reported.cause },
       );
+    return new QuorateError("unavailable", this.reasonOf(reported));
+  }
+
+  private reasonOf({ type, message }: NodeFailure): string {
+    if (type !== "absent") return message;
     const advice = this.options.advice === undefined ? "" : `: ${this.options.advice}`;
-    const reason = `no node answers at ${this.endpoints.join(", ")}${advice} (${reported.message})`;
-    return new QuorateError("unavailable", reason);
+    return `no node answers at ${this.endpoints.join(", ")}${advice} (${message})`;
   }
 }
 

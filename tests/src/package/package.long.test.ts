@@ -218,7 +218,7 @@ test("types and values are the same for every kind of module", async () => {
       const q = node.connect();
       await q.close();
       console.log(await q.get("a").catch((error) => error instanceof QuorateError));
-      const cell = new Chubby({ endpoints: ["127.0.0.1:1"], patienceMs: 1 });
+      const cell = new Chubby({ endpoints: ["127.0.0.1:1"], timeoutMs: 1 });
       console.log(await cell.list("/").catch((error) => error instanceof QuorateError));
       await node.stop();
     });`,

@@ -10,13 +10,13 @@ import { CliError } from "../errors.ts";
  * How long a short command waits for a master before it gives up. A long-running command applies this limit only to its
  * first connection.
  */
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 /** Runs `work` with a new Chubby client, and closes the client afterwards. */
 export async function withCell<T>(
   flags: ClusterFlags,
   work: (cell: Chubby) => Promise<T>,
-  more: Partial<ChubbyOptions> = { patienceMs: PATIENCE_MS },
+  more: Partial<ChubbyOptions> = { timeoutMs: TIMEOUT_MS },
 ): Promise<T> {
   const { endpoints, tls } = endpointsOf(flags, HTTP);
   const token = process.env["QUORATE_TOKEN"];
@@ -50,7 +50,7 @@ export async function withFileForLong<T>(
 ): Promise<T> {
   const found = await locate(name, flags);
   const begin = async (cell: Chubby): Promise<T> => {
-    await cell.connect(PATIENCE_MS);
+    await cell.connect({ timeoutMs: TIMEOUT_MS });
     return work(cell, found.path);
   };
   return withCell(found.flags, begin, options);
@@ -64,7 +64,7 @@ export async function untilSignal<T>(cell: Chubby, wait: () => Promise<T>): Prom
   let onSignal = (): void => {};
   const stopped = new Promise<undefined>((resolve) => {
     onSignal = () => {
-      void cell.close();
+      void cell.close({ timeoutMs: 0 });
       resolve(undefined);
     };
   });

@@ -30,7 +30,7 @@ export async function set(name: string, contents: string, flags: SetFlags, termi
     // already exist.
     const isNew = flags.generation === undefined;
     const file = await cell.open(path, isNew ? { create: "may", contents: bytes } : {});
-    return file.isCreated ? file.instance : file.write(bytes, flags.generation);
+    return file.isCreated ? file.instance : file.write(bytes, { generation: flags.generation });
   });
   const text = flags.json === true ? JSON.stringify({ generation }) : `OK, generation ${generation}`;
   terminal.write(`${text}\n`);

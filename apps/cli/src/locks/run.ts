@@ -119,7 +119,7 @@ class Candidate {
   private async compete(q: Quorate, repeats: boolean): Promise<ExitStatus> {
     const { delay, ttl, value = "", shared = false, try: ifFree = false } = this.flags;
     const { signal } = this.stopping;
-    const options: LockOptions = { delay, value, shared, signal, ...(ttl && { ttl }) };
+    const options: LockOptions = { ttlMs: ttl && 1000 * ttl, lockDelayMs: 1000 * delay, value, shared, signal };
     const { name } = this.lock;
     const work = (held: Lock): Promise<ExitStatus> => this.hold(held);
     for (;;) {
@@ -129,6 +129,7 @@ class Candidate {
         if (tried.isAcquired) return tried.value;
         throw new QuorateError("busy", `another process holds ${name}`);
       } catch (error) {
+        if (hasCode(error, "cancelled")) throw signal.reason;
         if (!hasCode(error, "lost", "unavailable")) throw error;
         if (this.job !== undefined && !repeats) return EXIT.lockLost;
         if (ifFree) throw error;

@@ -39,6 +39,8 @@ export interface OpenOptions {
   readonly timeoutMs: number;
   /** Opens the session in place of `node:http2`. The simulator uses this to put a client on its own network. */
   readonly dial?: Dial | undefined;
+  /** Closes the connection when it aborts, even if the connection is still being opened or has been retired. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface CallOptions {
@@ -99,7 +101,7 @@ export class GrpcConnection {
    * @throws Error if connecting fails. Its code is `ABORT_ERR` after `timeoutMs`, and `EPROTONOSUPPORT` if the server
    *   uses another protocol.
    */
-  static open(endpoint: string, { tls, timeoutMs, dial }: OpenOptions): Promise<GrpcConnection> {
+  static open(endpoint: string, { tls, timeoutMs, dial, signal }: OpenOptions): Promise<GrpcConnection> {
     const dropping = new AbortController();
     if (dial !== undefined) {
       return dial(endpoint, timeoutMs).then((session) => new GrpcConnection(session, dropping));
@@ -121,6 +123,9 @@ export class GrpcConnection {
       const endLimit = attempt.limit(timeoutMs, (slowLookup) => {
         fail(slowLookup ?? coded("ABORT_ERR", `no answer within ${timeoutMs} ms`));
       });
+      const drop = (): void => fail(coded("ECONNRESET"));
+      signal?.addEventListener("abort", drop);
+      session.once("close", () => signal?.removeEventListener("abort", drop));
       session.on("error", fail);
       // A rejected client certificate can be reported here, or only after the handshake.
       session.on("connect", (_, socket) => {
@@ -129,7 +134,7 @@ export class GrpcConnection {
         socket.on("error", fail);
         session.setLocalWindowSize(CONNECTION_WINDOW);
       });
-      session.on("close", () => fail(coded("ECONNRESET")));
+      session.on("close", drop);
       // A server sends its settings only after it has accepted the client's certificate.
       session.once("remoteSettings", () => resolve(new GrpcConnection(session, dropping)));
       session.once("close", endLimit);

@@ -12,9 +12,9 @@ export interface CallResponse {
 
 export interface CallSocketOptions {
   /** Certificates, if the nodes use TLS. */
-  readonly tls?: ClientTls;
+  readonly tls?: ClientTls | undefined;
   /** A bearer token that authenticates this client for ACLs. */
-  readonly token?: string;
+  readonly token?: string | undefined;
 }
 
 interface Pending {
@@ -31,6 +31,9 @@ const CONNECT_MS = 3000;
  */
 const SILENT_MS = 1000;
 
+/** Stands in for the response to a call that we have stopped waiting for, although the node works. */
+const UNANSWERED: CallResponse = { status: 503, body: { code: "unavailable", error: "" } };
+
 export class CallSocket {
   readonly endpoint: string;
   /** Whether the node has accepted the connection. No request is sent before. */
@@ -38,8 +41,8 @@ export class CallSocket {
   /** The connection. It is undefined while the `ws` package is being loaded. */
   private socket: WebSocket | undefined;
   private readonly pending = new Map<number, Pending>();
-  /** Requests that are queued until the connection is open. */
-  private early: string[] = [];
+  /** Sends the requests that are queued until the connection is open. */
+  private readonly early: (() => void)[] = [];
   private last = 0;
   /** Time of the last answer, by `performance.now`. */
   private answeredAt = -Infinity;
@@ -75,7 +78,7 @@ export class CallSocket {
     socket.on("open", () => {
       endLimit();
       this.wasAccepted = true;
-      for (const request of this.early.splice(0)) socket.send(request);
+      for (const send of this.early.splice(0)) send();
     });
     socket.on("message", (data: Buffer) => this.onMessage(data));
     socket.on("unexpected-response", (_request, { statusCode = 0 }) => {
@@ -93,9 +96,16 @@ export class CallSocket {
   /**
    * Sends a call and waits for its response.
    * @param authorization - Replaces the connection's own authorization for this call.
+   * @param signal - Keeps the request from being sent, if it aborts while the connection is being opened.
    * @throws Error without a response within `waitMs`. The node may have received the request.
    */
-  call(name: string, body: object, waitMs: number, authorization?: string): Promise<CallResponse> {
+  call(
+    name: string,
+    body: object,
+    waitMs: number,
+    authorization?: string,
+    signal?: AbortSignal,
+  ): Promise<CallResponse> {
     return new Promise((resolve, reject) => {
       if (this.fault !== undefined) return reject(this.fault);
       const number = ++this.last;
@@ -105,7 +115,7 @@ export class CallSocket {
         // close the connection. Trying it again could take so long that the session's lease expires.
         const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
         if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
-        else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });
+        else this.settle(number, UNANSWERED);
       };
       // Wait one more turn of the event loop before timing out. If this process was paused, the answer may already have
       // arrived, but Node runs timers before it reads sockets.
@@ -114,7 +124,10 @@ export class CallSocket {
       const more = authorization === undefined ? [] : [authorization];
       const request = JSON.stringify([number, name, body, ...more]);
       if (this.wasAccepted) this.socket?.send(request);
-      else this.early.push(request);
+      else
+        this.early.push(() =>
+          signal?.aborted === true ? this.settle(number, UNANSWERED) : this.socket?.send(request),
+        );
     });
   }
 

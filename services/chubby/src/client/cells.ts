@@ -3,9 +3,11 @@
  * `/ls/local/…` is in the first cell.
  */
 
+import type { CallOptions, CloseOptions } from "@quorate/calls";
 import type { Stat } from "@quorate/locks";
 
-import type { Chubby, OpenOptions } from "./chubby.ts";
+import { checkText } from "./arguments.ts";
+import { Chubby, type OpenFileOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import type { AcquireOptions, FileContents, OpenFile } from "./open-file.ts";
@@ -30,6 +32,9 @@ export class Cells {
    * const cells = new Cells({ eu: new Chubby({ endpoints: ["eu1:7500"] }) });
    */
   constructor(cells: Readonly<Record<string, Chubby>>) {
+    for (const [name, cell] of Object.entries(cells)) {
+      if (!(cell instanceof Chubby)) throw new TypeError(`the cell ${name} must be a client made with new Chubby()`);
+    }
     const [first] = Object.values(cells);
     const local = first === undefined ? [] : [[LOCAL, first] as const];
     this.cells = new Map([...local, ...Object.entries(cells)]);
@@ -41,9 +46,9 @@ export class Cells {
    * @example
    * const limits = await cells.read("/ls/eu/config/limits");
    */
-  async read(name: string): Promise<FileContents | undefined> {
+  async read(name: string, options?: CallOptions): Promise<FileContents | undefined> {
     const { cell, path } = this.find(name);
-    return cell.read(path);
+    return cell.read(path, options);
   }
 
   /**
@@ -52,9 +57,9 @@ export class Cells {
    * @example
    * const files = await cells.list("/ls/local/config");
    */
-  async list(name: string): Promise<readonly Stat[]> {
+  async list(name: string, options?: CallOptions): Promise<readonly Stat[]> {
     const { cell, path } = this.find(name);
-    return cell.list(path);
+    return cell.list(path, options);
   }
 
   /**
@@ -64,7 +69,7 @@ export class Cells {
    * @example
    * const file = await cells.open("/ls/eu/config/limits");
    */
-  async open(name: string, options?: OpenOptions): Promise<OpenFile> {
+  async open(name: string, options?: OpenFileOptions): Promise<OpenFile> {
     const { cell, path } = this.find(name);
     return cell.open(path, options);
   }
@@ -75,9 +80,22 @@ export class Cells {
    * @example
    * const lock = await cells.lock("/ls/eu/reports");
    */
-  async lock(name: string, options?: AcquireOptions & OpenOptions): Promise<HeldLock> {
+  async lock(name: string, options?: AcquireOptions & OpenFileOptions): Promise<HeldLock> {
     const { cell, path } = this.find(name);
     return cell.lock(path, options);
+  }
+
+  /**
+   * Closes the clients of all cells. See {@link Chubby.close}.
+   * @example
+   * await cells.close();
+   */
+  async close(options?: CloseOptions): Promise<void> {
+    await Promise.all(Array.from(this.cells.values(), (cell) => cell.close(options)));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /**
@@ -85,6 +103,7 @@ export class Cells {
    * @throws ChubbyError for a name that is in no known cell.
    */
   private find(name: string): { readonly cell: Chubby; readonly path: string } {
+    checkText("name", name);
     const parsed = parseCellName(name);
     const cell = parsed && this.cells.get(parsed.cell);
     if (cell !== undefined) return { cell, path: parsed!.path };

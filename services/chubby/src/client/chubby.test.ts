@@ -201,7 +201,7 @@ test("the file of a lock is closed when the lock is released, or when the last c
   assert.equal(await holder.read("/x"), undefined);
   const last = await holder.lock("/x", options);
   const abandoned = other.lock("/x", { signal: AbortSignal.timeout(100) });
-  await assert.rejects(abandoned, { name: "TimeoutError" });
+  await assert.rejects(abandoned, { code: "cancelled" });
   await last.release();
   while ((await holder.read("/x")) !== undefined) await pause(5);
   assert.ok((await holder.lock("/x")).isHeld);
@@ -369,7 +369,7 @@ test("the release of a lock waits no longer for a master than the session lasts"
   const { client } = await setUp(t);
   // The impatient client would give up during the cell's first election, so an ordinary client waits for that.
   await client().read("/x");
-  const lost = client({ patienceMs: 100, settings: { ...SETTINGS, graceMs: 100 } });
+  const lost = client({ timeoutMs: 100, settings: { ...SETTINGS, graceMs: 100 } });
   const lock = await lost.lock("/x");
   cutOff(lost);
   await lock.release();

@@ -1,72 +1,125 @@
 /**
  * The client of a cell. It keeps a session, finds the master again after a fail-over, and reads from a cache that the
- * master keeps consistent. Calls wait while no master answers, up to the grace period.
+ * master keeps consistent. Calls wait while no master answers, by default up to the grace period.
  */
 
+import {
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCall,
+  checkClientTls,
+  checkTimeout,
+  type CloseOptions,
+  closeTimeout,
+  type Limit,
+  notify,
+} from "@quorate/calls";
+import { checkOptionNames, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import {
   type Acl,
   type EventName,
   type HandleEvent,
   type Interest,
+  type LockMode,
   type Right,
   SESSION_DEFAULTS,
   type SessionSettings,
   type Stat,
 } from "@quorate/locks";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
+import { base64Of, checkAcl, checkChoice, checkText, modeOf, withLimit } from "./arguments.ts";
 import { WakingClock } from "./clock.ts";
-import { callHandler, ChubbyError, closed, hasReason, isRead } from "./errors.ts";
+import { ChubbyError, closed, hasReason, isRead } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
-import { ANSWER_MS, LiveSession, type SessionEvent } from "./live-session.ts";
+import { ANSWER_MS, LiveSession, type SessionEvent, type SessionListener } from "./live-session.ts";
 import { type JsonAnswer, MasterClient, type MasterOptions } from "./master-client.ts";
-import { type AcquireOptions, type FileContents, OpenFile } from "./open-file.ts";
+import { ACQUIRE_OPTIONS, type AcquireOptions, type FileCalls, type FileContents, OpenFile } from "./open-file.ts";
 
 export interface ChubbyOptions extends MasterOptions {
-  readonly onEvent?: (event: SessionEvent) => void;
-  /** How long calls wait for a master. Default: the grace period of sessions, 45 s. */
-  readonly patienceMs?: number;
+  readonly onEvent?: ((event: SessionEvent) => void) | undefined;
+  /** How long a call waits for a master, in milliseconds, unless it has its own `timeoutMs`. Default: the grace period of sessions, 45 s. */
+  readonly timeoutMs?: number | undefined;
   /** The cell's session settings. Pass them only if the nodes do not use the defaults. */
-  readonly settings?: SessionSettings;
+  readonly settings?: SessionSettings | undefined;
+  /** Receives the errors that your event listeners throw. By default they are printed to the console. */
+  readonly logger?: Log | undefined;
 }
 
-export interface OpenOptions {
+export interface OpenFileOptions extends CallOptions {
   /** The rights to open the file with. Default: `read` and `write`, which includes locking. */
-  readonly rights?: readonly Right[];
-  readonly interests?: readonly Interest[];
-  readonly onEvent?: (event: EventName, path: string) => void;
+  readonly rights?: readonly Right[] | undefined;
+  readonly interests?: readonly Interest[] | undefined;
+  readonly onEvent?: ((event: EventName, path: string) => void) | undefined;
   /**
    * The lock-delay: if this client is lost while it holds the lock, nobody can take the lock for this long. At most a
    * minute. Default 0.
    */
-  readonly lockDelayMs?: number;
+  readonly lockDelayMs?: number | undefined;
   /** Whether a missing file is created (`may`), or the file has to be new (`must`). Default `never`. */
-  readonly create?: "never" | "may" | "must";
-  readonly isDirectory?: boolean;
+  readonly create?: "never" | "may" | "must" | undefined;
+  readonly isDirectory?: boolean | undefined;
   /** The file is deleted once no client has it open. */
-  readonly isEphemeral?: boolean;
+  readonly isEphemeral?: boolean | undefined;
   /** The initial contents, if the file is created. */
-  readonly contents?: Uint8Array | string;
+  readonly contents?: Uint8Array | string | undefined;
   /** The ACL, if the file is created. Default: the ACL of its directory. */
-  readonly acl?: Acl;
+  readonly acl?: Acl | undefined;
 }
 
 /** A file that `Chubby.lock` has opened for the sole purpose of locking it. */
 interface LockFile {
   readonly opening: Promise<OpenFile>;
+  /** The limit of the call that has opened the file. */
+  readonly limit: Limit | undefined;
   /** Number of `lock` calls that wait for the lock or have got it. */
   calls: number;
 }
 
-export type LockStatus = Extract<JsonAnswer, { readonly type: "lock" }>;
+export type FileLockStatus = Extract<JsonAnswer, { readonly type: "lock" }>;
 
-/** A session with a cell, for its locks and its cached files. */
+const CHUBBY_OPTIONS: OptionNames<ChubbyOptions> = {
+  endpoints: true,
+  tls: true,
+  token: true,
+  timeoutMs: true,
+  onEvent: true,
+  logger: true,
+  settings: true,
+};
+const SETTINGS: OptionNames<SessionSettings> = { leaseMs: true, holdMs: true, clockDriftPermille: true, graceMs: true };
+const OPEN_OPTIONS: OptionNames<OpenFileOptions> = {
+  rights: true,
+  interests: true,
+  onEvent: true,
+  lockDelayMs: true,
+  create: true,
+  isDirectory: true,
+  isEphemeral: true,
+  contents: true,
+  acl: true,
+  ...CALL_OPTIONS,
+};
+const LOCK_OPTIONS: OptionNames<AcquireOptions & OpenFileOptions> = { ...ACQUIRE_OPTIONS, ...OPEN_OPTIONS };
+const MOST_DELAY_MS = 60_000;
+
+/**
+ * A session with a cell, for its locks and its cached files.
+ *
+ * Every call that waits takes `{ signal, timeoutMs }` in its last argument. An aborted signal rejects it with a
+ * QuorateError `cancelled`.
+ */
 export class Chubby {
   private readonly master: MasterClient;
   private readonly settings: SessionSettings;
-  private readonly patienceMs: number;
+  private readonly timeoutMs: number;
   private readonly onEvent: ((event: SessionEvent) => void) | undefined;
+  private readonly calls: FileCalls;
   private readonly clock = new WakingClock();
   private session: Promise<LiveSession> | undefined;
+  /** The limit of the call that has begun the session. */
+  private sessionLimit: Limit | undefined;
   private live: LiveSession | undefined;
   /** Open files of the session, by handle. */
   private readonly files = new Map<number, OpenFile>();
@@ -78,25 +131,40 @@ export class Chubby {
 
   /**
    * Creates a client, which connects on its first call.
+   * @throws TypeError or RangeError for a wrong option.
    * @example
    * const cell = new Chubby({ endpoints: ["10.0.0.1:7500", "10.0.0.2:7500", "10.0.0.3:7500"] });
    */
-  constructor({ onEvent, settings = SESSION_DEFAULTS, patienceMs, ...master }: ChubbyOptions) {
+  constructor(options: ChubbyOptions) {
+    checkOptionNames(options, CHUBBY_OPTIONS);
+    const { onEvent, settings = SESSION_DEFAULTS, timeoutMs, logger = consoleLog, ...master } = options;
+    if (!Array.isArray(master.endpoints)) throw new TypeError('endpoints must be an array, such as ["10.0.0.1:7500"]');
+    checkClientTls(master.tls);
+    checkOptionNames(settings, SETTINGS, "settings");
+    checkTimeout(timeoutMs);
+    checkLogger(logger);
     this.master = new MasterClient(master);
     this.settings = settings;
-    this.patienceMs = patienceMs ?? settings.graceMs;
+    this.timeoutMs = timeoutMs ?? settings.graceMs;
     this.onEvent = onEvent;
+    this.calls = {
+      logger,
+      timeoutMs: this.timeoutMs,
+      running: new Set(),
+      read: (path, limit) => this.readWithin(path, limit),
+      call: (name, body, limit) => this.call(name, body, limit),
+      onClosed: (handle) => void this.files.delete(handle),
+    };
   }
 
   /**
    * Begins a session. You need not call this, because every other call begins one if necessary.
-   * @param patienceMs - How long to wait for a master. Default: as long as other calls.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. It is safe to retry.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`. It is safe to retry.
    * @example
-   * await cell.connect(5000);
+   * await cell.connect({ timeoutMs: 5000 });
    */
-  async connect(patienceMs: number = this.patienceMs): Promise<void> {
-    await this.current(patienceMs);
+  async connect(options?: CallOptions): Promise<void> {
+    await withLimit(options, (limit) => this.current(limit));
   }
 
   /** Whether the session is valid now: its locks are held, and its ephemeral files exist. */
@@ -107,18 +175,23 @@ export class Chubby {
   /**
    * Reads a file's contents and metadata, or `undefined` if it does not exist. The result may come from the cache, which the
    * master keeps consistent (Burrows 2006, §2.7).
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `permission` if the ACL forbids reading, or
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `permission` if the ACL forbids reading, or
    *   `expired` if the session has just ended. It is safe to retry.
    * @example
    * const limits = await cell.read("/config/limits");
    */
-  async read(path: string): Promise<FileContents | undefined> {
-    const { session, name } = await this.current();
+  async read(path: string, options?: CallOptions): Promise<FileContents | undefined> {
+    checkText("path", path);
+    return withLimit(options, (limit) => this.readWithin(path, limit));
+  }
+
+  private async readWithin(path: string, limit: Limit | undefined): Promise<FileContents | undefined> {
+    const { session, name } = await this.current(limit);
     const cached = session.cached(this.clock.now(), path);
     if (cached !== undefined) return contentsOf(cached);
     const request = session.request(this.clock.now(), path);
     try {
-      const answer = await this.call("get", { path, session: name });
+      const answer = await this.call("get", { path, session: name }, limit);
       if (answer.type !== "file") throw new Error(`unexpected response to get: ${answer.type}`);
       const file = { ...answer, contents: Buffer.from(answer.contents, "base64") };
       session.keep(this.clock.now(), request, file);
@@ -131,50 +204,72 @@ export class Chubby {
 
   /**
    * Lists the metadata of the files and directories in a directory.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `notFound` or `permission`. It is safe to
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe to
    *   retry.
    * @example
    * for (const { path } of await cell.list("/config")) console.log(path);
    */
-  async list(path: string): Promise<readonly Stat[]> {
-    const answer = await this.call("list", { path });
+  async list(path: string, options?: CallOptions): Promise<readonly Stat[]> {
+    checkText("path", path);
+    const answer = await withLimit(options, (limit) => this.call("list", { path }, limit));
     return answer.type === "listing" ? answer.children : [];
   }
 
   /**
    * Reports who holds a file's lock, and how many clients wait for it.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `notFound` or `permission`. It is safe to
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe to
    *   retry.
    * @example
    * const { holders, waiting } = await cell.lockStatus("/locks/backup");
    */
-  async lockStatus(path: string): Promise<LockStatus> {
-    return (await this.call("lock", { path })) as LockStatus;
+  async lockStatus(path: string, options?: CallOptions): Promise<FileLockStatus> {
+    checkText("path", path);
+    return (await withLimit(options, (limit) => this.call("lock", { path }, limit))) as FileLockStatus;
   }
 
   /**
    * Checks whether the lock that a sequencer names is still held. A server calls this to reject the requests of an earlier
    * holder (Burrows 2006, §2.4).
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. It is safe to retry.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`. It is safe to retry.
    * @example
    * const isValid = await cell.check("exclusive@17/locks/backup");
    */
-  async check(sequencer: string): Promise<boolean> {
-    const answer = await this.call("check", { sequencer });
+  async check(sequencer: string, options?: CallOptions): Promise<boolean> {
+    checkText("sequencer", sequencer);
+    const answer = await withLimit(options, (limit) => this.call("check", { sequencer }, limit));
     return answer.type === "checked" && answer.isValid;
   }
 
   /**
    * Opens a file or directory, and creates it if the `create` option says so.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
    *   `outcome` is `unknown`, the file may have been created.
    * @throws ChubbyError `notFound`, `exists` or `permission`. Nothing was changed then.
    * @example
    * const file = await cell.open("/config/jobs", { create: "may" });
    * await file.write("4");
    */
-  open(path: string, options: OpenOptions = {}): Promise<OpenFile> {
-    return this.openHandle(this.newHandle(), path, options);
+  async open(path: string, options: OpenFileOptions = {}): Promise<OpenFile> {
+    checkOpen(path, options, OPEN_OPTIONS);
+    return withLimit(options, (limit) => this.openWithin(path, options, limit), OPEN_OPTIONS);
+  }
+
+  /** Opens a file, and closes it again if the caller has given up, because nobody else could. */
+  private async openWithin(path: string, options: OpenFileOptions, limit: Limit | undefined): Promise<OpenFile> {
+    const handle = this.newHandle();
+    const isOver = (): boolean => limit?.signal.aborted === true;
+    try {
+      const file = await this.openHandle(handle, path, options, limit);
+      const close = (): void => void file.closeNow().catch(() => {});
+      if (isOver()) close();
+      else limit?.signal.addEventListener("abort", close, { once: true });
+      return file;
+    } catch (error) {
+      // The cell may have opened the file, although its answer did not arrive.
+      const mayBeOpen = isOver() && error instanceof ChubbyError && error.outcome === "unknown";
+      if (mayBeOpen) void this.call("close", { session: this.live?.name, handle }).catch(() => {});
+      throw error;
+    }
   }
 
   /** @internal */
@@ -187,19 +282,19 @@ export class Chubby {
    * handle.
    * @internal
    */
-  async openHandle(handle: number, path: string, options: OpenOptions): Promise<OpenFile> {
-    const session = await this.current();
-    const { onEvent, contents, ...rest } = options;
-    const answer = await this.callOpen(session, {
+  async openHandle(handle: number, path: string, options: OpenFileOptions, limit?: Limit): Promise<OpenFile> {
+    const session = await this.current(limit);
+    const { onEvent, contents, signal: _signal, timeoutMs: _timeoutMs, ...rest } = options;
+    const answer = await this.callOpen(session, limit, {
       ...rest,
       session: session.name,
       handle,
       path,
-      ...(contents !== undefined && { contents: Buffer.from(contents).toString("base64") }),
+      ...(contents !== undefined && { contents: base64Of(contents) }),
     });
     if (answer.type !== "opened") throw new Error(`unexpected response to open: ${answer.type}`);
     const { isCreated, instance } = answer;
-    const file = new OpenFile(this, session, { path, isCreated, instance, handle }, onEvent);
+    const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);
     return file;
   }
@@ -208,16 +303,16 @@ export class Chubby {
    * Sends `open` until it is answered. Each retry carries a higher `retries` number, which makes the cell refuse
    * delayed duplicates of earlier tries.
    */
-  private async callOpen(session: LiveSession, body: object): Promise<JsonAnswer> {
+  private async callOpen(session: LiveSession, limit: Limit | undefined, body: object): Promise<JsonAnswer> {
     const repetition = (): object => ({ ...body, retries: ++session.retries });
     for (;;) {
       const { retries } = session;
       try {
-        return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
+        return await this.call("open", retries === 0 ? body : { ...body, retries }, limit, repetition);
       } catch (error) {
         // The caller may repeat this `open`. Increase the session's retry counter now, so that the repetition makes the
         // cell refuse any delayed copy of this try.
-        if (hasReason(error, "unreachable")) session.retries++;
+        if (hasReason(error, "unreachable") || limit?.signal.aborted === true) session.retries++;
         // `staleRequest` means that another `open` with a higher retry number has overtaken this one. Send this one
         // again with the current number.
         if (!hasReason(error, "staleRequest")) throw error;
@@ -229,23 +324,32 @@ export class Chubby {
    * Waits for a lock, across session expiries and master failovers. The file is created if necessary. The lock belongs
    * to this client, not to the call: further calls for the same path return the same lock, and releasing it releases it
    * for all of them.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, a ChubbyError such as `permission` if the cell
-   *   refuses the lock, or the abort reason of `signal`. The file may have been created. If the failed call has obtained the
-   *   lock, the client releases it.
+   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master answers,
+   *   or a reason such as `permission` if the cell refuses the lock. The file may have been created. If the failed call has
+   *   obtained the lock, the client releases it.
    * @example
    * const lock = await cell.lock("/locks/backup", { lockDelayMs: 10_000 });
    */
-  async lock(path: string, options: AcquireOptions & OpenOptions = {}): Promise<HeldLock> {
-    const { mode, signal, ...open } = options;
+  async lock(path: string, options: AcquireOptions & OpenFileOptions = {}): Promise<HeldLock> {
+    checkOpen(path, options, LOCK_OPTIONS);
+    const { mode: _, ...open } = options;
+    const mode = modeOf(options);
+    return withLimit(options, (limit) => this.lockWithin(path, mode, open, limit), LOCK_OPTIONS, path);
+  }
+
+  private async lockWithin(path: string, mode: LockMode, open: OpenFileOptions, limit?: Limit): Promise<HeldLock> {
     for (;;) {
-      const used = this.fileFor(path, open);
+      const used = this.fileFor(path, open, limit);
+      let file: OpenFile | undefined;
       try {
-        const file = await used.opening;
-        return await file.acquire({ ...(mode && { mode }), ...(signal && { signal }) });
+        file = await used.opening;
+        return await file.acquireWithin(mode, limit);
       } catch (error) {
         if (--used.calls === 0) void this.closeLock(path, used).catch(() => {});
-        signal?.throwIfAborted();
+        limit?.signal.throwIfAborted();
         if (this.isClosed) throw closed();
+        // Another call for the same lock was opening the file, and has given up. This one has its own limit.
+        if (file === undefined && used.limit?.signal.aborted === true) continue;
         if (!hasReason(error, "expired", "invalidHandle", "lockLost")) throw error;
         if (!hasReason(error, "lockLost")) this.forget(path, used);
       }
@@ -262,36 +366,77 @@ export class Chubby {
    * await cell.open("/services/primary", { create: "may" }); // the file must exist
    * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
    */
-  async writeAsHolder(lock: HeldLock, path: string, contents: Uint8Array | string): Promise<boolean> {
+  async writeAsHolder(
+    lock: HeldLock,
+    path: string,
+    contents: Uint8Array | string,
+    options?: CallOptions,
+  ): Promise<boolean> {
+    checkText("the lock's sequencer", (lock as Partial<HeldLock> | undefined)?.sequencer);
+    checkText("path", path);
+    base64Of(contents);
+    return withLimit(options, (limit) => this.writeWithin(lock, path, contents, limit));
+  }
+
+  private async writeWithin(
+    lock: HeldLock,
+    path: string,
+    contents: Uint8Array | string,
+    limit?: Limit,
+  ): Promise<boolean> {
+    const options = limit && { signal: limit.signal, timeoutMs: limit.timeoutMs };
     let file: OpenFile | undefined;
     try {
-      file = await this.open(path);
-      await file.setSequencer(lock.sequencer);
-      await file.write(contents);
+      file = await this.open(path, options);
+      await file.setSequencer(lock.sequencer, options);
+      if (limit !== undefined) limit.writes++;
+      await file.write(contents, options);
       return lock.isHeld;
     } catch (error) {
       // The write has failed. Ask the cell whether the lock is still held, because the event that reports its loss may
       // not have arrived yet.
-      if (lock.isHeld && (await this.check(lock.sequencer))) throw error;
+      if (lock.isHeld && (await this.check(lock.sequencer, options))) throw error;
       return false;
     } finally {
       // Ignore errors: a handle that cannot be closed now is closed when the session ends.
-      void file?.close().catch(() => {});
+      void file?.closeNow().catch(() => {});
     }
   }
 
   /**
-   * Ends the session: its locks are free at once, and waiting calls fail with `closed`. It never rejects: if no master answers,
-   * the locks are released when the session expires.
+   * Ends the session: its locks are free at once, and waiting calls fail with `closed`. It first waits for the changes of
+   * files that are in progress, for at most `timeoutMs`. An outage does not make it reject: the locks are then released when
+   * the session expires.
    * @example
    * await cell.close();
    */
-  close(): Promise<void> {
-    this.closing ??= this.end();
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, this.timeoutMs);
+    await (this.closing ??= this.end(timeoutMs));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /**
+   * Closes the connection without ending the session, so that its locks stay held until it expires. If the client is
+   * already closing, it waits for that instead.
+   * @internal
+   */
+  abandon(): Promise<void> {
+    if (this.closing !== undefined) return this.closing;
+    this.closing = Promise.resolve();
+    this.isClosed = true;
+    this.live?.abandon();
+    this.master.close();
+    this.endLocks();
     return this.closing;
   }
 
-  private async end(): Promise<void> {
+  private async end(timeoutMs: number): Promise<void> {
+    const { running } = this.calls;
+    if (running.size > 0 && timeoutMs > 0) await atMost(timeoutMs, Promise.allSettled(running));
     this.isClosed = true;
     this.endLocks();
     await this.live?.close();
@@ -303,16 +448,17 @@ export class Chubby {
    * @param repetition - Returns the body of each further attempt.
    * @internal
    */
-  async call(name: string, body: object, repetition = (): object => body): Promise<JsonAnswer> {
+  async call(name: string, body: object, limit?: Limit, repetition = (): object => body): Promise<JsonAnswer> {
     // Wait up to a whole lease for the answer. Before a change, the master may have to wait until an unreachable
     // client's lease has expired.
     const waitMs = this.settings.leaseMs + ANSWER_MS;
     let attempts = 0;
+    const request = () => {
+      if (this.isClosed) throw closed(attempts === 0 || isRead(name) ? "never" : "unknown");
+      return { body: attempts++ === 0 ? body : repetition(), waitMs };
+    };
     try {
-      return await this.master.call(name, this.patienceMs, () => {
-        if (this.isClosed) throw closed(attempts === 0 || isRead(name) ? "never" : "unknown");
-        return { body: attempts++ === 0 ? body : repetition(), waitMs };
-      });
+      return await this.master.call(name, this.timeoutMs, request, limit);
     } catch (error) {
       if (error instanceof ChubbyError && error.reason === "expired") this.onExpired(body, error);
       throw error;
@@ -329,7 +475,7 @@ export class Chubby {
   }
 
   /** Returns the current session, and begins a new one if there is none or it has expired. */
-  private current(patienceMs: number = this.patienceMs): Promise<LiveSession> {
+  private current(limit: Limit | undefined): Promise<LiveSession> {
     if (this.isClosed) return Promise.reject(closed());
     const { live } = this;
     if (live?.hasExpired === true) {
@@ -338,26 +484,38 @@ export class Chubby {
       // End the expired session's locks now, rather than waiting for its timer, which may fire late.
       live.expire();
     }
-    this.session ??= this.begin(patienceMs).catch((error: unknown) => {
-      this.session = undefined;
-      throw error;
+    if (this.session === undefined) {
+      this.sessionLimit = limit;
+      this.session = this.begin(limit).catch((error: unknown) => {
+        this.session = undefined;
+        throw error;
+      });
+    }
+    const { sessionLimit: other } = this;
+    if (this.live !== undefined || other === limit) return this.session;
+    // Another call is beginning the session under its own limit. If that call gives up first, this one takes over.
+    return this.session.catch((error: unknown) => {
+      const hasTimeLeft = limit?.timeoutMs !== undefined && hasReason(error, "unreachable");
+      limit?.signal.throwIfAborted();
+      if (!hasTimeLeft && other?.signal.aborted !== true) throw error;
+      return this.current(limit);
     });
-    return this.session;
   }
 
-  private async begin(patienceMs: number): Promise<LiveSession> {
+  private async begin(limit: Limit | undefined): Promise<LiveSession> {
     this.files.clear();
     this.locks.clear();
-    const live = await LiveSession.begin(this.master, this.settings, this.clock, patienceMs, {
+    const listener: SessionListener = {
       onSession: (event) => {
         if (event === "failover") this.checkLocks();
         else if (event !== "safe") this.endLocks();
-        callHandler(() => this.onEvent?.(event));
+        notify(this.calls.logger, "the onEvent listener", () => this.onEvent?.(event));
       },
       onHandle: ({ handle, event, path }: HandleEvent) => {
         this.files.get(handle)?.notify(event, path);
       },
-    });
+    };
+    const live = await LiveSession.begin(this.master, this.settings, this.clock, this.timeoutMs, listener, limit);
     if (this.isClosed) {
       await live.close();
       throw closed();
@@ -366,13 +524,10 @@ export class Chubby {
     return live;
   }
 
-  /** @internal */
-  onClosed(handle: number): void {
-    this.files.delete(handle);
-  }
-
-  private fileFor(path: string, options: OpenOptions): LockFile {
-    const used = this.locks.get(path) ?? { opening: this.open(path, { create: "may", ...options }), calls: 0 };
+  private fileFor(path: string, options: OpenFileOptions, limit: Limit | undefined): LockFile {
+    // The last call that fails closes the file, so the limit only has to stop the retries.
+    const open = () => this.openHandle(this.newHandle(), path, { ...options, create: options.create ?? "may" }, limit);
+    const used = this.locks.get(path) ?? { opening: open(), limit, calls: 0 };
     used.calls++;
     if (this.locks.get(path) === used) return used;
     this.locks.set(path, used);
@@ -390,17 +545,7 @@ export class Chubby {
    */
   private async closeLock(path: string, used: LockFile): Promise<void> {
     this.forget(path, used);
-    const file = await used.opening;
-    for (;;) {
-      try {
-        return await file.close();
-      } catch (error) {
-        // No master is reachable, so keep trying to close the file. If the client gave up and the session survived the
-        // outage, the lock would stay held.
-        if (!hasReason(error, "unreachable")) throw error;
-        if (file.hasExpired) return;
-      }
-    }
+    await (await used.opening).closeNow();
   }
 
   /** Forgets a lock file, unless another call has opened the path again in the meantime. */
@@ -419,6 +564,15 @@ export class Chubby {
   private endLocks(): void {
     for (const file of this.files.values()) file.endLock();
   }
+}
+
+/** @throws TypeError or RangeError for a wrong argument of `open` or `lock`, or QuorateError `cancelled`. */
+function checkOpen(path: string, options: OpenFileOptions, known: Readonly<Record<string, true>>): void {
+  checkText("path", path);
+  checkCall(options, known);
+  checkChoice("create", options.create, ["never", "may", "must"]);
+  checkWholeNumber("lockDelayMs", options.lockDelayMs, 0, MOST_DELAY_MS);
+  if (options.acl !== undefined) checkAcl(options.acl);
 }
 
 function contentsOf({

@@ -1,13 +1,14 @@
 import { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/calls";
 import type { RefusalCode } from "@quorate/locks";
 
-/** `unreachable`: no master has answered within the grace period. `closed`: the client was closed. */
+/** `unreachable`: no master has answered in time. `closed`: the client or the file was closed. */
 export type ChubbyReason = RefusalCode | "unreachable" | "closed";
 
 /** The general error code for each reason. Reasons that are not listed get the code `refused`. */
 const CODES: Partial<Record<ChubbyReason, QuorateErrorCode>> = {
   unreachable: "unavailable",
   closed: "closed",
+  busy: "busy",
   lockLost: "lost",
   staleSequencer: "lost",
 };
@@ -47,16 +48,7 @@ export function closed(outcome: CallOutcome = "never"): ChubbyError {
   return new ChubbyError("closed", "the client is closed", outcome);
 }
 
-/**
- * Calls one of the application's event handlers. If it throws, the error is rethrown as an uncaught exception, so that
- * it does not end the session.
- */
-export function callHandler(handler: () => void): void {
-  try {
-    handler();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
-  }
+/** Creates the error of a call whose own `timeoutMs` has passed. */
+export function late(code: "busy" | "unavailable", message: string, outcome: CallOutcome): ChubbyError {
+  return new ChubbyError(code === "busy" ? code : "unreachable", message, outcome);
 }

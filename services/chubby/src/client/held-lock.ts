@@ -1,5 +1,10 @@
 /** A lock that this client holds. */
 
+import type { CallOptions } from "@quorate/calls";
+
+import { hasReason } from "./errors.ts";
+
+/** A lock that this client holds. With `await using`, it is released at the end of the block. */
 export class HeldLock {
   /**
    * The lock's fencing token. Send it with requests to servers that check it, so that they can reject requests from
@@ -10,12 +15,12 @@ export class HeldLock {
   readonly generation: number;
   /**
    * Releases the lock, so that the next waiting client gets it.
-   * @throws ChubbyError `expired` if the session has ended, or `unreachable` if no master answers in time. In the second case
-   *   the lock may or may not have been released; it ends with the session at the latest.
+   * @throws ChubbyError `expired` if the session has ended, or `unreachable` if no master answers in time. After a timeout or
+   *   an abort, the client keeps trying in the background, and the lock ends with the session at the latest.
    * @example
    * await lock.release();
    */
-  readonly release: () => Promise<void>;
+  readonly release: (options?: CallOptions) => Promise<void>;
   private readonly isCertain: () => boolean;
   private readonly controller = new AbortController();
 
@@ -24,7 +29,12 @@ export class HeldLock {
    * @param isCertain - Returns whether the session's lease is valid now.
    * @internal
    */
-  constructor(sequencer: string, generation: number, isCertain: () => boolean, release: () => Promise<void>) {
+  constructor(
+    sequencer: string,
+    generation: number,
+    isCertain: () => boolean,
+    release: (options?: CallOptions) => Promise<void>,
+  ) {
     this.sequencer = sequencer;
     this.generation = generation;
     this.isCertain = isCertain;
@@ -45,6 +55,15 @@ export class HeldLock {
    */
   get signal(): AbortSignal {
     return this.controller.signal;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    try {
+      await this.release();
+    } catch (error) {
+      // After these errors the lock is already gone, or will be soon.
+      if (!hasReason(error, "expired", "closed", "invalidHandle", "unreachable")) throw error;
+    }
   }
 
   /** @internal */

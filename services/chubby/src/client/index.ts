@@ -1,9 +1,9 @@
 export { parseSequencer, type Sequencer } from "@quorate/locks";
 
 export { Cells, LOCAL, parseCellName } from "./cells.ts";
-export { Chubby, type ChubbyOptions, type LockStatus, type OpenOptions } from "./chubby.ts";
+export { Chubby, type ChubbyOptions, type FileLockStatus, type OpenFileOptions } from "./chubby.ts";
 export { ChubbyError, type ChubbyReason, hasReason } from "./errors.ts";
 export type { HeldLock } from "./held-lock.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export type { SessionEvent } from "./live-session.ts";
-export type { AcquireOptions, FileContents, OpenFile } from "./open-file.ts";
+export type { AcquireOptions, ChangeOptions, FileContents, OpenFile } from "./open-file.ts";

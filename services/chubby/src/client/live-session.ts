@@ -1,5 +1,6 @@
 /** Keeps a client's session alive by sending KeepAlives, and reports changes of its state. */
 
+import type { Limit } from "@quorate/calls";
 import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
 
 import type { WakingClock } from "./clock.ts";
@@ -50,20 +51,22 @@ export class LiveSession {
 
   /**
    * Begins a session at the master, and starts sending KeepAlives.
-   * @throws ChubbyError if no master answers within `patienceMs`.
+   * @throws ChubbyError if no master answers within `timeoutMs`.
    */
   static async begin(
     master: MasterClient,
     settings: SessionSettings,
     clock: WakingClock,
-    patienceMs: number,
+    timeoutMs: number,
     listener: SessionListener,
+    limit: Limit | undefined,
   ): Promise<LiveSession> {
     let sentAt = 0;
-    const answer = await master.call("begin", patienceMs, () => {
+    const request = () => {
       sentAt = clock.now();
       return { body: {}, waitMs: settings.leaseMs };
-    });
+    };
+    const answer = await master.call("begin", timeoutMs, request, limit);
     if (answer.type !== "begun") throw new Error(`unexpected response to begin: ${answer.type}`);
     return new LiveSession(new Session(answer, sentAt, settings), master, settings, clock, listener);
   }
@@ -103,10 +106,15 @@ export class LiveSession {
     this.observe();
   }
 
-  /** Ends the session. If no master answers within {@link CLOSE_MS}, the session expires with its lease. */
-  async close(): Promise<void> {
+  /** Stops renewing the session, so that it expires. */
+  abandon(): void {
     this.isClosed = true;
     clearTimeout(this.timer);
+  }
+
+  /** Ends the session. If no master answers within {@link CLOSE_MS}, the session expires with its lease. */
+  async close(): Promise<void> {
+    this.abandon();
     const request = { body: { session: this.name }, waitMs: ANSWER_MS };
     await this.master.call("end", CLOSE_MS, () => request).catch(() => {});
   }

@@ -1,6 +1,14 @@
 /** Requests to the master of a cell, wherever it is. */
 
-import { type CallOutcome, Connections, Failover, NodeFailure, QuorateError } from "@quorate/calls";
+import {
+  type CallOutcome,
+  Connections,
+  Failover,
+  type Limit,
+  NodeFailure,
+  QuorateError,
+  requestMs,
+} from "@quorate/calls";
 import type { Answer } from "@quorate/locks";
 
 import { type CallResponse, CallSocket, type CallSocketOptions } from "./call-socket.ts";
@@ -39,17 +47,24 @@ export class MasterClient {
   /**
    * Sends a call, and retries until a master answers it. Every call is safe to repeat, because changes carry sequence
    * numbers.
-   * @param patienceMs - Time for all attempts; 0 for a single one.
+   * @param timeoutMs - Time for all attempts; 0 for a single one.
    * @param request - Called for each attempt.
+   * @param limit - The signal and the timeout of the application's call, if it has any.
    * @throws ChubbyError if the master refuses, if none answers, or if the client was closed.
    */
-  async call<T = JsonAnswer>(name: string, patienceMs: number, request: (leftMs: number) => MasterRequest): Promise<T> {
+  async call<T = JsonAnswer>(
+    name: string,
+    timeoutMs: number,
+    request: (leftMs: number) => MasterRequest,
+    limit?: Limit,
+  ): Promise<T> {
     const effect = isRead(name) ? "none" : "idempotent";
-    const options = { effect, deadline: performance.now() + patienceMs, unavailable } as const;
+    const options = { effect, deadline: performance.now() + requestMs(timeoutMs, limit), unavailable } as const;
     try {
       return await this.connections.run(
-        ({ connection }, leftMs) => this.send<T>(name, request(leftMs), connection),
+        ({ connection }, leftMs) => this.send<T>(name, request(leftMs), connection, limit?.signal),
         options,
+        limit,
       );
     } catch (error) {
       throw error instanceof QuorateError && error.code === "closed" ? closed(error.outcome) : error;
@@ -60,10 +75,10 @@ export class MasterClient {
     this.connections.close();
   }
 
-  private async send<T>(name: string, request: MasterRequest, socket: CallSocket): Promise<T> {
+  private async send<T>(name: string, request: MasterRequest, socket: CallSocket, signal?: AbortSignal): Promise<T> {
     let response: CallResponse;
     try {
-      response = await socket.call(name, request.body, request.waitMs, request.authorization);
+      response = await socket.call(name, request.body, request.waitMs, request.authorization, signal);
     } catch (error) {
       throw new NodeFailure(socket.wasAccepted ? "unknown" : "absent", (error as Error).message);
     }

@@ -4,20 +4,43 @@
  * wait until the lock is granted.
  */
 
-import { pause } from "@quorate/calls";
-import { OneAtATime } from "@quorate/kernel";
+import {
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  Limit,
+  notify,
+  pause,
+} from "@quorate/calls";
+import { checkWholeNumber, OneAtATime, type OptionNames } from "@quorate/kernel";
 import { type Acl, type EventName, type LockMode, sequencerText, type Stat } from "@quorate/locks";
+import type { Log } from "@quorate/net/log";
 
-import { callHandler, ChubbyError } from "./errors.ts";
+import { base64Of, checkAcl, checkText, modeOf, withLimit } from "./arguments.ts";
+import { ChubbyError, hasReason, late } from "./errors.ts";
 import { HeldLock } from "./held-lock.ts";
 import type { LiveSession } from "./live-session.ts";
 import type { JsonAnswer } from "./master-client.ts";
 
-export interface AcquireOptions {
+export interface AcquireOptions extends CallOptions {
   /** The mode in which to take the lock. Default `exclusive`. */
-  readonly mode?: LockMode;
-  /** Stops waiting for the lock. */
-  readonly signal?: AbortSignal;
+  readonly mode?: LockMode | undefined;
+  /**
+   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock, and
+   * otherwise as `unavailable`. By default there is no limit while a master answers.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface ChangeOptions extends CallOptions {
+  /**
+   * Makes the change a compare-and-swap: it happens only if the file has this generation. That is the content generation
+   * for `write`, and the ACL generation for `setAcl`.
+   */
+  readonly generation?: number | undefined;
 }
 
 export type FileListener = (event: EventName, path: string) => void;
@@ -27,12 +50,23 @@ export interface FileContents {
   readonly stat: Stat;
 }
 
-/** The part of the client that files use. */
+/**
+ * The part of the client that files use.
+ * @internal
+ */
 export interface FileCalls {
-  read(path: string): Promise<FileContents | undefined>;
-  call(name: string, body: object): Promise<JsonAnswer>;
+  readonly logger: Log;
+  readonly timeoutMs: number;
+  /** The changes of all files that are in progress. Closing the client waits for them. */
+  readonly running: Set<Promise<unknown>>;
+  read(path: string, limit?: Limit): Promise<FileContents | undefined>;
+  call(name: string, body: object, limit?: Limit): Promise<JsonAnswer>;
   onClosed(handle: number): void;
 }
+
+/** @internal */
+export const ACQUIRE_OPTIONS: OptionNames<AcquireOptions> = { mode: true, ...CALL_OPTIONS };
+const CHANGE_OPTIONS: OptionNames<ChangeOptions> = { generation: true, ...CALL_OPTIONS };
 
 /**
  * If a lock is granted while the session's lease is in doubt ("jeopardy"), the client waits this long and asks again.
@@ -48,7 +82,7 @@ export class OpenFile {
    * The function that `HeldLock.release` calls. `Chubby.lock` replaces it with one that closes the file.
    * @internal
    */
-  releaseLock: () => Promise<void> = () => this.release();
+  releaseLock: () => Promise<void> = () => this.giveUp();
   private readonly calls: FileCalls;
   private readonly session: LiveSession;
   private readonly handle: number;
@@ -62,6 +96,10 @@ export class OpenFile {
    */
   private losses = 0;
   private isPoisoned = false;
+  /** The changes through this handle that are in progress. `close` waits for them. */
+  private readonly running = new Set<Promise<unknown>>();
+  private closing: Promise<unknown> | undefined;
+  private closed: Promise<void> | undefined;
 
   /** @internal */
   constructor(
@@ -81,7 +119,7 @@ export class OpenFile {
 
   /** Whether the handle can still be used: it is not closed or poisoned, and its session has not expired. */
   get isOpen(): boolean {
-    return !this.isPoisoned && !this.session.hasExpired;
+    return !this.isPoisoned && this.closing === undefined && !this.session.hasExpired;
   }
 
   /** Whether the handle's session has expired, which also ends its lock. */
@@ -91,132 +129,126 @@ export class OpenFile {
 
   /**
    * Reads the file's contents and metadata, perhaps from the cache.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `invalidHandle` if the file was deleted.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `invalidHandle` if the file was deleted.
    * @example
    * const text = new TextDecoder().decode((await file.read()).contents);
    */
-  async read(): Promise<FileContents> {
-    const file = await this.calls.read(this.path);
+  async read(options?: CallOptions): Promise<FileContents> {
+    this.checkOpen();
+    const file = await withLimit(options, (limit) => this.calls.read(this.path, limit));
     if (file?.stat.instance === this.instance) return file;
     throw new ChubbyError("invalidHandle", `${this.path} was deleted`);
   }
 
   /**
    * Replaces the contents. Returns the new content generation, a number that increases with each write.
-   * @param generation - Makes the write a compare-and-swap: it happens only if the file has this content generation.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
    *   `outcome` is `unknown`, the file may have been written, or may still be written later.
-   * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was closed or
-   *   deleted. Nothing was changed then.
+   * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was deleted. Nothing was changed then.
    * @example
    * const generation = await file.write("4");
-   * await file.write("5", generation);
+   * await file.write("5", { generation });
    */
-  async write(contents: Uint8Array | string, generation?: number): Promise<number> {
-    const base64 = Buffer.from(contents).toString("base64");
-    const answer = await this.change("set", { contents: base64, generation });
+  async write(contents: Uint8Array | string, options?: ChangeOptions): Promise<number> {
+    const body = { contents: base64Of(contents), generation: generationOf(options) };
+    const answer = await this.change("set", body, options, CHANGE_OPTIONS);
     return answer.type === "written" ? answer.generation : 0;
   }
 
   /**
    * Replaces the names of the file's access control lists.
-   * @param generation - If given, the change happens only if the file has this ACL generation.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
    *   `outcome` is `unknown`, the change may have happened, or may still.
-   * @throws ChubbyError `staleGeneration`, `permission`, or `invalidHandle` if the file was closed or deleted. Nothing was
+   * @throws ChubbyError `staleGeneration`, `permission`, or `invalidHandle` if the file was deleted. Nothing was
    *   changed then.
    * @example
    * const { stat } = await file.read();
-   * await file.setAcl({ ...stat.acl, write: "admins" }, stat.aclGeneration);
+   * await file.setAcl({ ...stat.acl, write: "admins" }, { generation: stat.aclGeneration });
    */
-  async setAcl(acl: Acl, generation?: number): Promise<void> {
-    await this.change("setAcl", { acl, generation });
+  async setAcl(acl: Acl, options?: ChangeOptions): Promise<void> {
+    checkAcl(acl);
+    await this.change("setAcl", { acl, generation: generationOf(options) }, options, CHANGE_OPTIONS);
   }
 
   /**
    * Deletes the file, or the directory if it is empty.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
    *   `outcome` is `unknown`, the file may have been deleted, or may still be deleted later.
-   * @throws ChubbyError `notEmpty`, `permission`, or `invalidHandle` if the file was closed or deleted. Nothing was changed
+   * @throws ChubbyError `notEmpty`, `permission`, or `invalidHandle` if the file was deleted. Nothing was changed
    *   then.
    * @example
    * await file.delete();
    */
-  async delete(): Promise<void> {
-    await this.change("delete", {});
+  async delete(options?: CallOptions): Promise<void> {
+    await this.change("delete", {}, options);
   }
 
   /**
    * Waits for the file's lock. If this handle holds it already, the result is the same lock.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended,
-   *   `permission`, or `invalidHandle` if the file was closed or deleted. If its `outcome` is `unknown`, the session may hold
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `expired` if the session has ended,
+   *   `permission`, or `invalidHandle` if the file was deleted. If its `outcome` is `unknown`, the session may hold
    *   the lock: release it, or close the file.
-   * @throws the abort reason of `signal`. The client then withdraws the request.
+   * @throws QuorateError `busy` after `timeoutMs`, or `cancelled`. The client then withdraws the request.
    * @example
-   * const lock = await file.acquire({ signal: AbortSignal.timeout(5000) });
+   * const lock = await file.acquire({ timeoutMs: 5000 });
    */
-  async acquire({ mode = "exclusive", signal }: AcquireOptions = {}): Promise<HeldLock> {
-    signal?.throwIfAborted();
-    return new Promise((resolve, reject) => {
-      // Reject at once on an abort, even while this call is still queued behind earlier changes.
-      const onAbort = (): void => reject(signal?.reason as Error);
-      signal?.addEventListener("abort", onAbort, { once: true });
-      const lock = this.changes.run(() => {
-        signal?.removeEventListener("abort", onAbort);
-        return this.wait(mode, signal);
-      });
-      lock.then(resolve, reject);
+  async acquire(options?: AcquireOptions): Promise<HeldLock> {
+    const mode = modeOf(options);
+    return withLimit(options, (limit) => this.acquireWithin(mode, limit), ACQUIRE_OPTIONS, this.path);
+  }
+
+  /** @internal */
+  acquireWithin(mode: LockMode, limit: Limit | undefined): Promise<HeldLock> {
+    return this.request(limit, async () => {
+      // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is busy.
+      if (limit?.timeoutMs !== undefined) {
+        const lock = await this.takeIfFree(mode, limit);
+        if (lock !== undefined) return lock;
+        limit.isBusy = true;
+      }
+      return this.take(mode, true, limit);
     });
   }
 
   /**
    * Takes the file's lock if it is free. Resolves to `undefined` if another client holds it.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended,
-   *   `permission`, or `invalidHandle` if the file was closed or deleted. If its `outcome` is `unknown`, the session may hold
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `expired` if the session has ended,
+   *   `permission`, or `invalidHandle` if the file was deleted. If its `outcome` is `unknown`, the session may hold
    *   the lock: release it, or close the file.
    * @example
-   * const lock = await file.tryAcquire("shared");
+   * const lock = await file.tryAcquire({ mode: "shared" });
    */
-  tryAcquire(mode: LockMode = "exclusive"): Promise<HeldLock | undefined> {
-    return this.changes.run(async () => {
-      try {
-        return await this.take(mode, false, ++this.sequence);
-      } catch (error) {
-        if (error instanceof ChubbyError && error.reason === "busy") return undefined;
-        throw error;
-      }
-    });
+  async tryAcquire(options?: AcquireOptions): Promise<HeldLock | undefined> {
+    const mode = modeOf(options);
+    const take = (limit?: Limit) => this.request(limit, () => this.takeIfFree(mode, limit));
+    return withLimit(options, take, ACQUIRE_OPTIONS, this.path);
   }
 
   /**
    * Gives up the lock. To stop waiting for it, abort the signal of {@link acquire}.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended, or
-   *   `invalidHandle` if the file was closed or deleted. After `unreachable` the lock may or may not have been released; it
-   *   ends with the session at the latest.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `expired` if the session has ended, or
+   *   `invalidHandle` if the file was deleted. After a timeout or an abort, the client keeps trying in the
+   *   background, and the lock ends with the session at the latest.
    * @example
    * await file.release();
    */
-  async release(): Promise<void> {
-    this.endLock();
-    await this.changes.run(() => {
-      // Mark the lock as ended a second time. An `acquire` that was queued before this release may have obtained it
-      // meanwhile.
-      this.endLock();
-      return this.send("release", {}, ++this.sequence);
-    });
+  async release(options: CallOptions = {}): Promise<void> {
+    this.checkOpen();
+    await this.awaitRelease(() => this.giveUp(), options);
   }
 
   /**
    * Ties later changes through this handle to a lock: they fail with `staleSequencer` once that lock is no longer held.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
    *   `outcome` is `unknown`, the sequencer may have been set.
-   * @throws ChubbyError `staleSequencer` if the lock is lost already, or `invalidHandle` if the file was closed or deleted.
+   * @throws ChubbyError `staleSequencer` if the lock is lost already, or `invalidHandle` if the file was deleted.
    *   Nothing was changed then.
    * @example
    * await file.setSequencer(lock.sequencer);
    */
-  async setSequencer(sequencer: string): Promise<void> {
-    await this.change("setSequencer", { sequencer });
+  async setSequencer(sequencer: string, options?: CallOptions): Promise<void> {
+    checkText("sequencer", sequencer);
+    await this.change("setSequencer", { sequencer }, options);
   }
 
   /**
@@ -230,19 +262,33 @@ export class OpenFile {
 
   /**
    * Closes the handle and releases its lock. An ephemeral file is deleted when its last handle is closed.
-   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. The handle may then still be open: call again,
-   *   or let it end with the session. `expired` if the session has ended.
+   *
+   * It waits for changes that are in progress, and for the master's confirmation, for at most `timeoutMs` each. An outage does
+   * not make it reject: the client keeps trying in the background, and the handle ends with the session at the latest.
    * @example
    * await file.close();
    */
-  async close(): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, this.calls.timeoutMs);
+    await (this.closing ??= this.end(timeoutMs));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /**
+   * Closes the handle at once, and resolves when the master has confirmed that.
+   * @internal
+   */
+  closeNow(): Promise<void> {
     this.endLock();
     // Refuse further calls from now on. Otherwise a later `acquire` could overtake the `close` request and succeed,
     // just before the `close` releases that lock again.
     this.poison();
     const { handle, session } = this;
-    await this.calls.call("close", { session: session.name, handle });
-    this.calls.onClosed(handle);
+    const send = () => this.calls.call("close", { session: session.name, handle });
+    return (this.closed ??= this.persist(send).then(() => this.calls.onClosed(handle)));
   }
 
   /**
@@ -269,7 +315,67 @@ export class OpenFile {
   /** @internal */
   notify(event: EventName, path: string): void {
     if (event === "lockLost" || event === "handleInvalid") this.endLock();
-    callHandler(() => this.listener?.(event, path));
+    notify(this.calls.logger, `the onEvent listener of ${this.path}`, () => this.listener?.(event, path));
+  }
+
+  private async end(timeoutMs: number): Promise<void> {
+    if (this.running.size > 0) await atMost(timeoutMs, Promise.allSettled(this.running));
+    // An error means that the session or the client has ended, and the handle with it.
+    await atMost(
+      timeoutMs,
+      this.closeNow().catch(() => {}),
+    );
+  }
+
+  private checkOpen(): void {
+    if (this.closing !== undefined) throw new ChubbyError("closed", `${this.path} is closed`);
+    this.checkPoison();
+  }
+
+  private checkPoison(): void {
+    if (this.isPoisoned) throw new ChubbyError("invalidHandle", `${this.path} was closed or poisoned`);
+  }
+
+  /**
+   * Starts a release, and waits for it. The options only end the wait, because the lock already counts as given up here.
+   * If the release stopped too, the cell would keep a lock that nobody uses.
+   */
+  private async awaitRelease(release: () => Promise<void>, options: CallOptions = {}): Promise<void> {
+    checkCall(options);
+    const { signal, timeoutMs = this.calls.timeoutMs } = options;
+    const limit = new Limit({ signal, timeoutMs }, { late });
+    limit.writes = 1;
+    await limit.run(release);
+  }
+
+  private async giveUp(): Promise<void> {
+    this.endLock();
+    await this.changes.run(() => {
+      // Mark the lock as ended a second time. An `acquire` that was queued before this release may have obtained it
+      // meanwhile.
+      this.endLock();
+      return this.sendRelease();
+    });
+  }
+
+  private sendRelease(): Promise<void> {
+    const sequence = ++this.sequence;
+    return this.persist(() => this.send("release", {}, sequence));
+  }
+
+  /**
+   * Repeats a request that frees the lock for as long as the session may live. If the client gave up and the session
+   * survived the outage, the lock would stay held.
+   */
+  private async persist(send: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      try {
+        return void (await send());
+      } catch (error) {
+        if (!hasReason(error, "unreachable")) throw error;
+        if (this.hasExpired) return;
+      }
+    }
   }
 
   private hold(answer: JsonAnswer, mode: LockMode): HeldLock {
@@ -285,42 +391,50 @@ export class OpenFile {
       sequencer,
       generation,
       () => session.isValid,
-      () => this.releaseLock(),
+      (options) => this.awaitRelease(this.releaseLock, options),
     );
     return this.lock;
   }
 
-  /** Waits for the lock, or until the signal aborts. */
-  private async wait(mode: LockMode, signal: AbortSignal | undefined): Promise<HeldLock> {
-    signal?.throwIfAborted();
-    const sequence = ++this.sequence;
-    let release: Promise<unknown> | undefined;
-    const giveUp = (): void => {
-      // The release below also gives up a lock that an earlier call obtained, so mark that lock as ended.
-      this.endLock();
-      release = this.send("release", {}, ++this.sequence).catch(() => {});
-    };
-    signal?.addEventListener("abort", giveUp, { once: true });
+  /** Queues a request for the lock, and withdraws it if the limit is reached. */
+  private async request<T>(limit: Limit | undefined, take: () => Promise<T>): Promise<T> {
+    this.checkOpen();
+    return this.changes.run(async () => {
+      const signal = limit?.signal;
+      signal?.throwIfAborted();
+      let release: Promise<unknown> | undefined;
+      const withdraw = (): void => {
+        // The release below also gives up a lock that an earlier call obtained, so mark that lock as ended.
+        this.endLock();
+        release = this.sendRelease().catch(() => {});
+      };
+      // The listener stays after a success, because the limit may still be reached before the caller has the lock.
+      signal?.addEventListener("abort", withdraw, { once: true });
+      try {
+        return await take();
+      } finally {
+        // Wait for the release to complete. The server rejects a change whose sequence number is below the last one, so
+        // the next change must not overtake it.
+        await release;
+      }
+    });
+  }
+
+  private async takeIfFree(mode: LockMode, limit: Limit | undefined): Promise<HeldLock | undefined> {
     try {
-      const lock = await this.take(mode, true, sequence);
-      signal?.throwIfAborted();
-      return lock;
+      return await this.take(mode, false, limit);
     } catch (error) {
-      signal?.throwIfAborted();
+      if (hasReason(error, "busy")) return undefined;
       throw error;
-    } finally {
-      signal?.removeEventListener("abort", giveUp);
-      // Wait for the release to complete. The server rejects a change whose sequence number is below the last one, so
-      // the next change must not overtake it.
-      await release;
     }
   }
 
   /** Repeats the `acquire` request, with the same sequence number, until the lock is held under a valid lease. */
-  private async take(mode: LockMode, isPatient: boolean, sequence: number): Promise<HeldLock> {
+  private async take(mode: LockMode, isPatient: boolean, limit: Limit | undefined): Promise<HeldLock> {
+    const sequence = ++this.sequence;
     for (;;) {
       const { losses } = this;
-      const answer = await this.send("acquire", { mode, isPatient }, sequence);
+      const answer = await this.send("acquire", { mode, isPatient }, sequence, limit);
       // Ask again if the lock is not granted yet. Also ask again if a lock was lost during the call, because the answer
       // may then be outdated.
       if (answer.type === "waiting" || losses !== this.losses) continue;
@@ -331,13 +445,33 @@ export class OpenFile {
     }
   }
 
-  private change(name: string, body: object): Promise<JsonAnswer> {
-    return this.changes.run(() => this.send(name, body, ++this.sequence));
+  private async change(
+    name: string,
+    body: object,
+    options: CallOptions | undefined,
+    known?: Readonly<Record<string, true>>,
+  ): Promise<JsonAnswer> {
+    this.checkOpen();
+    const send = (limit?: Limit) => this.changes.run(() => this.send(name, body, ++this.sequence, limit));
+    const change = withLimit(options, send, known);
+    this.running.add(change);
+    this.calls.running.add(change);
+    try {
+      return await change;
+    } finally {
+      this.running.delete(change);
+      this.calls.running.delete(change);
+    }
   }
 
-  private async send(name: string, body: object, sequence: number): Promise<JsonAnswer> {
-    if (this.isPoisoned) throw new ChubbyError("invalidHandle", `${this.path} was closed or poisoned`);
+  private async send(name: string, body: object, sequence: number, limit?: Limit): Promise<JsonAnswer> {
+    this.checkPoison();
     const { handle, session } = this;
-    return this.calls.call(name, { session: session.name, handle, sequence, ...body });
+    return this.calls.call(name, { session: session.name, handle, sequence, ...body }, limit);
   }
+}
+
+function generationOf(options: ChangeOptions | undefined): number | undefined {
+  checkWholeNumber("generation", options?.generation, 0);
+  return options?.generation;
 }

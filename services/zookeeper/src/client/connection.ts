@@ -28,6 +28,8 @@ export interface SessionKey {
 }
 
 export interface ConnectionOptions {
+  /** Gives up the attempt to connect when it aborts. */
+  readonly signal?: AbortSignal;
   /** The session to resume. Default: a new one. */
   readonly session?: SessionKey | undefined;
   /** The session timeout: the session expires after this long without a connection. */
@@ -93,6 +95,8 @@ export class ClientConnection {
       if (slowLookup !== undefined) connection.fail(slowLookup.message);
       connection.close();
     });
+    const giveUp = (): void => connection.close();
+    options.signal?.addEventListener("abort", giveUp);
     try {
       const { body } = await connection.greet();
       body.int();
@@ -107,6 +111,7 @@ export class ClientConnection {
       throw error;
     } finally {
       endLimit();
+      options.signal?.removeEventListener("abort", giveUp);
     }
   }
 

@@ -1,0 +1,47 @@
+/** Checks the arguments of the client's calls, and runs a call under its `signal` and `timeoutMs`. */
+
+import { CALL_OPTIONS, type CallOptions, type Limit, limited } from "@quorate/calls";
+import { checkOptionNames, shownValue } from "@quorate/kernel";
+import type { Acl, LockMode } from "@quorate/locks";
+
+import { late } from "./errors.ts";
+
+/**
+ * Like `limited`, but a timeout is a `ChubbyError`.
+ * @param lock - The path of the lock that the call waits for, if it does.
+ */
+export function withLimit<T>(
+  options: CallOptions | undefined,
+  call: (limit: Limit | undefined) => Promise<T>,
+  known: Readonly<Record<string, true>> = CALL_OPTIONS,
+  lock?: string,
+): Promise<T> {
+  return options === undefined ? call(undefined) : limited(options, call, known, { late, lock });
+}
+
+/** @throws TypeError if an argument is not a string. */
+export function checkText(name: string, value: unknown): void {
+  if (typeof value !== "string") throw new TypeError(`${name} is ${shownValue(value)}, but must be a string`);
+}
+
+/** @throws TypeError unless the contents are a string or a Uint8Array. */
+export function base64Of(contents: Uint8Array | string): string {
+  if (typeof contents === "string" || ArrayBuffer.isView(contents)) return Buffer.from(contents).toString("base64");
+  throw new TypeError(`the contents are ${shownValue(contents)}, but must be a string or a Uint8Array`);
+}
+
+/** @throws TypeError for an unknown permission. */
+export function checkAcl(acl: Acl): void {
+  checkOptionNames(acl, { read: true, write: true, change: true }, "acl");
+}
+
+/** @throws TypeError unless an option is missing or one of the choices. */
+export function checkChoice(name: string, value: unknown, choices: readonly unknown[]): void {
+  if (value === undefined || choices.includes(value)) return;
+  throw new TypeError(`${name} is ${shownValue(value)}, but must be one of: ${choices.join(", ")}`);
+}
+
+export function modeOf(options: { readonly mode?: LockMode | undefined } | undefined): LockMode {
+  checkChoice("mode", options?.mode, ["exclusive", "shared"]);
+  return options?.mode ?? "exclusive";
+}
