@@ -52,7 +52,7 @@ test("Chubby: keys of a lease disappear with it", async (t) => {
   assert.equal(await b.get("nodes/a"), "10.0.0.2");
   await lease.close();
   assert.equal(await b.get("nodes/a"), undefined);
-  await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "lost", outcome: "never" });
+  await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "closed", outcome: "never" });
 });
 
 test("Chubby: a lease writes its key again after another client has deleted it", async (t) => {
@@ -151,7 +151,7 @@ test("Chubby: the deletion of a prefix that fails after the first key has an unk
   await q.put("c/1", "1");
   // The file of a held lock cannot be deleted.
   const refused = q.lock("/c/2", async () => q.delete({ prefix: "c/" }), { value: "holder" });
-  await assert.rejects(refused, { code: "refused", outcome: "unknown" });
+  await assert.rejects(refused, { code: "busy", outcome: "unknown" });
   assert.equal(await q.get("c/1"), undefined);
 
   await q.put("a/1", "1");

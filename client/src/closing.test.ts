@@ -5,6 +5,8 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
+import type { Lock } from "./index.ts";
+import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
@@ -19,6 +21,17 @@ for (const [server, start] of [
     await lease.put("nodes/a", "1");
     await Promise.all([lease.close(), q.close()]);
     assert.equal(await client().get("nodes/a"), undefined);
+  });
+
+  test(`${server}: after close has timed out, the lock stays held, but its holder is disconnected`, async (t) => {
+    const { client } = await start(t);
+    const q = client();
+    const lock = await new Promise<Lock>((resolve) => void q.lock("job", (held) => new Promise(() => resolve(held))));
+    await q.register("web", "a:80");
+    await q.close({ timeoutMs: 0 });
+    await assert.rejects(lock.put("a", "1"), { code: "closed" });
+    assert.equal((await client().locks("job"))[0]?.holders.length, 1);
+    assert.deepEqual(await client().list({ prefix: "web.instances/" }), []);
   });
 
   test(`${server}: a second call of close waits until the leases have ended`, async (t) => {
@@ -43,7 +56,7 @@ test("ZooKeeper: a call that is interrupted by close is not reported as refused"
 
 test("work that waits for close keeps its lock, and does not wait for ever", async (t) => {
   const { client } = await startNode(t);
-  const q = client();
+  const q = client({ logger: new RecordingLogger() });
   await q.lock("job", async () => {
     const waiting = assert.rejects(
       q.lock("job", () => {}),

@@ -1,12 +1,13 @@
 /** The lease that an application gets, around a session of the backend. */
 
-import { CALL_OPTIONS, type CallOptions, closed, type CloseOptions, limited, QuorateError } from "@quorate/calls";
+import { CALL_OPTIONS, type CallOptions, closed, type CloseOptions, QuorateError } from "@quorate/calls";
 import type { OptionNames } from "@quorate/kernel";
 
 import { closable } from "./closable.ts";
 import { checkKey } from "./keys.ts";
 import { checkDataKey } from "./queue.ts";
 import type { Session } from "./service.ts";
+import { withLimit } from "./signals.ts";
 import type { Spans } from "./spans.ts";
 
 export interface LeaseOptions extends CallOptions {
@@ -61,7 +62,7 @@ export function leaseOf(session: Session, spans: Spans, closing: AbortSignal): L
       checkDataKey(key);
       if (closing.aborted) throw closed();
       if (isClosed) throw new QuorateError("closed", "the lease is closed");
-      return spans.request("put", async () => limited(options, (limit) => session.put(key, value, limit)));
+      return spans.request("put", async () => withLimit(options, (limit) => session.put(key, value, limit)));
     },
     ...closable(() => {
       isClosed = true;

@@ -5,7 +5,16 @@
 
 import { hostname } from "node:os";
 
-import { atMost, CALL_OPTIONS, type CallOptions, hasCode, type Limit, pause, QuorateError } from "@quorate/calls";
+import {
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  hasCode,
+  LEAVE_MS,
+  type Limit,
+  pause,
+  QuorateError,
+} from "@quorate/calls";
 import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
@@ -120,11 +129,6 @@ export const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLDER_OPTIONS, share
 
 const MOST_DELAY_MS = 60_000;
 const RETRY_MS = 200;
-/**
- * How long a call that has given up waits until its place in the queue is removed. If the cluster is slower than that,
- * the call rejects, and the removal goes on in the background.
- */
-const LEAVE_MS = 500;
 /**
  * Maps each `Lock` to its `Holder`. The holder is not a field of the `Lock`, because user code receives that object and
  * must not reach the holder.

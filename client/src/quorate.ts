@@ -13,7 +13,6 @@ import {
   type CloseOptions,
   closeTimeout,
   Limit,
-  limited,
 } from "@quorate/calls";
 import type { Dial } from "@quorate/grpc/client";
 import { checkOptionNames, type OptionNames } from "@quorate/kernel";
@@ -45,6 +44,7 @@ import { type CronSchedule, readSchedule } from "./schedule.ts";
 import { acquirePermit, SEMAPHORE_OPTIONS, type SemaphoreOptions } from "./semaphore.ts";
 import type { ClusterMember, LockStatus, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
+import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";
 import { Trouble } from "./trouble.ts";
 import { ttlSecondsOf } from "./validity.ts";
@@ -513,7 +513,7 @@ export class Quorate {
     known?: Readonly<Record<string, true>>,
   ): Promise<T> {
     if (this.isDisconnected) throw closed();
-    return this.spans.request(operation, () => limited(options, call, known));
+    return this.spans.request(operation, () => withLimit(options, call, known));
   }
 
   /** Opens a session for a lease or a registration, which ends when the client is closed. */

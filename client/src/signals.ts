@@ -1,5 +1,23 @@
 /** Helpers for waits that a signal can cut short. */
 
+import { setMaxListeners } from "node:events";
+
+import { type CallOptions, type Limit, limited } from "@quorate/calls";
+
+/** Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read. */
+export function withLimit<T>(
+  options: CallOptions | undefined,
+  call: (limit: Limit | undefined) => Promise<T>,
+  known?: Readonly<Record<string, true>>,
+): Promise<T> {
+  if (options === undefined) return call(undefined);
+  const begin = (limit: Limit | undefined): Promise<T> => {
+    if (limit !== undefined) setMaxListeners(0, limit.signal);
+    return call(limit);
+  };
+  return limited(options, begin, known);
+}
+
 /**
  * Like `AbortSignal.any`, which we avoid because in Node 20 it leaks memory with long-lived source signals. Call
  * `detach` to remove the listeners.

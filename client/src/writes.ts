@@ -1,12 +1,13 @@
 /** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
-import { type CallOptions, type Limit, limited, type QuorateError } from "@quorate/calls";
+import { type CallOptions, type Limit, type QuorateError } from "@quorate/calls";
 
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkFunction, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
 import { checkDataKey } from "./queue.ts";
 import type { Committed, Condition, KeyChange, HeldLock, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
+import { withLimit } from "./signals.ts";
 
 /**
  * The reads and writes of a transaction. Its writes are applied atomically at the end, or not at all. The
@@ -75,7 +76,7 @@ export class Writes {
 
   async transact<T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
     checkFunction("work", work);
-    return limited(options, (limit) => this.retry(work, limit));
+    return withLimit(options, (limit) => this.retry(work, limit));
   }
 
   private async retry<T>(work: (transaction: Transaction) => T | Promise<T>, limit: Limit | undefined): Promise<T> {
@@ -107,7 +108,7 @@ export class Writes {
 
   private change(change: KeyChange, options: CallOptions | undefined): Promise<Success> {
     // A commit without conditions cannot conflict, so there is always a result.
-    return limited(options, (limit) => this.commit([change], [], limit)) as Promise<Success>;
+    return withLimit(options, (limit) => this.commit([change], [], limit)) as Promise<Success>;
   }
 
   /**

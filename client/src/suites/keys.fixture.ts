@@ -69,7 +69,7 @@ export function testKeys(server: string, start: StartServer): void {
     await lease.close();
     assert.ok(lease.signal.aborted);
     assert.equal(await b.get("nodes/a"), undefined);
-    await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "lost", outcome: "never" });
+    await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "closed", outcome: "never" });
     const other = await a.lease({ ttlMs: 10_000 });
     await other.put("nodes/b", "");
     await a.close();

@@ -13,7 +13,7 @@ export {
 export { Connections, type Route } from "./connections.ts";
 export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
-export { attemptMs, Limit, limited, type LimitOptions, requestMs } from "./limit.ts";
+export { attemptMs, LEAVE_MS, Limit, limited, requestMs } from "./limit.ts";
 export { notify } from "./notify.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
 export { checkClientTls, type ClientTls } from "./tls.ts";

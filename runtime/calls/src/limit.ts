@@ -6,7 +6,7 @@
  * share, or keep the client from ever noticing that its node hangs.
  */
 
-import { CALL_OPTIONS, type CallOptions, cancelled, checkCall, startTimer } from "./call-options.ts";
+import { atMost, CALL_OPTIONS, type CallOptions, cancelled, checkCall, startTimer } from "./call-options.ts";
 import { type CallOutcome, QuorateError } from "./errors.ts";
 import { NodeFailure } from "./failover.ts";
 
@@ -26,6 +26,12 @@ const ENDLESS_STEP_MS = 3000;
 /** A request that is safe to repeat gets this many attempts within its timeout. */
 const ATTEMPTS = 3;
 
+/**
+ * How long a call that has given up waits until its place in a lock's queue is removed. If the cluster is slower than that,
+ * the call rejects, and the removal goes on in the background.
+ */
+export const LEAVE_MS = 500;
+
 export class Limit {
   /** Aborts when the call has to stop. Its reason is the error that the call rejects with. */
   readonly signal: AbortSignal;
@@ -36,6 +42,8 @@ export class Limit {
   isBusy = false;
   /** Why the last attempt failed. The error for a timeout quotes it. */
   failure: string | undefined;
+  /** The removal of the call's place in a lock's queue. A listener of {@link signal} sets it, and `run` waits for it. */
+  leaving: Promise<unknown> | undefined;
   private readonly controller = new AbortController();
   private readonly options: LimitOptions;
   private readonly given: AbortSignal | undefined;
@@ -65,7 +73,10 @@ export class Limit {
         resolve(value);
       };
       call(this).then(succeed, reject);
-    }).finally(() => this.end());
+    }).finally(() => {
+      this.end();
+      return this.leaving && atMost(LEAVE_MS, this.leaving);
+    });
   }
 
   /**

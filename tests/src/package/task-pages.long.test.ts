@@ -62,7 +62,7 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
       const endpoints = cluster.endpoints.join(",");
       // Without `NODE_TEST_CONTEXT`, an example that is itself a test reports its failure in its status.
       const program = installed.start(
-        `env -u NODE_TEST_CONTEXT MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
+        `env -u NODE_TEST_CONTEXT PORT=0 MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
       );
       t.after(() => program.killed());
       if (output === undefined) {
@@ -76,3 +76,40 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
     });
   }
 }
+
+for (const hangs of [false, true]) {
+  test(`the leader election page's server exits on SIGTERM${hangs ? ", even if its leader hangs" : ""}`, async (t) => {
+    const page = fs.readFileSync(path.join(ROOT, "docs/guides/leader-election.md"), "utf8");
+    let code = [...page.matchAll(EXAMPLE)].find((example) => example[1]!.includes("createServer"))![1]!;
+    if (hangs) code = code.replace('once(signal, "abort")', "new Promise(() => {})").replace("20_000", "50");
+    // The last line of the handler is left out, to show that neither the client nor the listener keeps the process alive.
+    installed.write("server.mjs", `${code.replace("process.exit();", "")}console.log("pid", process.pid);`);
+    const cluster = await Cluster.start({ nodes: 1 });
+    t.after(() => cluster.stop());
+    const program = installed.start(`env PORT=0 QUORATE_ENDPOINTS=${cluster.endpoints.join(",")} node server.mjs`);
+    t.after(() => program.killed());
+    await until("it leads", () => program.stdout.includes("starting the consumer"), COMMAND_MS);
+    process.kill(Number(/pid (\d+)/.exec(program.stdout)![1]), "SIGTERM");
+    assert.equal(await program.ended(COMMAND_MS), 0, program.stderr);
+    assert.equal(program.stdout.includes("stopping the consumer"), !hangs);
+    assert.equal((await cluster.connect().locks("mailer")).length, hangs ? 1 : 0);
+  });
+}
+
+test("the packed client runs a cron job in the simulator", async (t) => {
+  installed.write(
+    "cron.mjs",
+    `import { simulate } from "quorate/testing";
+    await simulate({ seeds: 1, faults: [] }, async ({ cluster }) => {
+      const q = cluster.connect();
+      await q.every("report", { cron: "1 1 * * *", timeZone: "Europe/Berlin" }, ({ due }) => {
+        console.log(new Date(due).toISOString());
+        void q.close();
+      });
+    });`,
+  );
+  const program = installed.start("node cron.mjs");
+  t.after(() => program.killed());
+  assert.equal(await program.ended(COMMAND_MS), 0, program.stderr);
+  assert.match(program.stdout, /2030-01-01T00:01:00/);
+});

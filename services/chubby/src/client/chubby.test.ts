@@ -110,7 +110,7 @@ test("waiting for a lock can be given up", async (t) => {
   const waiting = second.lock("/x", { signal: stop.signal });
   while ((await first.lockStatus("/x")).waiting === 0) await pause(5);
   stop.abort(new Error("enough"));
-  await assert.rejects(waiting, /enough/);
+  await assert.rejects(waiting, { code: "cancelled", cause: new Error("enough") });
   assert.equal((await first.lockStatus("/x")).waiting, 0);
   assert.equal(await (await second.open("/x")).tryAcquire(), undefined);
 });
@@ -149,7 +149,7 @@ test("calls for the same lock in one client share it, and are given up one by on
   const third = other.lock("/x", { signal: stop.signal });
   while ((await holder.lockStatus("/x")).waiting === 0) await pause(5);
   stop.abort(new Error("enough"));
-  await assert.rejects(third, /enough/);
+  await assert.rejects(third, { code: "cancelled", cause: new Error("enough") });
   assert.equal((await holder.lockStatus("/x")).waiting, 1);
   await held.release();
   const lock = await first;
@@ -195,7 +195,7 @@ test("the file of a lock is closed when the lock is released, or when the last c
   const waiting = [other.lock("/x", { signal: stop.signal }), other.lock("/x")];
   while ((await holder.lockStatus("/x")).waiting === 0) await pause(5);
   stop.abort(new Error("enough"));
-  await assert.rejects(waiting[0]!, /enough/);
+  await assert.rejects(waiting[0]!, { code: "cancelled", cause: new Error("enough") });
   await held.release();
   await (await waiting[1]!).release();
   assert.equal(await holder.read("/x"), undefined);
@@ -248,7 +248,7 @@ test("a write that arrives after close has ended the session fails as closed", a
   // The connection stays open until the write has its answer.
   t.mock.method(master, "close", () => {}, { times: 1 });
   t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
-    if (name === "set") await closing.close();
+    if (name === "set") await closing.close({ timeoutMs: 0 });
     return ask(name, ...rest);
   });
   t.after(() => master.close());
@@ -263,16 +263,16 @@ test("a lock can be acquired after its file could not be opened", async (t) => {
   assert.ok((await first.lock("/d/x")).isHeld);
 });
 
-test("an exception in a program's event handler does not end its session", async (t) => {
+test("an exception in a program's event handler is logged, and does not end its session", async (t) => {
   const { client } = await setUp(t);
   const errors: string[] = [];
-  process.setUncaughtExceptionCaptureCallback((error) => errors.push(error.message));
-  t.after(() => process.setUncaughtExceptionCaptureCallback(null));
+  const error = (facts: string | { readonly err?: Error }): void =>
+    void errors.push(typeof facts === "string" ? facts : facts.err!.message);
   const onEvent = (event: string): void => {
     throw new Error(event);
   };
   const events: string[] = [];
-  const watcher = client({ onEvent: (event) => events.push(event) });
+  const watcher = client({ logger: { ...console, error }, onEvent: (event) => events.push(event) });
   await watcher.open("/x", { create: "may", interests: ["contents"], onEvent });
   const other = await client().open("/x");
   await other.write("1");
@@ -372,7 +372,8 @@ test("the release of a lock waits no longer for a master than the session lasts"
   const lost = client({ timeoutMs: 100, settings: { ...SETTINGS, graceMs: 100 } });
   const lock = await lost.lock("/x");
   cutOff(lost);
-  await lock.release();
+  await assert.rejects(lock.release(), { reason: "unreachable", outcome: "unknown" });
+  await lock.release({ timeoutMs: Infinity });
   assert.equal(lock.isHeld, false);
 });
 
@@ -407,4 +408,71 @@ test("ACLs apply to clients with tokens", async (t) => {
     await assert.rejects(other.read("/secret"), fails("permission"));
     await assert.rejects(other.open("/secret"), fails("permission"));
   }
+});
+
+test("a wait for a held lock ends as busy, and a call that shares its file goes on", async (t) => {
+  const { client } = await setUp(t);
+  const [holder, other] = [client(), client()];
+  const held = await holder.lock("/x");
+  const timers = t.mock.method(globalThis, "setTimeout");
+  const timed = other.lock("/x", { timeoutMs: 123_456 });
+  const timer = timers.mock.calls.find((each) => each.arguments[1] === 123_456)!;
+  timers.mock.restore();
+  while ((await holder.lockStatus("/x")).waiting === 0) await pause(5);
+  const patient = other.lock("/x");
+  (timer.arguments[0] as () => void)();
+  await assert.rejects(timed, { code: "busy", reason: "busy", outcome: "never" });
+  await held.release();
+  assert.ok((await patient).isHeld);
+});
+
+test("a call that gives up does not fail another that waits for the same session and file", async (t) => {
+  const cell = (await setUp(t)).client();
+  const stop = new AbortController();
+  const [first, second] = [cell.lock("/x", { signal: stop.signal }), cell.lock("/x")];
+  stop.abort();
+  await assert.rejects(first, { code: "cancelled" });
+  assert.ok((await second).isHeld);
+});
+
+test("a file and a lock that arrive after their call was cancelled are given back", async (t) => {
+  const { client } = await setUp(t);
+  const [cell, other] = [client(), client()];
+  const file = await cell.open("/x", { create: "must" });
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
+  let stop = new AbortController();
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
+    const answer = await ask(name, ...rest);
+    if (name === "open" || name === "acquire") stop.abort();
+    return answer;
+  });
+  const opened = cell.open("/here", { create: "must", isEphemeral: true, signal: stop.signal });
+  await assert.rejects(opened, { code: "cancelled", outcome: "unknown" });
+  while ((await other.read("/here")) !== undefined) await pause(5);
+  stop = new AbortController();
+  await assert.rejects(file.tryAcquire({ signal: stop.signal }), { code: "cancelled", outcome: "never" });
+  await using lock = await other.lock("/x");
+  assert.ok(lock.isHeld);
+});
+
+test("close waits for the writes in progress, and later calls reject as closed", async (t) => {
+  const { client } = await setUp(t);
+  const [cell, other] = [client(), client()];
+  const [a, b] = [await cell.open("/a", { create: "must" }), await cell.open("/b", { create: "must" })];
+  await Promise.all([a.write("1"), a.close(), a.close()]);
+  for (const call of [() => a.read(), () => a.write("2"), () => a.acquire()])
+    await assert.rejects(call, fails("closed"));
+  await Promise.all([b.write("1"), cell.close()]);
+  await assert.rejects(cell.read("/a"), fails("closed"));
+  assert.equal((await other.read("/b"))?.contents.length, 1);
+});
+
+test("wrong options are rejected", async (t) => {
+  const cell = (await setUp(t)).client();
+  const file = await cell.open("/x", { create: "must" });
+  await assert.rejects(cell.lock("/x", { lockDelay: 5 } as never), /did you mean lockDelayMs/);
+  await assert.rejects(file.write("1", 7 as never), TypeError);
+  await assert.rejects(file.tryAcquire("shared" as never), TypeError);
+  assert.throws(() => new Chubby({ endpoints: ["a:1"], timeout: 5 } as never), /did you mean timeoutMs/);
 });

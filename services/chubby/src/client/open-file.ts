@@ -98,6 +98,8 @@ export class OpenFile {
   private isPoisoned = false;
   /** The changes through this handle that are in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
+  /** Number of calls that are waiting for the lock. */
+  private waiting = 0;
   private closing: Promise<unknown> | undefined;
   private closed: Promise<void> | undefined;
 
@@ -199,6 +201,7 @@ export class OpenFile {
 
   /** @internal */
   acquireWithin(mode: LockMode, limit: Limit | undefined): Promise<HeldLock> {
+    this.waiting++;
     return this.request(limit, async () => {
       // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is busy.
       if (limit?.timeoutMs !== undefined) {
@@ -207,7 +210,7 @@ export class OpenFile {
         limit.isBusy = true;
       }
       return this.take(mode, true, limit);
-    });
+    }).finally(() => this.waiting--);
   }
 
   /**
@@ -402,11 +405,10 @@ export class OpenFile {
     return this.changes.run(async () => {
       const signal = limit?.signal;
       signal?.throwIfAborted();
-      let release: Promise<unknown> | undefined;
       const withdraw = (): void => {
         // The release below also gives up a lock that an earlier call obtained, so mark that lock as ended.
         this.endLock();
-        release = this.sendRelease().catch(() => {});
+        limit!.leaving = this.sendRelease().catch(() => {});
       };
       // The listener stays after a success, because the limit may still be reached before the caller has the lock.
       signal?.addEventListener("abort", withdraw, { once: true });
@@ -415,7 +417,7 @@ export class OpenFile {
       } finally {
         // Wait for the release to complete. The server rejects a change whose sequence number is below the last one, so
         // the next change must not overtake it.
-        await release;
+        await limit?.leaving;
       }
     });
   }
@@ -454,6 +456,8 @@ export class OpenFile {
     this.checkOpen();
     const send = (limit?: Limit) => this.changes.run(() => this.send(name, body, ++this.sequence, limit));
     const change = withLimit(options, send, known);
+    // A change that is queued behind a wait for the lock has not begun, so `close` does not wait for it.
+    if (this.waiting > 0) return change;
     this.running.add(change);
     this.calls.running.add(change);
     try {

@@ -1,0 +1,97 @@
+/** Tests schedules, outages and shutdowns in virtual time, which begins at midnight UTC on 1 January 2030. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+
+import { pause } from "@quorate/calls";
+import { simulate, type TestContext } from "quorate/testing";
+
+import type { CronSchedule } from "../index.ts";
+import { RecordingLogger } from "../suites/logger.fixture.ts";
+
+const CALM = { seeds: 1, faults: [], nodes: 1 } as const;
+const ORIGIN = Date.UTC(2030, 0);
+
+/** Runs an instance from one virtual second to another. Returns each run as its due second and its `missed`. */
+async function deploy({ cluster }: TestContext, schedule: CronSchedule | number, from: number, to: number) {
+  await pause(ORIGIN + 1000 * from - Date.now());
+  const runs: (readonly [number, number])[] = [];
+  await using q = cluster.connect();
+  const signal = AbortSignal.timeout(1000 * (to - from));
+  await q.every("report", schedule, ({ due, missed }) => runs.push([(due - ORIGIN) / 1000, missed]), { signal });
+  return runs.join(" ");
+}
+
+test("a cron job waits for its first due time, and makes up only the latest after an outage", () =>
+  simulate(CALM, async (context) => {
+    const schedule = { cron: "*/10 * 1 * * *", timeZone: "Europe/Berlin" };
+    assert.equal(await deploy(context, schedule, 3, 7), "");
+    assert.equal(await deploy(context, schedule, 13, 23), "10,0 20,0");
+    assert.equal(await deploy(context, schedule, 53, 57), "50,2");
+  }));
+
+test("a changed cron schedule owes no run for the time before it was deployed", () =>
+  simulate(CALM, async (context) => {
+    assert.equal(await deploy(context, 10_000, 3, 7), "0,0");
+    assert.equal(await deploy(context, { cron: "*/10 * * * * *" }, 13, 23), "20,0");
+    assert.equal(await deploy(context, { cron: "5-59/10 * * * * *" }, 27, 37), "35,0");
+    assert.equal(await deploy(context, 10_000, 37, 43), "40,0");
+  }));
+
+test("an assertion that fails in a job fails the simulation", async () => {
+  const run = simulate(CALM, ({ cluster }) => cluster.connect().every("report", 1000, () => assert.fail("no paper")));
+  await assert.rejects(run, /no paper/);
+});
+
+test("background activities log an outage soon, once a minute, and its end", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const logger = new RecordingLogger();
+    const q = cluster.connect({ logger });
+    const ended = Promise.all([
+      q.every("report", 60_000, () => {}),
+      q.lead("mailer", ({ signal }) => once(signal, "abort")),
+    ]);
+    await Promise.all([q.live("limits/"), q.register("web", "a:80"), pause(3000)]);
+    const count = (text: string): number => logger.lines.filter((line) => line.startsWith(`warn: ${text}`)).length;
+    assert.deepEqual(logger.lines, []);
+    cluster.crash("n1");
+    await pause(4500);
+    assert.deepEqual([count("the job report cannot reach"), count("the election mailer cannot reach")], [1, 1]);
+    await pause(90_000);
+    cluster.restart("n1");
+    await pause(20_000);
+    for (const activity of [
+      "the job report",
+      "the election mailer",
+      'the live map of "limits/"',
+      "the registration under web",
+    ]) {
+      assert.deepEqual([count(`${activity} cannot reach`), count(`${activity} has reached`)], [2, 1], activity);
+    }
+    await Promise.all([q.close(), ended]);
+  }));
+
+test("the timeout of an election ends with the first term, and a long timeout outlasts an outage", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const q = cluster.connect({ timeoutMs: 1000 });
+    const term = async ({ signal }: { readonly signal: AbortSignal }) => pause(8000).then(() => signal.aborted);
+    assert.equal(await q.lead("mailer", term, { timeoutMs: 5000 }), false);
+    cluster.crash("n1");
+    const options = { timeoutMs: 60_000, ttlMs: 2000 };
+    const calls = Promise.all([q.lease(options).then((lease) => lease.isCertain), q.lock("a", () => true, options)]);
+    await pause(15_000);
+    cluster.restart("n1");
+    assert.deepEqual(await calls, [true, true]);
+  }));
+
+test("after close has timed out, a leadership is neither handed over nor renewed", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const [q, next] = [cluster.connect(), cluster.connect()];
+    await new Promise((elected) => void q.lead("mailer", () => new Promise(() => elected(true)), { ttlMs: 8500 }));
+    const electedAt = Date.now();
+    await q.close({ timeoutMs: 100 });
+    const waitedMs = await next.lead("mailer", () => Date.now() - electedAt);
+    // The TTL was rounded up to 9 s.
+    assert.ok(waitedMs > 8500 && waitedMs < 11_000, `the next leader began after ${waitedMs} ms`);
+  }));
