@@ -129,7 +129,7 @@ for (const [server, scheme, start] of [
           await until(async () => (await waiting(name)) === 1);
           // The waiter has been told of the holder by the time that its client gets this answer.
           await q.locks(name);
-          (timer.arguments[0] as () => void)();
+          timer.arguments[0]();
           await assert.rejects(call, { code: "busy", outcome: "never" });
           await until(async () => (await waiting(name)) === 0);
         }

@@ -8,7 +8,7 @@ export interface Closable {
 }
 
 /** @param release - Frees the object. It is called once, limits its own duration, and never rejects. */
-export function closable(release: () => Promise<unknown> | undefined): Closable {
+export function closable(release: () => unknown): Closable {
   let closing: Promise<unknown> | undefined;
   const close = async (options: CloseOptions = {}): Promise<void> => {
     const timeoutMs = closeTimeout(options, Infinity);

@@ -10,7 +10,7 @@ test("a map that is closed while it reads does not change, and reports nothing m
   const closed = new Promise<void>((resolve) => (onClosed = resolve));
   const onChange = (name: string): void => {
     reported.push(name);
-    for (const map of maps) map.close();
+    for (const map of maps) void map.close();
     onClosed();
   };
   const maps = [await q.live("", onChange), await q.live("", onChange)];

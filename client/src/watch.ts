@@ -44,7 +44,7 @@ export async function watch(
 ): Promise<Watch> {
   checkWholeNumber("after", options.after, 0);
   const ending = new AbortController();
-  const end = (): undefined => void ending.abort();
+  const end = (): void => ending.abort();
   const { signal } = anyOf(closing, options.signal, limit.signal, ending.signal);
   try {
     const batches = service.watch(keys, { after: options.after, signal, limit });

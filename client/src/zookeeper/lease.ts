@@ -33,7 +33,7 @@ export class ZooKeeperLease implements Session {
   private readonly paths = new Set<string>();
   /** Calls that may still create nodes. */
   private readonly running = new Set<Promise<unknown>>();
-  private ended: Promise<void> | undefined;
+  private ended: Promise<unknown> | undefined;
 
   /**
    * @param shared - The session that holds this lease's nodes. The caller must already have called `shared.join()`,
@@ -70,13 +70,13 @@ export class ZooKeeperLease implements Session {
     return place;
   }
 
-  end(): Promise<void> {
+  async end(): Promise<void> {
     if (this.ended === undefined) {
-      this.ended = atMost(END_MS, this.deleteAll()).then(() => {});
+      this.ended = atMost(END_MS, this.deleteAll());
       this.loss.abort(lostLease());
       this.shared.leave(this.ended);
     }
-    return this.ended;
+    await this.ended;
   }
 
   private async create<T>(path: string, call: () => Promise<T>): Promise<T> {

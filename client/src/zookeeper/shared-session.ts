@@ -31,7 +31,7 @@ export class SharedSession {
   /** Number of those that are still waiting in {@link join}. */
   private joining = 0;
   /** The leases that have ended, while they are still deleting their nodes. */
-  private readonly ending = new Set<Promise<void>>();
+  private readonly ending = new Set<Promise<unknown>>();
   /** Timer that closes the session once it has had no leases for one TTL. */
   private idle: NodeJS.Timeout | undefined;
 
@@ -72,7 +72,7 @@ export class SharedSession {
   }
 
   /** @param ending - Resolves when the lease has deleted its nodes, or has stopped waiting for that. */
-  leave(ending?: Promise<void>): void {
+  leave(ending?: Promise<unknown>): void {
     if (ending !== undefined) {
       this.ending.add(ending);
       void ending.then(() => this.ending.delete(ending));

@@ -62,9 +62,9 @@ export class Limit {
   }
 
   /** Runs the call, and rejects as soon as the limit is reached, even if `call` is still waiting for something. */
-  run<T>(call: (limit: Limit) => Promise<T>): Promise<T> {
+  async run<T>(call: (limit: Limit) => Promise<T>): Promise<T> {
     const { signal } = this;
-    return new Promise<T>((resolve, reject) => {
+    const result = new Promise<T>((resolve, reject) => {
       signal.throwIfAborted();
       signal.addEventListener("abort", () => reject(signal.reason as Error));
       // End the limit in the same step as the call. An abort in between would undo a result that the caller gets.
@@ -73,10 +73,13 @@ export class Limit {
         resolve(value);
       };
       call(this).then(succeed, reject);
-    }).finally(() => {
-      this.end();
-      return this.leaving && atMost(LEAVE_MS, this.leaving);
     });
+    try {
+      return await result;
+    } finally {
+      this.end();
+      if (this.leaving !== undefined) await atMost(LEAVE_MS, this.leaving);
+    }
   }
 
   /**

@@ -420,7 +420,7 @@ test("a wait for a held lock ends as busy, and a call that shares its file goes 
   timers.mock.restore();
   while ((await holder.lockStatus("/x")).waiting === 0) await pause(5);
   const patient = other.lock("/x");
-  (timer.arguments[0] as () => void)();
+  timer.arguments[0]();
   await assert.rejects(timed, { code: "busy", reason: "busy", outcome: "never" });
   await held.release();
   assert.ok((await patient).isHeld);
