@@ -37,7 +37,7 @@ for (const [server, scheme, start] of [
 ] as const) {
   test(`${server}: without a cluster, each call obeys its own options, and knows that it has changed nothing`, async () => {
     // The client's own timeout would never end a call.
-    await using q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: Infinity });
+    await using q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: Infinity, logger: new RecordingLogger() });
     const check = async ([name, call]: readonly [string, (typeof CALLS)[string]]): Promise<void> => {
       const stop = new AbortController();
       await assert.rejects(

@@ -54,10 +54,10 @@ test("ZooKeeper: a call that is interrupted by close is not reported as refused"
   await Promise.all([closing, assert.rejects(q.get("a"), { code: "closed" })]);
 });
 
-test("work that waits for close keeps its lock, and does not wait for ever", async (t) => {
+test("work that waits for close does not wait for ever, and its lock is not handed over", async (t) => {
   const { client } = await startNode(t);
   const q = client({ logger: new RecordingLogger() });
-  await q.lock("job", async () => {
+  const locked = q.lock("job", async () => {
     const waiting = assert.rejects(
       q.lock("job", () => {}),
       { code: "closed" },
@@ -65,6 +65,7 @@ test("work that waits for close keeps its lock, and does not wait for ever", asy
     await Promise.all([q.close({ timeoutMs: 1 }), waiting]);
     assert.equal((await client().locks("job"))[0]?.holders.length, 1);
   });
+  await assert.rejects(locked, { code: "lost", outcome: "unknown" });
 });
 
 test("a leader that only waits for its signal keeps its process running", async (t) => {

@@ -155,8 +155,8 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private report(name: string, value: string | undefined): void {
-    if (this.signal.aborted) return;
-    notify(this.logger, `the listener for "${this.prefix}"`, () => this.onChange(name, value));
+    if (!this.signal.aborted)
+      notify(this.logger, `the listener for "${this.prefix}"`, () => this.onChange(name, value));
   }
 
   private nameOf(key: string): string {

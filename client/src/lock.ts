@@ -109,6 +109,8 @@ export interface Locking {
   readonly wait: Limit;
   /** Asks running work to stop. A held lock is kept until the work has finished. */
   readonly stop: AbortSignal;
+  /** Whether `close` has stopped waiting for the work. The client can then no longer tell whether it holds a lock. */
+  readonly isDisconnected: () => boolean;
 }
 
 /** The options of a lock after they have been checked, with their defaults. */
@@ -260,7 +262,8 @@ export class Holder {
   }
 
   isHeld(): boolean {
-    return !this.loss.signal.aborted && this.sessions.every(({ isCertain }) => isCertain);
+    if (this.loss.signal.aborted || this.locking.isDisconnected()) return false;
+    return this.sessions.every(({ isCertain }) => isCertain);
   }
 
   private async enter(ttlSeconds: number): Promise<HeldLock> {

@@ -474,7 +474,7 @@ export class Quorate {
    * waits for work that runs under locks and for pending writes, and closes the connection.
    *
    * It waits for at most `timeoutMs`, which defaults to the client's. A lock whose work is still running then is not handed
-   * over. The client only stops renewing it, so it expires after its `ttlMs`.
+   * over. The client only stops renewing it, so it expires after its `ttlMs`, and its call rejects as `lost`.
    *
    * It rejects only for a wrong option. Later calls reject with a QuorateError `closed`.
    * @example
@@ -551,8 +551,11 @@ export class Quorate {
     const wait = new Limit(options, { parent: stop, lock: name });
     // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
     setMaxListeners(0, wait.signal);
+    const isDisconnected = (): boolean => this.isDisconnected;
     try {
-      return await this.track(use({ service: this.service, logger: this.logger, wait, stop }, settings));
+      return await this.track(
+        use({ service: this.service, logger: this.logger, wait, stop, isDisconnected }, settings),
+      );
     } finally {
       wait.end();
     }

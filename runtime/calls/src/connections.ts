@@ -1,5 +1,6 @@
 /** Manages one connection to the current node of a {@link Failover}. All calls share that connection. */
 
+import { QuorateError } from "./errors.ts";
 import { type Failover, NodeFailure, type RunOptions } from "./failover.ts";
 import type { Limit } from "./limit.ts";
 
@@ -78,10 +79,18 @@ export class Connections<R extends Route> {
   ): Promise<T> {
     const { signal } = limit;
     signal.throwIfAborted();
-    const onFailure = (reason: string): void => void (limit.failure = reason);
+    const onFailure = (error: unknown): void => {
+      if (error instanceof QuorateError) limit.failure = error.summary;
+    };
     const isWrite = options.effect !== "none";
     // The limit is checked again before each attempt, because it may be reached while the connection is being opened.
-    return this.run((...args) => limit.attempt(isWrite, () => attempt(...args)), { ...options, signal, onFailure });
+    const result = await this.run((...args) => limit.attempt(isWrite, () => attempt(...args)), {
+      ...options,
+      signal,
+      onFailure,
+    });
+    limit.failure = undefined;
+    return result;
   }
 
   private connect(endpoint: string): Promise<R> {

@@ -31,8 +31,8 @@ export interface RunOptions extends PauseOptions {
    * Creates the error to throw if no node has served the call. Default: a `QuorateError` with the code `unavailable`.
    */
   readonly unavailable?: (failure: NodeFailure, outcome: CallOutcome) => unknown;
-  /** Called after each failed attempt, with the explanation that the call would give if it gave up now. */
-  readonly onFailure?: (reason: string) => void;
+  /** Called after each failed attempt, with the error that the call would throw if it gave up now. */
+  readonly onFailure?: (error: unknown) => void;
 }
 
 interface FailureOptions {
@@ -105,7 +105,7 @@ export class Failover {
         if (!(error instanceof NodeFailure)) throw error;
         failures ??= new Failures(error, this.backoff());
         failures.add(current, error, effect);
-        options.onFailure?.(this.reasonOf(failures.reported));
+        options.onFailure?.(this.errorAfter(failures, options));
         // Move to the next node even if this call gives up now. Otherwise the next call would wait for the same failed
         // node.
         if (!error.stays) this.leave(generation);
@@ -170,13 +170,9 @@ export class Failover {
         outcome,
         reported.cause === undefined ? {} : { cause: reported.cause },
       );
-    return new QuorateError("unavailable", this.reasonOf(reported));
-  }
-
-  private reasonOf({ type, message }: NodeFailure): string {
-    if (type !== "absent") return message;
     const advice = this.options.advice === undefined ? "" : `: ${this.options.advice}`;
-    return `no node answers at ${this.endpoints.join(", ")}${advice} (${message})`;
+    const reason = `no node answers at ${this.endpoints.join(", ")}${advice} (${reported.message})`;
+    return new QuorateError("unavailable", reason);
   }
 }
 

@@ -40,7 +40,7 @@ export class Limit {
   writes = 0;
   /** Whether the cluster has said that another client holds the lock. A timeout is then reported as `busy`. */
   isBusy = false;
-  /** Why the last attempt failed. The error for a timeout quotes it. */
+  /** Why the last attempt failed, if it did. It becomes the message of a timeout. */
   failure: string | undefined;
   /** The removal of the call's place in a lock's queue. A listener of {@link signal} sets it, and `run` waits for it. */
   leaving: Promise<unknown> | undefined;
@@ -129,8 +129,7 @@ export class Limit {
   private lateError(): QuorateError {
     const { lock, late = (...error) => new QuorateError(...error) } = this.options;
     if (this.isBusy) return late("busy", `another process holds ${lock} after ${this.timeoutMs} ms`, "never");
-    const detail = this.failure === undefined ? "" : `: ${this.failure}`;
-    return late("unavailable", `no result within ${this.timeoutMs} ms${detail}`, this.outcome);
+    return late("unavailable", this.failure ?? `no answer within ${this.timeoutMs} ms`, this.outcome);
   }
 }
 
