@@ -4,11 +4,13 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { connect, type ConnectionState } from "./index.ts";
+import { RecordingLogger } from "./suites/logger.fixture.ts";
 
 test("a candidate at an address where nothing listens can report why it waits", { concurrency: true }, async (t) => {
   const schemes = ["etcd", "zookeeper", "chubby"].map((scheme) =>
     t.test(scheme, async () => {
-      const q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: 100 });
+      const logger = new RecordingLogger();
+      const q = connect(`${scheme}://127.0.0.1:1`, { timeoutMs: 100, logger });
       const leading = assert.rejects(
         q.lead("job", () => {}),
         { code: "closed" },
@@ -19,6 +21,7 @@ test("a candidate at an address where nothing listens can report why it waits", 
       const first = await until(() => states[0]);
       assert.ok(first.type === "disconnected");
       assert.match(first.error.message, /127\.0\.0\.1:1/);
+      assert.match(logger.lines.join(), /^warn: the election job cannot reach the cluster.*127\.0\.0\.1:1/);
       const late: string[] = [];
       q.onState(({ type }) => late.push(type));
       await until(() => late.length > 0);

@@ -40,6 +40,7 @@ export interface Lease {
   put(key: string, value: string | Uint8Array, options?: CallOptions): Promise<number>;
   /**
    * Ends the lease and deletes its keys. An outage does not make it reject: the keys then disappear when the lease expires.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await lease.close();
    */

@@ -102,6 +102,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
 
   /**
    * Stops updating the map, which keeps its last state.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await limits.close();
    */

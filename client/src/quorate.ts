@@ -235,6 +235,7 @@ export class Quorate {
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
   txn<T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T> {
+    if (this.isDisconnected) return Promise.reject(closed());
     return this.track(this.spans.request("txn", () => this.writes.transact(work, options)));
   }
 
@@ -476,7 +477,8 @@ export class Quorate {
    * It waits for at most `timeoutMs`, which defaults to the client's. A lock whose work is still running then is not handed
    * over. The client only stops renewing it, so it expires after its `ttlMs`, and its call rejects as `lost`.
    *
-   * It rejects only for a wrong option. Later calls reject with a QuorateError `closed`.
+   * Later calls reject with a QuorateError `closed`.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * process.once("SIGTERM", () => q.close({ timeoutMs: 25_000 }));
    */

@@ -20,7 +20,8 @@ export interface RegisterOptions extends CallOptions {
 /** An address that is registered for service discovery. */
 export interface Registration {
   /**
-   * Removes the address. It never rejects: if no node answers, the address disappears after `ttlMs`.
+   * Removes the address. If no node answers, the address disappears after `ttlMs`.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await registration.close();
    */
@@ -34,6 +35,7 @@ export interface Discovery {
   readonly addresses: readonly string[];
   /**
    * Stops updating the list.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await web.close();
    */

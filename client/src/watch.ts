@@ -25,6 +25,7 @@ export interface WatchOptions extends CallOptions {
 export interface Watch extends AsyncIterableIterator<Change> {
   /**
    * Ends the watch, and with it a loop that is waiting for the next change.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await changes.close();
    */

@@ -100,13 +100,15 @@ test("the packed client runs a cron job in the simulator", async (t) => {
   installed.write(
     "cron.mjs",
     `import { simulate } from "quorate/testing";
+    let ranAt;
     await simulate({ seeds: 1, faults: [] }, async ({ cluster }) => {
       const q = cluster.connect();
       await q.every("report", { cron: "1 1 * * *", timeZone: "Europe/Berlin" }, ({ due }) => {
-        console.log(new Date(due).toISOString());
+        ranAt = due;
         void q.close();
       });
-    });`,
+    });
+    console.log(new Date(ranAt).toISOString());`,
   );
   const program = installed.start("node cron.mjs");
   t.after(() => program.killed());

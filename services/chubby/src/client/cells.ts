@@ -87,6 +87,7 @@ export class Cells {
 
   /**
    * Closes the clients of all cells. See {@link Chubby.close}.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await cells.close();
    */

@@ -407,6 +407,7 @@ export class Chubby {
    * Ends the session: its locks are free at once, and waiting calls fail with `closed`. It first waits for the changes of
    * files that are in progress, for at most `timeoutMs`. An outage does not make it reject: the locks are then released when
    * the session expires.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await cell.close();
    */

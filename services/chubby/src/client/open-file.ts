@@ -268,6 +268,7 @@ export class OpenFile {
    *
    * It waits for changes that are in progress, and for the master's confirmation, for at most `timeoutMs` each. An outage does
    * not make it reject: the client keeps trying in the background, and the handle ends with the session at the latest.
+   * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await file.close();
    */
