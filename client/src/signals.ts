@@ -1,6 +1,22 @@
-/** Helpers for waits that a signal or a timeout can cut short. */
+/** Helpers for waits that a signal can cut short. */
 
-import { pause } from "@quorate/calls";
+import { setMaxListeners } from "node:events";
+
+import { type CallOptions, type Limit, limited } from "@quorate/calls";
+
+/** Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read. */
+export function withLimit<T>(
+  options: CallOptions | undefined,
+  call: (limit: Limit | undefined) => Promise<T>,
+  known?: Readonly<Record<string, true>>,
+): Promise<T> {
+  if (options === undefined) return call(undefined);
+  const begin = (limit: Limit | undefined): Promise<T> => {
+    if (limit !== undefined) setMaxListeners(0, limit.signal);
+    return call(limit);
+  };
+  return limited(options, begin, known);
+}
 
 /**
  * Like `AbortSignal.any`, which we avoid because in Node 20 it leaks memory with long-lived source signals. Call
@@ -33,10 +49,4 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
     signal.addEventListener("abort", stop, { once: true });
     void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
   });
-}
-
-/** Waits for a promise for at most `ms`. */
-export async function atMost(ms: number, promise: Promise<void>): Promise<void> {
-  const waiting = new AbortController();
-  await Promise.race([promise, pause(ms, { signal: waiting.signal })]).finally(() => waiting.abort());
 }
