@@ -51,7 +51,7 @@ const LAYERS = {
   "runtime/net": ["kernel"],
   "runtime/calls": ["kernel", "runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
-  "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
+  "runtime/host": ["kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
   "runtime/mesh": ["kernel", "protocols/mesh", "runtime/calls", "runtime/net", "runtime/storage", "runtime/host"],
   "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],

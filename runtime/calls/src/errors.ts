@@ -9,6 +9,8 @@
  * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
  * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
  * - `participant`: a database or service of a transaction has failed. See docs/troubleshooting.md#participant
+ * - `storage`: a member's data directory is in use, damaged or failing. See docs/troubleshooting.md#storage
+ * - `address`: a member cannot listen on its address. See docs/troubleshooting.md#address
  * - `cancelled`: the call's `signal` has aborted. See docs/troubleshooting.md#cancelled
  * - `closed`: the client or the member was closed. See docs/troubleshooting.md#closed
  */
@@ -21,6 +23,8 @@ export type QuorateErrorCode =
   | "busy"
   | "aborted"
   | "participant"
+  | "storage"
+  | "address"
   | "cancelled"
   | "closed";
 

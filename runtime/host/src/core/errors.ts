@@ -11,6 +11,8 @@ export type HostErrorData =
   /** The data directory was rolled back, replaced or damaged, and must never be used in the cluster again. */
   | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
   | { readonly code: "configuration"; readonly reason: string }
+  /** The stored data is damaged, belongs to another member, or was written by another release. */
+  | { readonly code: "unusableData"; readonly reason: string }
   /** The cluster has permanently removed this node. */
   | { readonly code: "removed"; readonly node: string }
   /** The disk has lost entries, and no other member can resend them. */
@@ -68,6 +70,7 @@ function describe(data: HostErrorData): string {
     case "directoryRejected":
       return `${data.dataDir} can never take part in the cluster again: ${data.reason}. ${REJOIN}`;
     case "configuration":
+    case "unusableData":
       return data.reason;
     case "removed":
       return `${data.node} was removed from the cluster; to join again it needs a new name and an empty directory`;

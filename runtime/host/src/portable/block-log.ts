@@ -320,5 +320,5 @@ function checksumOf(index: number, entries: Uint8Array): number {
 
 function damaged(fault: string): HostError {
   const reason = `the storage is damaged: ${fault}. Delete it, and a member of a replicated state machine rejoins with the state of the others`;
-  return new HostError({ code: "configuration", reason });
+  return new HostError({ code: "unusableData", reason });
 }

@@ -6,6 +6,7 @@ export type { Driver } from "../core/driver.ts";
 export { HostError, type HostErrorData } from "../core/errors.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";
 export type { GroupOptions } from "../core/group/hosted-group.ts";
+export { publicError } from "../core/public-error.ts";
 export { createHost, createPortableNode, type Host } from "./create-host.ts";
 export { indexedDbStorage } from "./indexed-db-storage.ts";
 export { memoryStorage } from "./memory-storage.ts";

@@ -89,7 +89,7 @@ export class MemberBook {
     const page = decodeRecord(pageCodec, record, this.name);
     if (page.name !== this.name || page.cluster !== this.cluster) {
       const reason = `this storage belongs to ${page.name} of the cluster ${page.cluster}, not to ${this.name} of ${this.cluster}. Give each member a storage of its own, and keep \`founders\` and \`cluster\` as they were at the first start`;
-      throw new HostError({ code: "configuration", reason });
+      throw new HostError({ code: "unusableData", reason });
     }
     this.disk = page.disk;
     this.earlier = page.earlier;

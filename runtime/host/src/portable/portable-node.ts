@@ -288,7 +288,7 @@ export class PortableNode {
     const hosted = this.hosted.get(id);
     if (hosted !== undefined) return hosted.recover(record);
     const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
-    throw new HostError({ code: "configuration", reason });
+    throw new HostError({ code: "unusableData", reason });
   }
 
   private onDurable(position: number): void {

@@ -28,6 +28,6 @@ export function decodeRecord<T>(codec: Codec<T>, record: Uint8Array, name: strin
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     const reason = `the data of ${name} was written by another release, or by an engine that this one does not know (${error.message})`;
-    throw new HostError({ code: "configuration", reason });
+    throw new HostError({ code: "unusableData", reason });
   }
 }

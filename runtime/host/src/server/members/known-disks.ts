@@ -111,7 +111,7 @@ function read(file: string): Disks {
   const disks = parse(text);
   if (disks !== undefined) return disks;
   const reason = `${file} is damaged. It protects the cluster from members that lost their data: move the data of this node away and start it with --rejoin`;
-  throw new HostError({ code: "configuration", reason });
+  throw new HostError({ code: "unusableData", reason });
 }
 
 function parse(text: string): Disks | undefined {

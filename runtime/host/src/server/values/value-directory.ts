@@ -58,7 +58,7 @@ export class ValueDirectory implements ValueDisk {
     const lack = this.lack();
     if (lack !== "") {
       const reason = `the values in ${this.path} cannot be read, since ${lack}; nothing was modified`;
-      throw new HostError({ code: "configuration", reason });
+      throw new HostError({ code: "unusableData", reason });
     }
     const [number, ...copies] = this.list()
       .flatMap((file) => (file.name === name && file.isDatabase ? [file.number] : []))
