@@ -31,3 +31,11 @@ export interface Listeners {
 export function operatorSocket(dataDir: string): Address {
   return socketAddress(path.join(dataDir, "quorate.sock"));
 }
+
+/** Whether the members send their status and join requests to each other's peer port instead of the HTTP port. */
+export function sharesPeerPort(settings: {
+  readonly listeners?: Listeners | undefined;
+  readonly peerListener?: Address | undefined;
+}): boolean {
+  return settings.listeners?.sharesPeerPort ?? settings.peerListener !== undefined;
+}

@@ -19,6 +19,7 @@ import { consensusOperations } from "./consensus-operations.ts";
 import { ClusterView } from "./http/cluster-view.ts";
 import { HttpPorts } from "./http/http-ports.ts";
 import type { RequestOptions } from "./http/requests.ts";
+import { sharesPeerPort } from "./listeners.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { isMemberList, memberList, needsMemberList } from "./members/member-list.ts";
@@ -147,7 +148,7 @@ export class RunningNode {
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
-      sharesPeerPort: settings.listeners?.sharesPeerPort,
+      sharesPeerPort: sharesPeerPort(settings),
       checksRemovals: settings.checksRemovals,
     });
     this.reporter = new Reporter(this.node, settings, this.members, this.definitions, this.supervisor);
@@ -277,8 +278,10 @@ export class RunningNode {
   /**
    * Stops the node. It waits up to `graceMs` for running calls to finish, and up to `graceMs` for its leaderships to be
    * transferred. Safe to call twice.
+   * @param totalMs - The limit for both waits together.
    */
-  async stop(graceMs: number = 0): Promise<void> {
+  async stop(graceMs: number = 0, totalMs: number = Infinity): Promise<void> {
+    const endMs = performance.now() + totalMs;
     this.reporter.phase = "stopping";
     this.history.stop();
     clearInterval(this.upkeep);
@@ -287,7 +290,7 @@ export class RunningNode {
       await this.supervisor.close(graceMs);
     } finally {
       try {
-        await this.node.stop({ graceMs });
+        await this.node.stop({ graceMs: Math.max(0, Math.min(graceMs, endMs - performance.now())) });
       } finally {
         await this.http.close();
       }
@@ -348,9 +351,9 @@ export class RunningNode {
       addressOf: settings.addressOf,
       founders: founders.map((founder) => founder.name),
       listen: {
-        listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],
+        listeners: listeners?.peer ?? [settings.peerListener ?? { host, port: portOf(PEER) }],
         tls: listeners?.peerTls,
-        onHttp: listeners?.sharesPeerPort ? (...args) => this.http.acceptMember(...args) : undefined,
+        onHttp: sharesPeerPort(settings) ? (...args) => this.http.acceptMember(...args) : undefined,
       },
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
@@ -472,11 +475,11 @@ export class RunningNode {
 
   /** Announces the ports that other members cannot derive from this node's peer address. */
   private announce(): void {
-    const { cluster, name, portOf } = this.options.settings;
+    const { cluster, name, portOf, peerListener } = this.options.settings;
     // Other members compute this node's ports from the peer port that `--cluster` lists for it. If `--cluster` lists
     // port 0, they cannot, so all ports must be announced. That holds even if the node reuses the ports of an earlier
-    // start.
-    const isListed = cluster.some((member) => member.name === name && member.port > 0);
+    // start, and for a node inside an application, whose ports do not form a block.
+    const isListed = peerListener === undefined && cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;
     const all = [...NODE_PORTS, ...this.definitions.flatMap(({ ports }) => ports)];

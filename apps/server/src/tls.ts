@@ -1,11 +1,13 @@
 /** Builds the TLS options for a node's own client ports, and for its requests to the other members' ports. */
 
-import type { ClientTls } from "@quorate/calls";
-import type { HostTls, PeerTls } from "@quorate/host";
-import type { RenewableOptions, RevocationLists } from "@quorate/net";
-import { type ServiceHost } from "@quorate/service";
+import { checkServerIdentity } from "node:tls";
 
-import type { Listeners } from "./listeners.ts";
+import type { ClientTls } from "@quorate/calls";
+import { givenName, type HostTls, type PeerTls } from "@quorate/host";
+import type { Address, RenewableOptions, RevocationLists } from "@quorate/net";
+import type { Member, ServiceHost } from "@quorate/service";
+
+import { type Listeners, sharesPeerPort } from "./listeners.ts";
 
 /** The certificate and key for the client ports in PEM, and whether clients need certificates too. */
 export interface ClientPortTls {
@@ -25,6 +27,7 @@ export interface Certificates {
   /** Mutual TLS for both the peer port and the HTTP port. If set, it replaces `clientTls` and `peerTls` there. */
   readonly hostTls?: HostTls | undefined;
   readonly listeners?: Listeners | undefined;
+  readonly peerListener?: Address | undefined;
 }
 
 /**
@@ -46,10 +49,30 @@ export function clientCertificates(tls: ClientPortTls | undefined): ServiceHost[
  * Returns the TLS options for requests to other members. A node verifies the others' HTTP ports with the same CAs that
  * sign client certificates.
  */
-export function memberRequestTls(certificates: Certificates): ClientTls | HostTls | undefined {
-  const { clientTls, hostTls, listeners } = certificates;
-  if (hostTls !== undefined || listeners?.sharesPeerPort === true) return hostTls;
+export function memberRequestTls(
+  certificates: Certificates & { readonly cluster?: readonly Member[] },
+): ClientTls | HostTls | undefined {
+  const { clientTls, hostTls, peerTls, peerListener, cluster = [] } = certificates;
+  if (peerListener !== undefined && peerTls !== undefined) return byMemberName(peerTls, cluster);
+  if (hostTls !== undefined || sharesPeerPort(certificates)) return hostTls;
   if (clientTls === undefined) return undefined;
   const { cert, key, ca } = clientTls;
   return { ca: ca ?? cert, cert, key };
+}
+
+/**
+ * Returns the options for requests to peer ports, whose certificates name members instead of hosts. At a host that the
+ * settings do not list, such as that of a member that was added later, any certificate of the members' CA is accepted.
+ */
+function byMemberName({ cert, key, ca }: PeerTls, members: readonly Member[]): HostTls {
+  return {
+    cert,
+    key,
+    ca,
+    checkServerIdentity(host, certificate) {
+      const there = members.filter((member) => member.host === host);
+      const errors = there.map(({ name }) => checkServerIdentity(givenName(name), certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  };
 }

@@ -9,12 +9,24 @@ import { rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  cancelled,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  QuorateError,
+  waitFor,
+} from "@quorate/calls";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Leadership } from "@quorate/server";
 
-import { connect, type Quorate } from "../entries/index.ts";
+import { connect, type ConnectOptions, type Quorate } from "../entries/index.ts";
 import { TestNode } from "./test-node.ts";
 
-export interface ClusterOptions {
+/** `signal` and `timeoutMs` limit the start. By default, the nodes have 30 s to elect a leader once they serve. */
+export interface ClusterOptions extends CallOptions {
   /** Number of nodes, called `n1`, `n2` and so on. Default 3. */
   readonly nodes?: number;
   /** The services to run, as in `quorate up --services`. Default `etcd`, which {@link Cluster.connect} uses. */
@@ -25,17 +37,22 @@ export interface ClusterOptions {
 
 /** Timeouts that make elections fast, but do not trigger one when a busy machine briefly delays a thread. */
 const TIMES = { electionMs: 300, heartbeatMs: 20 };
-const OWN_FLAGS = ["name", "dataDir", "cluster", "join", "rejoin"];
+const OPTIONS: OptionNames<ClusterOptions> = { ...CALL_OPTIONS, nodes: true, services: true, flags: true };
+const OWN_FLAGS = ["name", "dataDir", "cluster", "services", "join", "rejoin"];
 const LEADER_MS = 30_000;
 const POLL_MS = 5;
 
-/** Directories of clusters that have not been stopped. They are deleted when the process exits. */
+/** Directories of clusters that have not been closed. They are deleted when the process exits. */
 const directories = new Set<string>();
 process.on("exit", () => {
   for (const directory of directories) rmSync(directory, { recursive: true, force: true });
 });
 
-/** A cluster of real nodes for tests. Each node runs in a thread of the test's process. */
+/**
+ * A cluster of real nodes for tests. Each node runs in a thread of the test's process.
+ *
+ * Each call that waits takes `signal` and `timeoutMs`. They end only the wait, so a fault may still strike afterwards.
+ */
 export class Cluster {
   private readonly directory: string;
   private readonly byName: ReadonlyMap<string, TestNode>;
@@ -48,16 +65,13 @@ export class Cluster {
    * remaining nodes together form one more side.
    */
   private readonly sides = new Map<string, readonly string[]>();
+  private closing: Promise<void> | undefined;
 
-  private constructor({ nodes = 3, services = ["etcd"], flags = {}, ...others }: ClusterOptions) {
-    const [unknown] = Object.keys(others);
-    if (unknown !== undefined) {
-      throw new RangeError(`${unknown} is not an option; settings of the nodes belong in flags`);
-    }
-    if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes must be a whole number, at least 1");
+  private constructor({ nodes = 3, services = ["etcd"], flags = {} }: ClusterOptions) {
+    checkWholeNumber("nodes", nodes, 1);
+    if (!Array.isArray(services)) throw new TypeError('services must be a list, such as ["etcd"]');
     const own = OWN_FLAGS.find((flag) => flag in flags);
-    if (own !== undefined)
-      throw new RangeError(`flags must not contain ${own}: the test cluster sets it for each node`);
+    if (own !== undefined) throw new TypeError(`flags must not contain ${own}: the test cluster sets it for each node`);
     this.services = services;
     this.directory = mkdtempSync(path.join(os.tmpdir(), "quorate-test-"));
     directories.add(this.directory);
@@ -83,19 +97,23 @@ export class Cluster {
 
   /**
    * Starts the nodes, and resolves when they serve and have elected a leader.
-   * @throws RangeError for an invalid option, the error of a node that cannot start, or Error if there is no leader within 30
-   *   s. All nodes are stopped then.
+   * @throws TypeError or RangeError for a wrong option or flag.
+   * @throws QuorateError if a node cannot start, `unavailable` after the timeout, or `cancelled`. All nodes are stopped then.
    * @example
    * await using cluster = await Cluster.start({ nodes: 3 });
    */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
+    checkCall(options, OPTIONS);
     const cluster = new Cluster(options);
-    try {
+    const start = async (): Promise<void> => {
       await Promise.all(cluster.nodes.map((name) => cluster.launch(name)));
-      if (cluster.node("n1").isReplicated) await cluster.leader();
+      if (cluster.node("n1").isReplicated) await cluster.leader({ timeoutMs: options.timeoutMs });
+    };
+    try {
+      await waitFor(start(), options, "the cluster has not started");
       return cluster;
     } catch (error) {
-      await cluster.stop();
+      await cluster.close();
       throw error;
     }
   }
@@ -122,12 +140,13 @@ export class Cluster {
   }
 
   /**
-   * Returns a client for keys and locks that can use all nodes. It is closed when the cluster stops.
+   * Returns a client for keys and locks that can use all nodes. It takes the options of `connect`, and is closed with the cluster.
    * @example
    * await cluster.connect().put("a", "1");
    */
-  connect(): Quorate {
-    const client = connect(this.endpoints);
+  connect(options?: ConnectOptions): Quorate {
+    this.checkOpen();
+    const client = connect(this.endpoints, options);
     this.clients.push(client);
     return client;
   }
@@ -135,18 +154,26 @@ export class Cluster {
   /**
    * Waits until a service has a leader that runs and is connected to a majority, and returns that node's name.
    * @param service - Default: the first service with a replicated log.
-   * @throws Error if there is no such leader within 30 s.
+   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` (default 30 s), `cancelled` or `closed`.
    * @example
    * const name = await cluster.leader();
    */
-  async leader(service: string = this.firstReplicated()): Promise<string> {
-    const deadline = performance.now() + LEADER_MS;
-    while (performance.now() < deadline) {
+  leader(service?: string, options?: CallOptions): Promise<string>;
+  leader(options: CallOptions): Promise<string>;
+  async leader(first?: string | CallOptions, second?: CallOptions): Promise<string> {
+    const [service = this.firstReplicated(), options = {}] =
+      typeof first === "string" ? [first, second] : [undefined, first ?? second];
+    checkCall(options);
+    const { signal, timeoutMs = LEADER_MS } = options;
+    const deadline = performance.now() + timeoutMs;
+    do {
+      this.checkOpen();
+      if (signal?.aborted === true) throw cancelled(signal);
       const name = this.leaderships.get(service)?.leader;
       if (typeof name === "string" && this.isServing(name)) return name;
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-    throw new Error(`the cluster has elected no leader within ${LEADER_MS / 1000} s`);
+    } while (performance.now() < deadline);
+    throw new QuorateError("unavailable", `the cluster has elected no leader within ${timeoutMs} ms`);
   }
 
   /**
@@ -155,12 +182,8 @@ export class Cluster {
    * @example
    * await cluster.crash(await cluster.leader());
    */
-  async crash(name: string): Promise<void> {
-    await this.node(name).kill();
-    // Forget the node's leadership, because it can lead again only in a later term.
-    for (const [service, known] of this.leaderships) {
-      if (known.leader === name) this.leaderships.set(service, { ...known, leader: null });
-    }
+  crash(name: string, options?: CallOptions): Promise<void> {
+    return this.act(options, () => this.kill(name));
   }
 
   /**
@@ -169,19 +192,18 @@ export class Cluster {
    * @example
    * await cluster.restart("n1");
    */
-  async restart(name: string): Promise<void> {
-    await this.crash(name);
-    await this.launch(name);
+  restart(name: string, options?: CallOptions): Promise<void> {
+    return this.act(options, () => this.kill(name).then(() => this.launch(name)));
   }
 
   /**
    * Freezes a node as SIGSTOP does, until {@link heal}. Its connections stay open.
-   * @throws RangeError for an unknown node, or Error if the node has crashed.
+   * @throws RangeError for an unknown node, or QuorateError `refused` if the node has crashed.
    * @example
    * await cluster.pause("n1");
    */
-  async pause(name: string): Promise<void> {
-    await this.node(name).pause();
+  pause(name: string, options?: CallOptions): Promise<void> {
+    return this.act(options, () => this.node(name).pause());
   }
 
   /**
@@ -191,63 +213,99 @@ export class Cluster {
    * @example
    * await cluster.cut("n1", "n2");
    */
-  async cut(...names: readonly string[]): Promise<void> {
-    for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
-    // Both sides drop messages across the partition, so it holds even when a node restarts and forgets it. Paused nodes
-    // are skipped, because they receive nothing anyway.
-    const awake = this.nodes.filter((name) => this.isAwake(name));
-    await Promise.all(awake.map((name) => this.separate(name)));
+  cut(...args: readonly string[] | readonly [...string[], CallOptions]): Promise<void> {
+    const last = args.at(-1);
+    const options = typeof last === "object" && !Array.isArray(last) ? last : undefined;
+    // The cast is safe because `node` checks each name.
+    const names = (options === undefined ? args : args.slice(0, -1)) as readonly string[];
+    return this.act(options, async () => {
+      for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
+      // Both sides drop messages across the partition, so it holds even when a node restarts and forgets it. Paused nodes
+      // are skipped, because they receive nothing anyway.
+      const awake = this.nodes.filter((name) => this.isAwake(name));
+      await Promise.all(awake.map((name) => this.separate(name)));
+    });
   }
 
   /**
    * Makes all operations on a node's disk hang until {@link heal}.
-   * @throws RangeError for an unknown node, or Error if the node has crashed or is paused.
+   * @throws RangeError for an unknown node, or QuorateError `refused` if the node has crashed or is paused.
    * @example
    * await cluster.stallDisk("n1");
    */
-  async stallDisk(name: string): Promise<void> {
-    await this.node(name).ask({ type: "disk", state: "stalled" });
+  stallDisk(name: string, options?: CallOptions): Promise<void> {
+    return this.act(options, () => this.node(name).ask({ type: "disk", state: "stalled" }));
   }
 
   /**
    * Fills a node's disk: the next write fails and stops the node. {@link restart} starts it with free space.
-   * @throws RangeError for an unknown node, or Error if the node has crashed or is paused.
+   * @throws RangeError for an unknown node, or QuorateError `refused` if the node has crashed or is paused.
    * @example
    * await cluster.fillDisk("n1");
    */
-  async fillDisk(name: string): Promise<void> {
-    await this.node(name).ask({ type: "disk", state: "full" });
+  fillDisk(name: string, options?: CallOptions): Promise<void> {
+    return this.act(options, () => this.node(name).ask({ type: "disk", state: "full" }));
   }
 
   /**
    * Ends all pauses, partitions and disk faults. Crashed nodes stay down.
-   * @throws Error if a node stops during the call.
+   * @throws QuorateError `unavailable` if a node stops during the call.
    * @example
    * await cluster.heal();
    */
-  async heal(): Promise<void> {
-    this.sides.clear();
-    const running = [...this.byName.values()].filter(({ isRunning }) => isRunning);
-    for (const node of running) node.resume();
-    await Promise.all(running.map((node) => node.ask({ type: "disk", state: "well" })));
-    await Promise.all(running.map((node) => node.ask({ type: "separate", members: [] })));
+  heal(options?: CallOptions): Promise<void> {
+    return this.act(options, async () => {
+      this.sides.clear();
+      const running = [...this.byName.values()].filter(({ isRunning }) => isRunning);
+      for (const node of running) node.resume();
+      await Promise.all(running.map((node) => node.ask({ type: "disk", state: "well" })));
+      await Promise.all(running.map((node) => node.ask({ type: "separate", members: [] })));
+    });
   }
 
   /**
-   * Stops all nodes and deletes their data.
-   * @throws the system's error if the data cannot be deleted.
+   * Closes the clients from {@link connect}, which have `timeoutMs` to finish their work. Then it stops all nodes and deletes
+   * their data.
+   * @throws QuorateError `storage` if the data cannot be deleted.
    * @example
-   * await cluster.stop();
+   * await cluster.close();
    */
-  async stop(): Promise<void> {
-    await Promise.all(Array.from(this.clients, (client) => client.close()));
-    await Promise.all(Array.from(this.byName.values(), (node) => node.kill()));
-    await rm(this.directory, { recursive: true, force: true });
+  async close(options: CloseOptions = {}): Promise<void> {
+    closeTimeout(options, 0);
+    await (this.closing ??= this.stop(options));
+  }
+
+  /** The same as {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private async stop(options: CloseOptions): Promise<void> {
+    await Promise.allSettled(Array.from(this.clients, (client) => client.close(options)));
+    await Promise.all(Array.from(this.byName.values(), (node) => node.close()));
+    await rm(this.directory, { recursive: true, force: true }).catch((cause: unknown) => {
+      throw new QuorateError("storage", `cannot delete ${this.directory}`, "never", { cause });
+    });
     directories.delete(this.directory);
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop();
+  private checkOpen(): void {
+    if (this.closing !== undefined) throw new QuorateError("closed", "the cluster is closed");
+  }
+
+  /** Injects a fault or repairs one, and waits until that has taken effect. */
+  private async act(options: CallOptions = {}, action: () => Promise<void>): Promise<void> {
+    checkCall(options);
+    this.checkOpen();
+    await waitFor(action(), options, "the nodes have not answered", "unknown");
+  }
+
+  private async kill(name: string): Promise<void> {
+    await this.node(name).kill();
+    // Forget the node's leadership, because it can lead again only in a later term.
+    for (const [service, known] of this.leaderships) {
+      if (known.leader === name) this.leaderships.set(service, { ...known, leader: null });
+    }
   }
 
   private async launch(name: string): Promise<void> {
@@ -303,6 +361,7 @@ export class Cluster {
   }
 
   private node(name: string): TestNode {
+    if (typeof name !== "string") throw new TypeError('a node is given by its name, such as "n1"');
     const node = this.byName.get(name);
     if (node === undefined) throw new RangeError(`no node ${name}; there are ${this.nodes.join(", ")}`);
     return node;

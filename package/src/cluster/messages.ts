@@ -1,5 +1,6 @@
 /** The messages between a test cluster and its nodes' threads. */
 
+import type { QuorateErrorCode } from "@quorate/calls";
 import type { Addresses, Leadership } from "@quorate/server";
 
 import type { DiskState } from "./faulty-disk.ts";
@@ -11,6 +12,9 @@ export interface NodePlan {
   /** The addresses from the node's previous run, which it reuses. */
   readonly addresses: Addresses;
 }
+
+/** The class or the code of a node's error. It is sent separately, because an error loses both on its way to another thread. */
+export type Failure = "TypeError" | "RangeError" | QuorateErrorCode;
 
 export type ToNode =
   | { readonly type: "locate"; readonly member: string; readonly addresses: Addresses }
@@ -27,4 +31,4 @@ export type FromNode =
   /** The last request has taken effect. */
   | { readonly type: "done" }
   | { readonly type: "paused" }
-  | { readonly type: "failed"; readonly reason: string };
+  | { readonly type: "failed"; readonly reason: string; readonly kind: Failure };

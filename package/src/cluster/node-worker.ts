@@ -5,6 +5,8 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 
+import { QuorateError } from "@quorate/calls";
+import { publicError } from "@quorate/host";
 import { parseAddress } from "@quorate/net";
 import { type Addresses, nodeSettings, pauseServiceThreads, RunningNode } from "@quorate/server";
 import { portSetting, settingTable } from "@quorate/server/settings";
@@ -22,8 +24,14 @@ function send(message: FromNode): void {
   port.postMessage(message);
 }
 
-function fail(error: unknown): void {
-  send({ type: "failed", reason: error instanceof Error ? error.message : String(error) });
+function fail(cause: unknown): void {
+  const error = publicError(cause);
+  const mistake = error.name === "TypeError" || error.name === "RangeError" ? error.name : undefined;
+  send({
+    type: "failed",
+    reason: error.message,
+    kind: error instanceof QuorateError ? error.code : (mistake ?? "unavailable"),
+  });
   port.close();
   process.exit();
 }

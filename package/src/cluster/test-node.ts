@@ -4,11 +4,12 @@ import { rmSync, readdirSync } from "node:fs";
 import path from "node:path";
 import { Worker } from "node:worker_threads";
 
+import { QuorateError } from "@quorate/calls";
 import { endThread } from "@quorate/host/end-thread";
 import { threadArguments } from "@quorate/host/thread-arguments";
 import type { Addresses, Leadership } from "@quorate/server";
 
-import type { FromNode, NodePlan, ToNode } from "./messages.ts";
+import type { Failure, FromNode, NodePlan, ToNode } from "./messages.ts";
 
 export interface TestNodeOptions {
   readonly name: string;
@@ -41,6 +42,7 @@ export class TestNode {
   /** Pending calls of {@link ask} and {@link start}, in order. */
   private readonly waiting: Waiting[] = [];
   private readonly pausing: (() => void)[] = [];
+  private isClosed = false;
 
   constructor(options: TestNodeOptions) {
     this.options = options;
@@ -55,10 +57,11 @@ export class TestNode {
     return Atomics.load(this.gate, 0) === 1;
   }
 
-  /** Resolves when the node serves. @throws Error with the reason why it cannot */
+  /** Resolves when the node serves. @throws TypeError or RangeError for a wrong flag, or QuorateError */
   async start(): Promise<void> {
     const { dataDir, flags } = this.options;
     await this.kill();
+    if (this.isClosed) throw new QuorateError("closed", "the cluster is closed");
     this.releaseLock();
     this.resume();
     const plan: NodePlan = {
@@ -87,8 +90,8 @@ export class TestNode {
   /** Sends a request and waits until it has taken effect. */
   async ask(request: ToNode): Promise<void> {
     const { worker } = this;
-    if (worker === undefined) throw new Error(`${this.name} is not running`);
-    if (this.isPaused) throw new Error(`${this.name} is paused`);
+    if (worker === undefined) throw new QuorateError("refused", `${this.name} is not running`);
+    if (this.isPaused) throw new QuorateError("refused", `${this.name} is paused`);
     worker.ref();
     worker.postMessage(request, []);
     await this.wait();
@@ -102,7 +105,7 @@ export class TestNode {
   /** Freezes the node until {@link resume}. Its connections stay open. */
   async pause(): Promise<void> {
     const { worker } = this;
-    if (worker === undefined) throw new Error(`${this.name} is not running`);
+    if (worker === undefined) throw new QuorateError("refused", `${this.name} is not running`);
     if (this.isPaused) return;
     Atomics.store(this.gate, 0, 1);
     worker.ref();
@@ -123,6 +126,12 @@ export class TestNode {
     if (worker === undefined || this.isPaused) await thread?.terminate();
     else await endThread(worker, (gate) => this.pauseAt(gate, worker));
     await exited;
+  }
+
+  /** Kills the node for good. A start that is under way fails. */
+  close(): Promise<void> {
+    this.isClosed = true;
+    return this.kill();
   }
 
   /** Resolves when the thread is paused, or has ended. */
@@ -152,14 +161,20 @@ export class TestNode {
       case "leader":
         return this.options.onLeader(message);
       case "failed":
-        if (this.worker !== undefined) this.ended(this.worker, message.reason);
+        if (this.worker !== undefined) this.ended(this.worker, message.reason, message.kind);
     }
   }
 
-  private ended(worker: Worker, reason: string): void {
+  private ended(worker: Worker, reason: string, kind: Failure = "unavailable"): void {
     if (this.worker !== worker) return;
     this.worker = undefined;
-    const error = new Error(`${this.name}: ${reason}`);
+    const text = `${this.name}: ${reason}`;
+    const error =
+      kind === "TypeError"
+        ? new TypeError(text)
+        : kind === "RangeError"
+          ? new RangeError(text)
+          : new QuorateError(this.isClosed ? "closed" : kind, text);
     for (const { reject } of this.waiting.splice(0)) reject(error);
   }
 

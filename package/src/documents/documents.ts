@@ -4,12 +4,15 @@
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 
+import { type CallOptions, checkCall, type CloseOptions, closeTimeout, pause, QuorateError } from "@quorate/calls";
 import { DocumentContent } from "@quorate/documents/client";
-import type { Hooks } from "@quorate/documents/hooks";
+import { checkHooks, HOOK_NAMES, type Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
 
-import { QuorateError } from "../entries/index.ts";
-import { Embedded, type NodeOptions } from "../node/embedded.ts";
+import { Embedded } from "../node/embedded.ts";
+import { checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "../node/options.ts";
+import { Calls } from "../open/calls.ts";
 import { type Scratch, scratchFor } from "./scratch.ts";
 import { interceptUpgrades } from "./upgrades.ts";
 
@@ -19,16 +22,23 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
    * `change` hooks are required, and a crash loses the edits that `change` has not stored yet.
    */
   readonly dataDir?: string | undefined;
-  /** This instance's name, which must be one of those in `cluster`. Default `n1`. */
-  readonly name?: string;
+  /** This instance's name, which is one of `members`. Default `n1`. */
+  readonly name?: string | undefined;
+  /** Cancels `Documents.start` if it aborts before the node has started. Afterwards it has no effect. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
-const HOOKS = ["authenticate", "load", "change", "stateless"];
+const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
+/** Pause before a call asks again whether a majority can be reached. */
+const RETRY_MS = 100;
 
-/** Serves shared documents from your application's HTTP server. */
+/**
+ * Serves shared documents from your application's HTTP server. Each call that waits takes `signal` and `timeoutMs`, whose
+ * default is the `timeoutMs` option of `start`.
+ */
 export class Documents {
   private readonly node: Embedded;
+  private readonly calls: Calls;
   /** The temporary directory of an instance without a `dataDir`. */
   private readonly scratch: Scratch | undefined;
   /** The document server. It is set at startup, and again when the service restarts after a failure. */
@@ -37,19 +47,26 @@ export class Documents {
   private readonly unmounts: (() => void)[] = [];
 
   /**
-   * Starts a node that serves documents. Without `cluster`, it is a cluster of one.
-   * @throws TypeError or Error that names an invalid option, or the error of a port or data directory that is in use.
+   * Starts a node that serves documents. Without `members`, it is a cluster of one.
+   * @throws TypeError or RangeError that names a wrong option.
+   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
+   *   cluster does not accept this node, or `cancelled`.
    * @example
    * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
    */
   static async start(options: DocumentsOptions): Promise<Documents> {
-    checkOptions(options);
+    checkNodeOptionNames(options, OPTIONS);
+    checkCall(options, OPTIONS);
+    checkHooks(options);
     const { prepareWith } = await import("@quorate/documents/server");
     const scratch = options.dataDir === undefined ? scratchFor(options) : undefined;
     try {
       const documents = new Documents(options, scratch);
       const prepare = prepareWith(options, (server) => (documents.server = server));
-      await documents.node.start({ ownServices: { documents: prepare } });
+      const { node, calls } = documents;
+      const drain = (timeoutMs: number) => calls.drained(timeoutMs);
+      const afterStop = () => calls.rejectAll((outcome) => node.closedError(outcome));
+      await node.start({ ownServices: { documents: prepare }, drain, afterStop }, { signal: options.signal });
       return documents;
     } catch (error) {
       scratch?.remove();
@@ -60,6 +77,11 @@ export class Documents {
   private constructor({ name = "n1", dataDir = "", ...options }: DocumentsOptions, scratch: Scratch | undefined) {
     this.scratch = scratch;
     this.node = new Embedded({ ...options, dataDir, ...scratch?.options, name, services: ["documents"] });
+    this.calls = new Calls(
+      this.node.timeoutMs,
+      () => {},
+      "check that a majority of the members is running and connected",
+    );
   }
 
   /**
@@ -73,6 +95,7 @@ export class Documents {
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
     }
+    this.node.checkOpen();
     if (!path.startsWith("/")) throw new RangeError(`the path must begin with a slash, but is ${path}`);
     const start = path.replace(/\/+$/, "");
     const unmount = interceptUpgrades(server, (request, socket, head) => {
@@ -130,7 +153,10 @@ export class Documents {
    */
   content(user?: string, context?: unknown): DocumentContent {
     if (user !== undefined || context !== undefined) checkTexts({ user });
-    return new DocumentContent((...request) => this.server.trusted(user, context)(...request));
+    return new DocumentContent(async (...request) => {
+      this.node.checkOpen();
+      return this.server.trusted(user, context)(...request);
+    });
   }
 
   /**
@@ -140,9 +166,9 @@ export class Documents {
    * @example
    * await documents.keep("notes", "First draft");
    */
-  async keep(name: string, label: string): Promise<void> {
+  async keep(name: string, label: string, options?: CallOptions): Promise<void> {
     checkTexts({ name, label });
-    valueOf(await this.server.administration.keep(name, label));
+    await this.call(options, (administration) => administration.keep(name, label));
   }
 
   /**
@@ -154,8 +180,10 @@ export class Documents {
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
    */
-  async restore(name: string, timeMs: number): Promise<void> {
-    valueOf(await this.server.administration.restore(name, timeMs));
+  async restore(name: string, timeMs: number, options?: CallOptions): Promise<void> {
+    checkTexts({ name });
+    if (typeof timeMs !== "number") throw new TypeError("restore needs the timeMs of a version");
+    await this.call(options, (administration) => administration.restore(name, timeMs));
   }
 
   /**
@@ -165,9 +193,9 @@ export class Documents {
    * @example
    * await documents.delete("notes");
    */
-  async delete(name: string): Promise<void> {
+  async delete(name: string, options?: CallOptions): Promise<void> {
     checkTexts({ name });
-    valueOf(await this.server.administration.delete(name));
+    await this.call(options, (administration) => administration.delete(name));
   }
 
   /**
@@ -180,19 +208,21 @@ export class Documents {
    * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
    * await documents.unload("notes");
    */
-  async unload(name: string): Promise<void> {
+  async unload(name: string, options?: CallOptions): Promise<void> {
     checkTexts({ name });
-    valueOf(await this.server.administration.unload(name));
+    await this.call(options, (administration) => administration.unload(name));
   }
 
   /**
    * Sends a stateless message to a document's clients, on all nodes.
-   * @throws Error if the payload is longer than 2^20 characters.
+   * @throws RangeError if the payload is longer than 2^20 characters, or QuorateError `closed`.
    * @example
    * documents.broadcast("notes", "published");
    */
   broadcast(name: string, payload: string): void {
     checkTexts({ name });
+    if (typeof payload !== "string") throw new TypeError("the payload must be a string");
+    this.node.checkOpen();
     this.server.broadcast(name, payload);
   }
 
@@ -212,13 +242,16 @@ export class Documents {
       | string
       | { readonly user: string; readonly document?: never }
       | { readonly document: string; readonly user?: never },
+    options?: CallOptions,
   ): Promise<void> {
+    if (typeof target === "object") checkOptionNames(target, { user: true, document: true }, "target");
     const { user, document } = typeof target === "object" ? target : { user: target, document: undefined };
     if ([user, document].every((name) => name !== undefined))
       throw new TypeError("revoke takes a user or a document, but not both");
     checkTexts(document === undefined ? { user } : { document });
-    const { administration } = this.server;
-    valueOf(await (document === undefined ? administration.revoke(user) : administration.revokeDocument(document)));
+    await this.call(options, (administration) =>
+      document === undefined ? administration.revoke(user) : administration.revokeDocument(document),
+    );
   }
 
   /**
@@ -228,9 +261,9 @@ export class Documents {
    * @example
    * await documents.users("notes"); // [{ user: "ann", access: "write", connections: 2 }]
    */
-  async users(name: string): Promise<readonly DocumentUser[]> {
+  async users(name: string, options?: CallOptions): Promise<readonly DocumentUser[]> {
     checkTexts({ name });
-    return valueOf(await this.server.inquiries.users(name));
+    return this.call(options, () => this.server.inquiries.users(name));
   }
 
   /**
@@ -240,8 +273,8 @@ export class Documents {
    * @example
    * for (const { document, failures, error } of await documents.undelivered()) console.log(document, failures, error);
    */
-  async undelivered(): Promise<readonly UndeliveredChange[]> {
-    return valueOf(await this.server.inquiries.undelivered());
+  undelivered(options?: CallOptions): Promise<readonly UndeliveredChange[]> {
+    return this.call(options, () => this.server.inquiries.undelivered());
   }
 
   /**
@@ -255,32 +288,55 @@ export class Documents {
   }
 
   /**
-   * Stops the node. It disconnects the clients, and spends up to `graceMs` storing edits in progress and delivering
+   * Stops the node. It disconnects the clients, and spends up to `timeoutMs` storing edits in progress and delivering
    * pending changes. The default is 3 s, or 8 s without a `dataDir`.
-   * @throws Error if there is no `dataDir` and the `change` hook has not stored all edits in time. The message names a
-   *   directory in which they are kept.
-   * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
-   *   stored.
+   * @throws QuorateError `unavailable` if there is no `dataDir` and the `change` hook has not stored all edits in time. The
+   *   message names a directory in which they are kept.
+   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes stay stored.
    * @example
-   * process.once("SIGTERM", () => void documents.stop());
+   * process.once("SIGTERM", () => void documents.close());
    */
-  async stop(graceMs: number = this.scratch ? 8000 : 3000): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, this.scratch ? 8000 : 3000);
     for (const unmount of this.unmounts.splice(0)) unmount();
-    await this.node.stop(graceMs);
+    await this.node.close(timeoutMs);
     this.scratch?.close(this.server.stats().undelivered);
   }
-}
 
-/** Rejects unknown options, because a misspelled `authenticate` would open all documents to every client. */
-function checkOptions(options: DocumentsOptions): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (OPTIONS.includes(name)) continue;
-    if (!HOOKS.includes(name)) {
-      throw new TypeError(`${name} is not an option; the options are: ${[...OPTIONS, ...HOOKS].join(", ")}`);
-    }
-    if (value !== undefined && typeof value !== "function") {
-      throw new TypeError(`${name} must be a function`);
-    }
+  /** The same as {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /**
+   * Runs `work` within a call's timeout. It first waits for a majority, because a write that has not been sent can be given up
+   * with the outcome `never`.
+   */
+  private call<T>(
+    options: CallOptions = {},
+    work: (administration: DocumentServer["administration"]) => Promise<Answer<T>>,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      checkCall(options);
+      this.node.checkOpen();
+      const call = this.calls.add("never", options, resolve, reject);
+      const mayWrite = (): boolean => {
+        call.outcome = "unknown";
+        return call.isWaiting;
+      };
+      const run = async (): Promise<void> => {
+        while (call.isWaiting && !(await this.server.administration.catchUp()))
+          await pause(RETRY_MS, { isBackground: true });
+        if (!call.isWaiting) return;
+        const answer = await work(this.server.administration.guardedBy(mayWrite));
+        if (answer.type === "done") return call.resolve(answer.value);
+        if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
+        const outcome = answer.type === "unknown" ? "unknown" : "never";
+        if (this.node.isClosed) throw this.node.closedError(outcome);
+        throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);
+      };
+      run().catch((error: unknown) => call.reject(error));
+    });
   }
 }
 
@@ -288,11 +344,4 @@ function checkTexts(values: Readonly<Record<string, unknown>>): void {
   for (const [what, value] of Object.entries(values)) {
     if (typeof value !== "string" || value === "") throw new TypeError(`the ${what} must be a non-empty string`);
   }
-}
-
-function valueOf<T>(answer: Answer<T>): T {
-  if (answer.type === "done") return answer.value;
-  if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
-  const outcome = answer.type === "unknown" ? "unknown" : "never";
-  throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);
 }

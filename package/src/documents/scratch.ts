@@ -7,9 +7,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 
+import { QuorateError } from "@quorate/calls";
 import type { Hooks } from "@quorate/documents/hooks";
 
-import type { NodeOptions } from "../node/embedded.ts";
+import type { NodeOptions } from "../node/options.ts";
 
 export interface Scratch {
   /** The options with which the node starts. */
@@ -17,7 +18,7 @@ export interface Scratch {
   remove(): void;
   /**
    * Removes the directory after the node has stopped.
-   * @throws Error if documents have undelivered changes. The directory is then kept, because it has the only copy.
+   * @throws QuorateError `unavailable` if documents have undelivered changes. The directory is then kept, because it has the only copy.
    */
   close(undelivered: number): void;
 }
@@ -29,9 +30,9 @@ export interface Scratch {
 const FLAGS = { documentsUnloadMs: 5000, documentsRefreshMs: 2000 };
 
 /** Creates the temporary directory. @throws TypeError if the options need a lasting disk. */
-export function scratchFor(options: Hooks & Pick<NodeOptions, "cluster" | "flags">): Scratch {
-  const { load, change, cluster, flags = {} } = options;
-  if (cluster ?? flags["cluster"] ?? flags["join"]) {
+export function scratchFor(options: Hooks & Pick<NodeOptions, "members" | "flags">): Scratch {
+  const { load, change, members, flags = {} } = options;
+  if (members ?? flags["join"]) {
     throw new TypeError("a member of a cluster needs a dataDir; instances without one share only your database");
   }
   if (!(load ?? flags["documentsLoadUrl"]) || !(change ?? flags["documentsChangeUrl"])) {
@@ -47,7 +48,8 @@ export function scratchFor(options: Hooks & Pick<NodeOptions, "cluster" | "flags
     remove,
     close(undelivered) {
       if (undelivered === 0) return remove();
-      throw new Error(
+      throw new QuorateError(
+        "unavailable",
         `the change hook has not stored ${undelivered} of the documents; to deliver them, start once with dataDir: ${JSON.stringify(dataDir)}`,
       );
     },

@@ -36,14 +36,15 @@ export {
   messagePortTransport,
   type Storage,
   type Transport,
+  type WebSocketOptions,
   webSocketRelay,
   webSocketTransport,
 } from "@quorate/host/portable";
 export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 
-export { QuorateError } from "@quorate/calls";
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 
 export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
 export { open, type OpenOptions } from "../open/open.ts";
-export type { CallOptions, MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";
-export { execute, type JsonResult, JsonStateMachine } from "../open/json-state-machine.ts";
+export type { MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";

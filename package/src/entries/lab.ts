@@ -16,7 +16,7 @@ export {
   int,
   type Invariant,
   invariant,
-  list,
+  list as array,
   MalformedInput,
   type NodeId,
   option,

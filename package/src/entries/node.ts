@@ -4,9 +4,12 @@
  * @module quorate/node
  */
 
-export { type ChangeEvent, type StateChange } from "../replicate/change-events.ts";
-export { type Machine } from "../replicate/machine.ts";
-export { type NodeOptions } from "../node/embedded.ts";
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
+
+export { type StateChange, type StateChangeEvent } from "../replicate/change-events.ts";
+export { type JsonMachine } from "../replicate/machine.ts";
+export { type NodeOptions } from "../node/options.ts";
 export { Node, type Replicated } from "../node/node.ts";
 export type { DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 export { Documents, type DocumentsOptions } from "../documents/documents.ts";

@@ -1,8 +1,16 @@
 /**
- * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own.
+ * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own. It also has
+ * the test suites for a transport or a storage of your own.
  * @module quorate/process
  */
 
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export {
+  type ConformanceCase,
+  storageConformance,
+  transportConformance,
+  type TransportSuiteOptions,
+} from "@quorate/host/conformance";
 export {
   broadcastChannelTransport,
   type Endpoint,
@@ -21,7 +29,7 @@ export {
   type Codec,
   type Context,
   int,
-  list,
+  list as array,
   MalformedInput,
   type NodeId,
   option,

@@ -4,6 +4,8 @@
  * @module quorate/testing
  */
 
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+
 export { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 export { SimulationFailure } from "../simulate/failure.ts";
 export type { Host, HostOptions, Network, Self } from "../simulate/interfaces.ts";

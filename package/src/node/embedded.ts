@@ -1,131 +1,149 @@
 /** Starts and stops a node within a program. */
 
-import { createLogger } from "@quorate/net/logging";
+import { type CallOptions, QuorateError } from "@quorate/calls";
+import { publicError } from "@quorate/host";
+import { consoleLog, type Log } from "@quorate/net/log";
+import { createLogger, forwardingLogger, type Logger } from "@quorate/net/logging";
 import {
   type CompleteSettings,
   findPlace,
-  nodeSettings,
   RunningNode,
   type RunningNodeOptions,
   withoutLostData,
 } from "@quorate/server";
 
-import { QuorateError } from "../entries/index.ts";
-
-export interface NodeOptions {
-  /** This instance's name, which must be one of those in `cluster`. */
-  readonly name: string;
-  /** Directory for this node's data. No other node may use it. */
-  readonly dataDir: string;
-  /**
-   * The names and addresses of the cluster's founding instances, such as `{ n1: "10.0.0.1:7501", … }`. It must be the
-   * same on each of them. By default, this node runs alone.
-   */
-  readonly cluster?: Readonly<Record<string, string>>;
-  /** Services for clients, as in `quorate serve --services`. Default `etcd`, which `Node.connect` uses. */
-  readonly services?: readonly string[];
-  /** Further flags of `quorate serve` in camel case: `{ host: "0.0.0.0", certFile: … }`. */
-  readonly flags?: Readonly<Record<string, unknown>>;
-  /**
-   * Called if the node has stopped by itself, for example because its disk has failed. Your program goes on, so exit here if it
-   * is useless without the node. By default the error is printed. It is never thrown.
-   */
-  readonly onFatal?: (error: unknown) => void;
-}
+import { CALL_MS, fatalReporter, started } from "../open/lifetime.ts";
+import { type NodeOptions, settingsOf } from "./options.ts";
 
 /** Hooks with which `Node` and `Documents` extend the embedded node. */
 interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
   /** Called before the node starts. The `onError` function stops the node and reports the error to the application. */
   readonly beforeStart?: (node: RunningNode, onError: (error: unknown) => void) => void;
-  /** Called when the node has stopped or failed, perhaps more than once. */
-  readonly afterStop?: () => Promise<void>;
+  /** Called once the node serves. The start is complete when its promise resolves. */
+  readonly afterStart?: () => Promise<unknown>;
+  /** Called before the node stops, to let the application's calls finish for at most `timeoutMs`. */
+  readonly drain?: (timeoutMs: number) => Promise<unknown>;
+  /** Called once, when the node has stopped or failed. */
+  readonly afterStop?: () => unknown;
 }
+
+/** The longest delay that `setTimeout` accepts. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class Embedded {
   readonly settings: CompleteSettings;
+  readonly logger: Log;
+  /** The timeout of a call that has none of its own. */
+  readonly timeoutMs: number;
+  /** The logger of the server's parts. It passes their lines to `logger`, unless the `logLevel` flag asks for JSON lines. */
+  private readonly serverLogger: Logger;
+  private readonly report: (error: Error) => void;
+  private readonly stopping = new AbortController();
   /** The node's addresses, by port name. It is empty until the node is serving. */
   private addresses: Readonly<Record<string, string>> = {};
-  started: Promise<void> | undefined;
-  private readonly onFatal: (error: unknown) => void;
-  private readonly stopping = new AbortController();
+  private additions: Additions = {};
+  private starting: Promise<void> | undefined;
+  private closing: Promise<void> | undefined;
   /** The running node, or undefined until the cluster has accepted it. */
   private node: RunningNode | undefined;
-  private afterStop: Additions["afterStop"];
+  /** Why the node has stopped by itself. */
+  private failure: Error | undefined;
 
-  /** @throws Error that names the wrong option */
-  constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
-    const members = Object.entries(cluster ?? {}).map((member) => member.join("="));
-    this.settings = nodeSettings({
-      flags: {
-        name,
-        dataDir,
-        services: services.join(","),
-        logLevel: "warn",
-        // Always allow rejoining, because an application's instances come and go, often without their disks.
-        rejoin: true,
-        ...(cluster !== undefined && { cluster: members.join(",") }),
-        // A node that runs alone needs no fixed ports, so let the operating system choose them.
-        ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),
-        ...flags,
-      },
-    });
-    this.onFatal = onFatal ?? ((error) => console.error("quorate: this node has stopped:", error));
+  /** @throws TypeError or RangeError that names the wrong option. */
+  constructor(options: NodeOptions) {
+    try {
+      this.settings = settingsOf(options);
+    } catch (error) {
+      throw publicError(error);
+    }
+    const { name, logLevel } = this.settings;
+    const hasJsonLog = options.flags?.["logLevel"] !== undefined;
+    this.serverLogger = hasJsonLog ? createLogger(name, logLevel) : forwardingLogger(options.logger ?? consoleLog);
+    this.logger = hasJsonLog ? this.serverLogger : (options.logger ?? consoleLog);
+    this.timeoutMs = options.timeoutMs ?? CALL_MS;
+    this.report = fatalReporter(this.logger, options.onFatal);
   }
 
-  start(additions: Additions): Promise<void> {
-    this.started ??= this.run(additions);
-    return this.started;
+  get hasBegun(): boolean {
+    return this.starting !== undefined;
+  }
+
+  get isClosed(): boolean {
+    return this.closing !== undefined;
+  }
+
+  /** Starts the node, or waits for the start that has begun. If the start fails or is given up, the node is closed. */
+  async start(additions: Additions, options: CallOptions): Promise<void> {
+    this.checkOpen();
+    this.starting ??= this.run(additions);
+    await started(this.starting, options, () => this.close(0));
+  }
+
+  /** @throws QuorateError `closed` once the node is closing or has failed. */
+  checkOpen(): void {
+    if (this.isClosed) throw this.closedError("never");
+  }
+
+  closedError(outcome: QuorateError["outcome"]): QuorateError {
+    const { failure: cause } = this;
+    if (cause === undefined) return new QuorateError("closed", "the node has stopped", outcome);
+    return new QuorateError("closed", `this member has stopped: ${cause.message}`, outcome, { cause });
   }
 
   /** @throws RangeError if the node has no such port, or has not started. */
   address(port: string): string {
-    const address = this.addresses[port];
-    if (address === undefined) throw new RangeError(`the node has no port ${port}, or has not started`);
-    return address;
+    if (Object.hasOwn(this.addresses, port)) return this.addresses[port]!;
+    throw new RangeError(`the node has no port ${port}, or has not started`);
   }
 
-  async stop(graceMs: number): Promise<void> {
+  close(timeoutMs: number): Promise<void> {
     this.stopping.abort();
+    return (this.closing ??= this.stop(Math.min(timeoutMs, MAX_TIMER_MS)));
+  }
+
+  private async run(additions: Additions): Promise<void> {
+    const { beforeStart, afterStart, ownServices } = (this.additions = additions);
+    const { serverLogger: logger, stopping } = this;
+    const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
+    const settings = await findPlace(this.settings, { onWait, signal: stopping.signal });
+    if (settings === undefined || stopping.signal.aborted) throw this.closedError("never");
+    const onFatal = (error: unknown): void => void this.fail(publicError(withoutLostData(settings, error)));
+    const node = new RunningNode({ settings, logger, ownServices, onFatal });
+    this.node = node;
+    beforeStart?.(node, onFatal);
     try {
-      await this.node?.stop(graceMs);
+      this.addresses = await node.start();
+    } catch (error) {
+      throw withoutLostData(settings, error);
+    }
+    await afterStart?.();
+    this.checkOpen();
+  }
+
+  private async stop(timeoutMs: number): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
+    const left = (): number => Math.max(0, endMs - performance.now());
+    // A node that is stopped in the middle of its start would go on to open its remaining ports and files.
+    await Promise.allSettled([this.starting]);
+    await this.additions.drain?.(left());
+    try {
+      await this.node?.stop(left(), left());
+    } catch (error) {
+      throw publicError(error);
     } finally {
-      await this.afterStop?.();
+      await this.additions.afterStop?.();
     }
   }
 
-  private async run({ beforeStart, afterStop, ownServices }: Additions): Promise<void> {
-    const { signal } = this.stopping;
-    const logger = createLogger(this.settings.name, this.settings.logLevel);
-    const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
-    const settings = await findPlace(this.settings, { onWait, signal });
-    if (settings === undefined || signal.aborted) return notStarted();
-    const onFatal = (error: unknown): void => void this.fail(settings, error);
-    const node = new RunningNode({ settings, ownServices, onFatal });
-    this.node = node;
-    this.afterStop = afterStop;
-    beforeStart?.(node, onFatal);
-    this.addresses = await node.start().catch(async (error: unknown) => {
-      await afterStop?.();
-      return raise(withoutLostData(settings, error));
-    });
-  }
-
   /**
-   * Handles a fatal error: stops the node, so that clients go to other nodes, and calls `onFatal`. If the start has
+   * Handles a fatal error: stops the node, so that clients go to other nodes, and tells the application. If the start has
    * failed, `start` reports the error instead.
    */
-  private async fail(settings: CompleteSettings, error: unknown): Promise<void> {
-    const [start] = await Promise.allSettled([this.started]);
-    if (start.status === "rejected") return;
-    await Promise.allSettled([this.stop(0)]);
-    this.onFatal(withoutLostData(settings, error));
+  private async fail(error: Error): Promise<void> {
+    const [start] = await Promise.allSettled([this.starting]);
+    if (start.status === "rejected" || this.failure !== undefined) return;
+    this.failure = error;
+    await Promise.allSettled([this.close(0)]);
+    this.report(error);
   }
-}
-
-export function notStarted(): Promise<never> {
-  return Promise.reject(new QuorateError("unavailable", "the node has not started", "never"));
-}
-
-function raise(error: unknown): never {
-  throw error;
 }

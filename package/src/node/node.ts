@@ -2,58 +2,58 @@
 
 import { createHash } from "node:crypto";
 
-import { checkOptionNames } from "@quorate/kernel";
+import { type CallOptions, checkCall, type CloseOptions, closeTimeout, QuorateError } from "@quorate/calls";
+import type { OptionNames } from "@quorate/kernel";
 import type { RunningNode } from "@quorate/server";
 
-import { connect, type Quorate } from "../entries/index.ts";
-import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
-import { type ChangeEvent, ChangeListeners } from "../replicate/change-events.ts";
+import { connect, type ConnectOptions, type Quorate } from "../entries/index.ts";
+import { CLOSE_MS } from "../open/lifetime.ts";
+import { ChangeListeners, type StateChangeEvent } from "../replicate/change-events.ts";
 import { hostForwarding } from "../replicate/forwarding.ts";
-import { checkedMachine, type Machine } from "../replicate/machine.ts";
+import { checkedMachine, type JsonMachine } from "../replicate/machine.ts";
 import { Replication, type ReplicationOptions } from "../replicate/replication.ts";
+import { Embedded } from "./embedded.ts";
+import { checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "./options.ts";
 
-/** A state machine that all nodes replicate. */
+/** A state machine that all nodes replicate. The default of `timeoutMs` in its calls is that of the node. */
 export interface Replicated<State, Command, Result> {
   /**
    * Applies a command once, after this instance's earlier commands. Resolves to its result when a majority has stored
    * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
-   * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after 10 s without a majority; or
-   *   `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be
+   * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after the timeout;
+   *   `cancelled`; or `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be
    *   applied later.
    * @example
    * const total = await counter.execute(5);
    */
-  readonly execute: (command: Command) => Promise<Result>;
+  readonly execute: (command: Command, options?: CallOptions) => Promise<Result>;
   /**
    * Returns a copy of the state, which reflects every command whose result is already known. Pass `select` to copy only
    * a part of it.
-   * @throws QuorateError `unavailable` without a majority, or `refused` if `select` has thrown or the state has a higher version
+   * @throws QuorateError `unavailable` after the timeout, `refused` if the state has a higher version, `cancelled` or `closed`.
+   *   Errors of `select` are passed on.
    * @example
    * const total = await counter.read((state) => state.total);
    */
-  readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
+  readonly read: {
+    <Part>(select: (state: State) => Part, options?: CallOptions): Promise<Part>;
+    (options?: CallOptions): Promise<State>;
+  };
   /**
    * Calls `listener` after each command that changes the state, in command order, whichever instance executed it.
-   * Returns a function that removes the listener. If a listener throws or rejects, the error is printed.
+   * Returns a function that removes the listener. If a listener throws or rejects, the error is logged.
    * @example
    * seats.on("change", ({ changes }) => console.log(changes)); // [{ type: "set", path: ["12A"], value: "Ada" }]
    */
-  readonly on: (event: "change", listener: (event: ChangeEvent<State>) => unknown) => () => void;
+  readonly on: (event: "change", listener: (event: StateChangeEvent<State>) => unknown) => () => void;
 }
 
 /** The first group id for an application's machines. Lower ids belong to services. */
 const FIRST_ID = 100;
 const IDS = 900;
 
-const OPTIONS: Record<keyof NodeOptions, true> = {
-  name: true,
-  dataDir: true,
-  cluster: true,
-  services: true,
-  flags: true,
-  onFatal: true,
-};
+const OPTIONS: OptionNames<NodeOptions> = { ...EMBEDDED_OPTIONS, services: true };
 
 /** A node that runs inside your program. The program's instances form the cluster. */
 export class Node {
@@ -64,13 +64,12 @@ export class Node {
   private readonly running = new Map<string, Replication>();
 
   /**
-   * @throws Error that names the wrong option
+   * @throws TypeError or RangeError that names the wrong option, or QuorateError `storage` if the data directory is unusable
    * @example
    * const node = new Node({ name: "n1", dataDir: "data/n1" });
    */
   constructor(options: NodeOptions) {
-    // If `members` in place of `cluster` were ignored, each instance would found a cluster of its own.
-    checkOptionNames(options, OPTIONS);
+    checkNodeOptionNames(options, OPTIONS);
     this.node = new Embedded(options);
   }
 
@@ -86,18 +85,25 @@ export class Node {
    */
   replicate<State, Command, Result>(
     name: string,
-    machine: Machine<State, Command, Result>,
+    machine: JsonMachine<State, Command, Result>,
   ): Replicated<State, Command, Result> {
+    if (typeof name !== "string" || name === "")
+      throw new TypeError("the name of a machine must be a non-empty string");
     const checked = checkedMachine(machine);
     const id = idOf(name);
-    if (this.node.started !== undefined) throw new RangeError("replicate must be called before start");
+    if (this.node.hasBegun) throw new RangeError("replicate must be called before start");
     if (this.machines.has(id)) throw new RangeError(`${name} collides with another machine: choose another name`);
     const { name: self, dataDir } = this.node.settings;
-    const listeners = new ChangeListeners(checked);
-    this.machines.set(id, { id, name, self, dataDir, machine: checked, listeners });
+    const { logger, timeoutMs } = this.node;
+    const listeners = new ChangeListeners(checked, logger);
+    this.machines.set(id, { id, name, self, dataDir, machine: checked, listeners, logger, timeoutMs });
     const replicated: Replicated<unknown, unknown, unknown> = {
-      execute: (command) => this.running.get(name)?.caller.execute(command) ?? notStarted(),
-      read: (select?: (state: unknown) => unknown) => this.running.get(name)?.read(select) ?? notStarted(),
+      execute: (command, options) => this.serving(name)?.caller.execute(command, options) ?? this.refuse(options),
+      read: async (first?: CallOptions | ((state: unknown) => unknown), second?: CallOptions) => {
+        const [select, options = {}] = typeof first === "function" ? [first, second] : [undefined, first ?? second];
+        checkCall(options);
+        return this.serving(name)?.read(select, options) ?? this.refuse(options);
+      },
       on: (event: string, listener) => {
         if (event !== "change" || typeof listener !== "function") {
           throw new TypeError('on needs the event "change" and a function');
@@ -110,24 +116,33 @@ export class Node {
   }
 
   /**
-   * Starts the node, and resolves once it is serving. A new cluster serves when a majority of its nodes has started.
-   * With the `join` flag, the node first waits for `quorate members add`.
-   * @throws the error of a port or data directory that cannot be used, or of a cluster that refuses this node.
+   * Starts the node, and resolves once it has loaded its data and listens. It does not wait for the other instances, but
+   * `execute` and `read` do. With the `join` flag, the node first waits for `quorate members add`. There is no timeout by
+   * default. If the start fails, the node is closed.
+   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
+   *   cluster does not accept this node, `unavailable` after the timeout, `cancelled` or `closed`.
    * @example
    * await node.start();
    */
-  async start(): Promise<void> {
+  async start(options: CallOptions = {}): Promise<void> {
+    checkCall(options);
     const beforeStart = (node: RunningNode, onError: (error: unknown) => void): void => {
       const send = hostForwarding(node, onError, (message) => this.running.get(message.machine)?.onMessage(message));
-      for (const options of this.machines.values()) {
-        this.running.set(options.name, new Replication(node, send, onError, options));
+      for (const machine of this.machines.values()) {
+        this.running.set(machine.name, new Replication(node, send, onError, machine));
       }
     };
-    const afterStop = async (): Promise<void> => {
-      await Promise.all(Array.from(this.running.values(), (machine) => machine.close()));
-    };
-    await this.node.start({ beforeStart, afterStop });
-    await Promise.all(Array.from(this.running.values(), (machine) => machine.loaded()));
+    const forAll = (action: (machine: Replication) => Promise<void>) =>
+      Promise.all(Array.from(this.running.values(), action));
+    await this.node.start(
+      {
+        beforeStart,
+        afterStart: () => forAll((machine) => machine.loaded()),
+        drain: (timeoutMs) => forAll((machine) => machine.drained(timeoutMs)),
+        afterStop: () => forAll((machine) => machine.close()),
+      },
+      options,
+    );
   }
 
   /**
@@ -140,24 +155,43 @@ export class Node {
   }
 
   /**
-   * Returns a client that is connected to this node, for keys, locks and leader election.
+   * Returns a client that is connected to this node, for keys, locks and leader election. It takes the options of `connect`.
    * @example
    * await using q = node.connect();
    * await q.put("greeting", "hello");
    */
-  connect(): Quorate {
-    return connect(this.address("etcd"));
+  connect(options?: ConnectOptions): Quorate {
+    this.node.checkOpen();
+    return connect(this.address("etcd"), options);
   }
 
   /**
-   * Stops the node, after spending up to `graceMs` on transferring leadership to another node.
-   * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
-   *   stored.
+   * Lets the waiting calls finish, hands over the leadership, and stops the node. It waits for at most `timeoutMs` (default
+   * 1000). Calls that are still waiting then reject as `closed`.
+   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes stay stored.
    * @example
-   * process.once("SIGTERM", () => void node.stop());
+   * process.once("SIGTERM", () => void node.close());
    */
-  async stop(graceMs: number = 1000): Promise<void> {
-    await this.node.stop(graceMs);
+  async close(options: CloseOptions = {}): Promise<void> {
+    await this.node.close(closeTimeout(options, CLOSE_MS));
+  }
+
+  /** The same as {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Returns a machine that takes calls, or undefined if the node has not started or is closing. */
+  private serving(name: string): Replication | undefined {
+    return this.node.isClosed ? undefined : this.running.get(name);
+  }
+
+  private refuse(options: CallOptions = {}): Promise<never> {
+    return new Promise(() => {
+      checkCall(options);
+      this.node.checkOpen();
+      throw new QuorateError("unavailable", "the node has not started");
+    });
   }
 }
 

@@ -1,25 +1,28 @@
-/** Tracks pending `execute` and `read` calls, with one timer for all their deadlines. */
+/** Tracks pending `execute`, `read` and `request` calls, with one timer for all their deadlines. */
 
-import { QuorateError } from "@quorate/calls";
+import { atMost, type CallOptions, cancelled, QuorateError } from "@quorate/calls";
 
 import type { Caller } from "./applier.ts";
 
 /** Interval at which deadlines are checked. A timer for each call would cost as much as replicating its command. */
 const SWEEP_MS = 50;
+const ADVICE = "check that a majority of the members is running and connected, and that the state machine keeps up";
 
 /** The outcome to report if a call fails. A read never has an effect, but a command may still be applied. */
 type Outcome = QuorateError["outcome"];
 
 export class Call implements Caller {
-  readonly outcome: Outcome;
+  outcome: Outcome;
   readonly timeoutMs: number;
   /**
    * When the call times out. The periodic deadline check sets this when it first sees the call, so calls that finish
    * quickly never read the clock.
    */
   deadlineMs: number | undefined;
-  /** The replica's request id for the command, until the command is committed. */
+  /** The id with which the command can be withdrawn, for as long as it may be sent again. */
   request: number | undefined;
+  /** Called when the call ends, for example to stop listening to its signal. */
+  detach: (() => void) | undefined;
   /** The call's index in `waiting`; -1 once it has ended. */
   private index: number;
   private readonly waiting: Call[];
@@ -66,46 +69,75 @@ export class Call implements Caller {
     const last = this.waiting.pop()!;
     if (last !== this) this.waiting[(last.index = this.index)] = last;
     this.index = -1;
+    this.detach?.();
   }
 }
 
 export class Calls {
   private readonly waiting: Call[] = [];
+  private readonly timeoutMs: number;
   private readonly withdraw: (request: number) => void;
+  private readonly advice: string;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** @param withdraw - Stops repeating a command whose caller has given up. */
-  constructor(withdraw: (request: number) => void) {
+  /**
+   * @param timeoutMs - The timeout of a call that has none of its own.
+   * @param withdraw - Stops repeating a command whose caller has given up.
+   * @param advice - What the error of a call that has timed out tells the user to check.
+   */
+  constructor(timeoutMs: number, withdraw: (request: number) => void, advice: string = ADVICE) {
+    this.timeoutMs = timeoutMs;
     this.withdraw = withdraw;
+    this.advice = advice;
   }
 
-  /** @throws RangeError for an invalid timeout. */
-  add(outcome: Outcome, timeoutMs: number, resolve: (result: never) => void, reject: (error: unknown) => void): Call {
-    const call = new Call(this.waiting, outcome, checkedTimeout(timeoutMs), resolve, reject);
+  /** @param options - They must have passed `checkCall`. */
+  add(
+    outcome: Outcome,
+    options: CallOptions | undefined,
+    resolve: (result: never) => void,
+    reject: (error: unknown) => void,
+  ): Call {
+    const call = new Call(this.waiting, outcome, options?.timeoutMs ?? this.timeoutMs, resolve, reject);
     this.timer ??= setTimeout(() => this.sweep(), SWEEP_MS);
+    if (options?.signal !== undefined) this.listen(call, options.signal);
     return call;
+  }
+
+  /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. */
+  async drained(timeoutMs: number): Promise<void> {
+    if (this.waiting.length === 0 || timeoutMs === 0) return;
+    const ended = this.waiting.map((call) => {
+      const { detach } = call;
+      return new Promise<void>((resolve) => (call.detach = () => resolve(detach?.())));
+    });
+    await atMost(timeoutMs, Promise.all(ended));
   }
 
   rejectAll(errorFor: (outcome: Outcome) => Error): void {
     clearTimeout(this.timer);
     this.timer = undefined;
-    for (const call of this.waiting.slice()) call.reject(errorFor(call.outcome));
+    for (const call of this.waiting.slice()) this.giveUp(call, errorFor(call.outcome));
+  }
+
+  private listen(call: Call, signal: AbortSignal): void {
+    const onAbort = (): void => this.giveUp(call, cancelled(signal, call.outcome));
+    signal.addEventListener("abort", onAbort);
+    call.detach = () => signal.removeEventListener("abort", onAbort);
   }
 
   private sweep(): void {
     const nowMs = performance.now();
     const overdue = this.waiting.filter((call) => (call.deadlineMs ??= nowMs + call.timeoutMs) <= nowMs);
     for (const call of overdue) {
-      if (call.request !== undefined) this.withdraw(call.request);
-      const reason = `no result within ${call.timeoutMs} ms: check that a majority of the members is running and connected, and that the state machine keeps up`;
-      call.reject(new QuorateError("unavailable", reason, call.outcome));
+      const reason = `no result within ${call.timeoutMs} ms: ${this.advice}`;
+      this.giveUp(call, new QuorateError("unavailable", reason, call.outcome));
     }
     this.timer = this.waiting.length > 0 ? setTimeout(() => this.sweep(), SWEEP_MS) : undefined;
   }
-}
 
-/** @throws RangeError unless the timeout is a positive number. */
-export function checkedTimeout(timeoutMs: number): number {
-  if (typeof timeoutMs === "number" && timeoutMs > 0) return timeoutMs;
-  throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a positive number of milliseconds`);
+  private giveUp(call: Call, error: Error): void {
+    call.reject(error);
+    if (call.request !== undefined) this.withdraw(call.request);
+  }
 }

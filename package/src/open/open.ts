@@ -1,11 +1,14 @@
 /** Runs one member of a replicated state machine inside the application. */
 
+import { checkCall } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, REPLICA_DEFAULTS, type ReplicaConfig } from "@quorate/consensus";
 import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
-import { checkOptionNames } from "@quorate/kernel";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { parseAddress } from "@quorate/net/address";
+import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
+import { fatalReporter, started } from "./lifetime.ts";
 import type { SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
 import { memorySpool, type Spool } from "./spool.ts";
@@ -15,7 +18,12 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   readonly machine: M;
   /** The consensus protocol: `"raft"` (the default), `"paxos"` or `"zab"`. It must be the same on all members. */
   readonly protocol?: EngineName;
-  /** How long a call waits for its result, in milliseconds. Default 10,000. */
+  /** Cancels `open` if it aborts before the member has started. Afterwards it has no effect. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * How long a call waits for its result, in milliseconds. Default 10,000. It does not limit `open` itself, because a large
+   * state may take long to load.
+   */
   readonly timeoutMs?: number;
   /**
    * How long followers wait for a silent leader before they elect another, in milliseconds. Default 500. Raise it if the
@@ -29,16 +37,17 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   readonly checkpointBytes?: number;
   /**
    * Called if this member has stopped by itself: its machine or its disk has failed, or it was removed from the cluster. All
-   * further calls reject as `closed`. By default the error is printed. It is never thrown.
+   * further calls reject as `closed`. The error also goes to the `logger`, and is never thrown.
    */
   readonly onFatal?: (error: Error) => void;
 }
 
 /** All option names, for detecting misspelled options. The type makes the compiler check that the list is complete. */
-const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
+const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
   ...HOST_OPTIONS,
   machine: true,
   protocol: true,
+  signal: true,
   timeoutMs: true,
   electionMs: true,
   checkpointBytes: true,
@@ -50,7 +59,9 @@ const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
  * the member has read its own disk. It does not wait for the other members, but `execute` and `read` do.
  *
  * @throws TypeError or RangeError that names a wrong option.
- * @throws Error if the port or the data directory is in use, the data is damaged, or the machine fails to restore its snapshot.
+ * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
+ *   cluster does not accept this member, or `cancelled`.
+ * @throws Error if the machine fails while it restores its state. The machine's own error is the `cause`.
  * @example
  * const lines = [];
  * const machine = {
@@ -68,12 +79,13 @@ const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
  */
 export async function open<M extends SomeMachine>(options: OpenOptions<M>): Promise<RunningReplica<M>> {
   checkOptions(options);
-  const { machine, protocol = "raft", timeoutMs, electionMs, checkpointBytes, onFatal, ...hostOptions } = options;
+  const { machine, protocol = "raft", signal, timeoutMs, electionMs, checkpointBytes, logger = consoleLog } = options;
+  const report = fatalReporter(logger, options.onFatal);
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
   // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
-  await applier.drained();
+  await started(applier.drained(), { signal }, () => applier.stop());
   // The host reports no failure before it starts, and by then `replica` exists.
-  const host = await createHost(hostOptions, (error) => replica.fail(error));
+  const host = await createHost(options, (error) => replica.fail(error));
   const group = host.replicate({
     id: 1,
     name: "machine",
@@ -89,37 +101,29 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     applier,
     timeoutMs,
     checkAddress: (name, address) => checkAddress(options, name, address),
-    stop: () => host.stop(),
+    stop: (graceMs) => host.stop({ graceMs }),
+    logger,
     // Do not call `onFatal` before `open` has resolved, because `open` then throws the error itself.
-    onFatal: (error) => (isOpen ? (onFatal ?? print)(error) : undefined),
+    onFatal: (error) => (isOpen ? report(error) : undefined),
   });
-  try {
-    await host.start();
+  const start = async (): Promise<void> => {
+    // A failure of the machine stops the host, which then knows only that it was stopped.
+    await host.start().catch((error: unknown) => Promise.reject(replica.failure ?? (error as Error)));
     await applier.drained();
     if (replica.failure !== undefined) throw replica.failure;
-  } catch (error) {
-    await replica.close();
-    throw replica.failure ?? error;
-  }
+  };
+  await started(start(), { signal }, () => replica.close());
   isOpen = true;
   return replica;
 }
 
 function checkOptions(options: OpenOptions<SomeMachine>): void {
   // Reject unknown options, because a misspelled `founders`, for example, would found a second cluster.
-  checkOptionNames(options, OPTIONS);
-  const { protocol = "raft", electionMs, checkpointBytes, onFatal } = options;
+  checkCall(options, OPTIONS);
+  const { protocol = "raft", electionMs, checkpointBytes } = options;
   if (!isEngineName(protocol)) throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
   checkWholeNumber("electionMs", electionMs, 5);
   checkWholeNumber("checkpointBytes", checkpointBytes, 1);
-  if (onFatal !== undefined && typeof onFatal !== "function") throw new TypeError("onFatal must be a function");
-}
-
-function checkWholeNumber(name: string, value: number | undefined, least: number): void {
-  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-  // The quotes show that a value such as "500" from an environment variable is a string.
-  const shown = typeof value === "string" ? JSON.stringify(value) : value;
-  throw new RangeError(`${name} is ${shown}, but must be a whole number from ${least}`);
 }
 
 /**
@@ -148,8 +152,4 @@ async function spoolsIn(dataDir: string | undefined): Promise<() => Spool> {
   // The import is dynamic, so that this module also loads in a browser.
   const { fileSpool } = await import("./file-spool.ts");
   return () => fileSpool(dataDir);
-}
-
-function print(error: Error): void {
-  console.error("quorate: this member has stopped:", error);
 }

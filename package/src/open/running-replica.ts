@@ -1,12 +1,24 @@
 /** What `open` returns: the application's interface to one member of a replicated state machine. */
 
-import { pause, QuorateError } from "@quorate/calls";
+import {
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  pause,
+  QuorateError,
+  waitFor,
+} from "@quorate/calls";
 import type { ReplicaConfig, ReplicaOutput, ReplicaResponse } from "@quorate/consensus";
-import { type Group, HostError, soon } from "@quorate/host/portable";
-import { checkOptionNames } from "@quorate/kernel";
+import { type Group, publicError, soon } from "@quorate/host/portable";
+import type { OptionNames } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
 import { type Applier, resultLost } from "./applier.ts";
-import { type Call, Calls, checkedTimeout } from "./calls.ts";
+import { type Call, Calls } from "./calls.ts";
+import { CALL_MS, CLOSE_MS, guarded } from "./lifetime.ts";
 import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 
 /**
@@ -16,27 +28,20 @@ import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
  */
 export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
 
-const DEFAULT_TIMEOUT_MS = 10_000;
 /** Pause before a membership change or a leadership transfer is retried. */
 const RETRY_MS = 100;
 /** The longest delay that `setTimeout` accepts. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-
-export interface CallOptions {
-  /** How long to wait for the result, in milliseconds. Default: the `timeoutMs` option of `open`. */
-  readonly timeoutMs?: number;
-}
 
 export interface ReadOptions extends CallOptions {
   /**
    * Reads this member's state without asking the leader. That is faster, but may miss the latest commands. After a restart, even
    * such a read waits until the member has caught up once, so that it never shows an older state than before.
    */
-  readonly stale?: boolean;
+  readonly stale?: boolean | undefined;
 }
 
-const CALL_OPTIONS: Record<keyof CallOptions, true> = { timeoutMs: true };
-const READ_OPTIONS: Record<keyof ReadOptions, true> = { ...CALL_OPTIONS, stale: true };
+const READ_OPTIONS: OptionNames<ReadOptions> = { ...CALL_OPTIONS, stale: true };
 
 export interface MemberInfo {
   readonly name: string;
@@ -65,8 +70,9 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly timeoutMs?: number | undefined;
   /** Throws if the transport could not reach a new member at this address. */
   readonly checkAddress?: (name: string, address: string | undefined) => void;
-  /** Stops the host of the group. */
-  readonly stop: () => Promise<void>;
+  /** Stops the host of the group, after spending up to `graceMs` on handing over the leadership. */
+  readonly stop: (graceMs: number) => Promise<void>;
+  readonly logger: Log;
   /** Called once if the member has stopped by itself. */
   readonly onFatal: (error: Error) => void;
 }
@@ -74,7 +80,7 @@ export interface ReplicaParts<M extends SomeMachine> {
 /**
  * One member of a replicated state machine. Every method works on every member, because followers forward to the leader.
  *
- * Calls that fail reject with a `QuorateError`. Its `outcome` is `"never"` if the call had no effect, and `"unknown"` if it may
+ * Each call that waits takes `signal` and `timeoutMs`, whose default is the `timeoutMs` option of `open`. Calls that fail reject with a `QuorateError`. Its `outcome` is `"never"` if the call had no effect, and `"unknown"` if it may
  * have had one or may still have one.
  */
 export class RunningReplica<M extends SomeMachine> {
@@ -97,11 +103,11 @@ export class RunningReplica<M extends SomeMachine> {
 
   /** @internal */
   constructor(parts: ReplicaParts<M>) {
-    const { name, group, applier, timeoutMs = DEFAULT_TIMEOUT_MS } = parts;
+    const { name, group, applier, timeoutMs = CALL_MS } = parts;
     this.name = name;
     this.parts = parts;
-    this.timeoutMs = checkedTimeout(timeoutMs);
-    this.calls = new Calls((request) => group.withdraw(request));
+    this.timeoutMs = timeoutMs;
+    this.calls = new Calls(timeoutMs, (request) => group.withdraw(request));
     group.listen((output) => this.onOutput(output));
     applier.listener = {
       onApplied: (command, result, position) => {
@@ -143,18 +149,19 @@ export class RunningReplica<M extends SomeMachine> {
    * @throws Refusal if `apply` has thrown one.
    * @throws TypeError if JSON does not preserve the command. It was not sent.
    * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more than
-   *   16 MiB, or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be applied
+   *   16 MiB, `cancelled` or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be applied
    *   later.
    * @example
    * const total = await replica.execute({ type: "add", amount: 5 });
    */
   execute(command: CommandOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
     return new Promise((resolve, reject) => {
+      if (options !== undefined) checkCall(options);
       if (this.closing !== undefined) throw this.closedError("never");
       const { group, applier } = this.parts;
       const bytes = applier.codec.encode(command);
       if (!ArrayBuffer.isView(bytes)) throw new TypeError("codec.encode must return a Uint8Array");
-      const call = this.calls.add("unknown", this.timeoutOf(options), resolve, reject);
+      const call = this.calls.add("unknown", options, resolve, reject);
       call.request = group.submit(bytes, (response) => {
         call.request = undefined;
         if (response.type !== "executed") this.onRejected(call, response);
@@ -168,17 +175,19 @@ export class RunningReplica<M extends SomeMachine> {
    * command that was acknowledged before the call, on any member. No command is applied until `query` has finished, so it must
    * not wait for another call of this replica. It must not change the state, and should return a copy of anything mutable.
    *
-   * @throws QuorateError `unavailable` after the timeout, or `closed`. Errors of `query` are passed on.
+   * @throws QuorateError `unavailable` after the timeout, `cancelled` or `closed`. Errors of `query` are passed on.
    * @example
    * const total = await replica.read((counter) => counter.total);
    */
   read<Value>(query: (machine: M) => Value, options?: ReadOptions): Promise<Awaited<Value>> {
     return new Promise((resolve, reject) => {
-      if (this.closing !== undefined) throw this.closedError("never");
       if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
+      if (options !== undefined) checkCall(options, READ_OPTIONS);
+      if (typeof (options?.stale ?? false) !== "boolean") throw new TypeError("stale must be true or false");
+      if (this.closing !== undefined) throw this.closedError("never");
       const { group, applier } = this.parts;
       if (applier.isOverloaded) throw overloaded();
-      const call = this.calls.add("never", this.timeoutOf(options, READ_OPTIONS), resolve, reject);
+      const call = this.calls.add("never", options, resolve, reject);
       const isStale = options?.stale === true;
       const run = async (): Promise<void> => {
         try {
@@ -201,7 +210,7 @@ export class RunningReplica<M extends SomeMachine> {
 
   /**
    * Calls `listener` for each such event, until you call the returned function. If a listener throws or rejects, the error is
-   * printed and the replica goes on.
+   * logged and the replica goes on.
    *
    * @example
    * const stop = replica.on("applied", ({ command, position }) => console.log(position, command));
@@ -223,12 +232,14 @@ export class RunningReplica<M extends SomeMachine> {
    * voter once it has caught up. `address` is its `host:port`, or whatever your own transport needs.
    *
    * @throws TypeError if TCP needs an address, and it is missing or malformed.
-   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), or `closed`.
+   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.addMember("d", "10.0.0.4:7001");
    */
   async addMember(name: string, address?: string, options?: CallOptions): Promise<void> {
     const change = { type: "add", node: checkedName(name), as: "voter", address } as const;
+    if (address !== undefined && typeof address !== "string")
+      throw new TypeError("the address of a member must be a string");
     this.parts.checkAddress?.(name, address);
     await this.administer(options, (timeoutMs) => this.parts.group.reconfigure([change], { timeoutMs }));
   }
@@ -236,7 +247,7 @@ export class RunningReplica<M extends SomeMachine> {
   /**
    * Removes a member for good; it may be the leader, or this member. The removed member stops, and its name cannot be used again.
    *
-   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), or `closed`.
+   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.removeMember("c");
    */
@@ -248,29 +259,32 @@ export class RunningReplica<M extends SomeMachine> {
   /**
    * Makes another member the leader: `to`, or the best suited one. Resolves to the name of the new leader.
    *
-   * @throws QuorateError `refused` if `to` is not a voter, `unavailable` (see its `outcome`), or `closed`.
+   * @throws QuorateError `refused` if `to` is not a voter, `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.transferLeadership("b");
    */
   async transferLeadership(to?: string, options?: CallOptions): Promise<string> {
-    if (to !== undefined && !this.members.some(({ name, isVoter }) => name === to && isVoter)) {
-      throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
-    }
-    return this.administer(options, (timeoutMs) => this.parts.group.transfer(to, timeoutMs));
+    if (to !== undefined) checkedName(to);
+    return this.administer(options, (timeoutMs) => {
+      if (to !== undefined && !this.members.some(({ name, isVoter }) => name === to && isVoter)) {
+        throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
+      }
+      return this.parts.group.transfer(to, timeoutMs);
+    });
   }
 
   /**
-   * Hands over the leadership, and stops this member. Waiting calls reject as `closed`. Once the promise has resolved, no method of
-   * the machine is running, so you can close its database. For that reason, do not await it inside `apply` or `read`.
-   * It never rejects: an error from closing the transport or the storage is logged.
+   * Lets the waiting calls finish, hands over the leadership, and stops this member. That takes at most `timeoutMs` (default
+   * 1000). Calls that are still waiting then reject as `closed`.
    *
+   * Unless you pass `timeoutMs`, it also waits for as long as a method of the machine is running, so that you can close the
+   * machine's database afterwards. For that reason, do not await it inside `apply` or `read`.
+   * @throws TypeError or RangeError for a wrong option. An error from closing the transport or the storage is only logged.
    * @example
    * process.once("SIGTERM", () => void replica.close());
    */
-  close(): Promise<void> {
-    // The work begins in a microtask, because a failure may call this from within a step of the replica.
-    this.closing ??= Promise.resolve().then(() => this.stop());
-    return this.closing;
+  async close(options: CloseOptions = {}): Promise<void> {
+    await this.beginClose(closeTimeout(options, CLOSE_MS), options.timeoutMs ?? Infinity);
   }
 
   /** The same as {@link close}, for `await using`. */
@@ -278,27 +292,38 @@ export class RunningReplica<M extends SomeMachine> {
     return this.close();
   }
 
+  /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. @internal */
+  drained(timeoutMs: number): Promise<void> {
+    return this.calls.drained(timeoutMs);
+  }
+
   /** Stops the member because of an error of its machine or its host. @internal */
   fail(cause: unknown): void {
     if (this.closing !== undefined) return;
-    const failure = cause instanceof Error ? cause : new Error(String(cause));
+    const failure = publicError(cause);
     this.failure = failure;
-    const report = (): void => guarded("onFatal", this.parts.onFatal, failure);
-    this.close().then(report, report);
+    const report = (): void => this.parts.onFatal(failure);
+    this.beginClose(CLOSE_MS, Infinity).then(report, report);
   }
 
-  private async stop(): Promise<void> {
+  private beginClose(timeoutMs: number, machineMs: number): Promise<void> {
+    // The work begins in a microtask, because a failure may call this from within a step of the replica.
+    this.closing ??= Promise.resolve().then(() => this.stop(timeoutMs, machineMs));
+    return this.closing;
+  }
+
+  /** @param machineMs - How long to wait for a running method of the machine. */
+  private async stop(timeoutMs: number, machineMs: number): Promise<void> {
+    const startMs = performance.now();
+    const left = (limitMs: number): number => Math.max(0, startMs + limitMs - performance.now());
+    if (this.failure === undefined) await this.calls.drained(timeoutMs);
     this.calls.rejectAll((outcome) => this.closedError(outcome));
     this.noteLeader();
     const { applier, stop } = this.parts;
-    await Promise.all([applier.stop(), stop()]);
-    applier.release();
-  }
-
-  /** @throws TypeError for an unknown option, such as `timeout` or `signal`. */
-  private timeoutOf(options: CallOptions | undefined, known = CALL_OPTIONS): number {
-    if (options !== undefined) checkOptionNames(options, known);
-    return options?.timeoutMs ?? this.timeoutMs;
+    const [machine, host] = [applier.stop(), stop(Math.min(left(timeoutMs), CLOSE_MS))];
+    const released = Promise.allSettled([machine, host]).then(() => applier.release());
+    await host;
+    await atMost(left(machineMs), released);
   }
 
   private closedError(outcome: QuorateError["outcome"]): QuorateError {
@@ -324,24 +349,24 @@ export class RunningReplica<M extends SomeMachine> {
    * Sends an administrative request to the leader. It retries while the request is rejected without effect for a
    * temporary reason, such as an election.
    */
-  private async administer<T>(
-    options: CallOptions | undefined,
-    request: (timeoutMs: number) => Promise<T>,
-  ): Promise<T> {
-    const deadlineMs = performance.now() + Math.min(checkedTimeout(this.timeoutOf(options)), MAX_TIMER_MS);
+  private async administer<T>(options: CallOptions = {}, request: (timeoutMs: number) => Promise<T>): Promise<T> {
+    checkCall(options);
+    const { signal, timeoutMs = this.timeoutMs } = options;
+    const deadlineMs = performance.now() + Math.min(timeoutMs, MAX_TIMER_MS);
     for (;;) {
       if (this.closing !== undefined) throw this.closedError("never");
       try {
-        return await request(Math.ceil(deadlineMs - performance.now()));
+        return await waitFor(request(Math.ceil(deadlineMs - performance.now())), { signal }, "no answer", "unknown");
       } catch (cause) {
-        if (!(cause instanceof HostError)) throw cause;
-        const error = quorateErrorOf(cause);
+        const error = publicError(cause);
+        if (!(error instanceof QuorateError)) throw error;
         // oxlint-disable-next-line typescript/no-unnecessary-condition -- `close` may have been called during the request.
         if (this.closing !== undefined) throw this.closedError(error.outcome);
         const mayPass = error.code === "unavailable" && error.outcome === "never";
         if (!mayPass || performance.now() + 2 * RETRY_MS > deadlineMs) throw error;
-        await pause(RETRY_MS);
       }
+      await pause(RETRY_MS, { signal });
+      checkCall(options);
     }
   }
 
@@ -366,18 +391,8 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   private emit<Name extends keyof ReplicaEvents<M>>(event: Name, value: ReplicaEvents<M>[Name]): void {
-    for (const listener of this.listeners[event]) guarded(`a listener for ${event}`, listener, value);
-  }
-}
-
-/** Calls one of the application's callbacks, and catches its errors because no caller is waiting for them. @internal */
-export function guarded<Value>(what: string, callback: (value: Value) => unknown, value: Value): void {
-  const print = (error: unknown): void => console.error(`quorate: ${what} has failed:`, error);
-  try {
-    const result = callback(value);
-    if (result instanceof Promise) result.catch(print);
-  } catch (error) {
-    print(error);
+    for (const listener of this.listeners[event])
+      guarded(this.parts.logger, `a listener for ${event}`, listener, value);
   }
 }
 
@@ -389,15 +404,4 @@ function overloaded(): QuorateError {
 function checkedName(name: string): string {
   if (typeof name === "string" && name !== "") return name;
   throw new TypeError("the name of a member must be a non-empty string");
-}
-
-function quorateErrorOf(cause: HostError): QuorateError {
-  const { data, message } = cause;
-  if (data.code === "changeRefused" || data.code === "configuration") {
-    const mayPass = data.code === "changeRefused" && ["pending", "notReady"].includes(data.problem);
-    return new QuorateError(mayPass ? "unavailable" : "refused", message, "never", { cause });
-  }
-  const isDefinite = data.code === "overloaded" || (data.code === "rejected" && data.definite);
-  const reason = `the leader has not confirmed the change (${data.code === "rejected" ? data.reason : data.code})`;
-  return new QuorateError("unavailable", reason, isDefinite ? "never" : "unknown", { cause });
 }

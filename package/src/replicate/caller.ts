@@ -8,19 +8,19 @@
 
 import { randomUUID } from "node:crypto";
 
-import { QuorateError } from "@quorate/client";
+import { type CallOptions, checkCall, QuorateError } from "@quorate/calls";
 import { jsonCopy } from "@quorate/kernel";
 
+import { type Call, Calls } from "../open/calls.ts";
 import type { Request } from "./forwarding.ts";
-import type { Receipt } from "./json-machine.ts";
-import { BATCH_BYTES, COMMAND_BYTES } from "./runner.ts";
+import type { Receipt } from "./edit-machine.ts";
+import { BATCH_BYTES, COMMAND_BYTES, WITHDRAWN } from "./runner.ts";
 
 /** The maximum number of commands in a request. */
 const BATCH_CALLS = 1000;
-/** How long a command may wait to be sent, and how long a request may wait for its answers. */
-const TIMEOUT_MS = 10_000;
-/** Delay before a request is first resent. It doubles with each retry. */
+/** Delay before a request is first resent. It doubles with each retry, up to the second value. */
 const RESEND_MS = 200;
+const LONGEST_RESEND_MS = 6400;
 const STOPPED = "the node has stopped";
 
 export interface CallerLinks {
@@ -30,19 +30,20 @@ export interface CallerLinks {
   readonly send: (request: Pick<Request, "id" | "after" | "commands">) => boolean;
 }
 
-interface Call {
+interface Queued {
   /** The command as JSON. */
   readonly command: string;
-  readonly deadlineMs: number;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
+  readonly call: Call;
 }
 
 /** The request that is in flight. It contains the commands of the oldest calls. */
 interface Current {
   readonly id: string;
-  readonly commands: readonly string[];
-  readonly deadlineMs: number;
+  readonly members: readonly Queued[];
+  /** The commands of `members`. The array is shared with the request's pending retries, which so learn of a withdrawal. */
+  readonly commands: string[];
+  /** Number of calls in `members` that have not given up. */
+  waiting: number;
   /**
    * The id of this instance's receipt at the time when this request was last sent. A receipt is the replicated record
    * of an instance's last executed request. The field is undefined if the request was never sent, in which case its
@@ -54,25 +55,29 @@ interface Current {
 
 export class Caller {
   private readonly links: CallerLinks;
-  /** The calls without an answer, oldest first. */
-  private readonly calls: Call[] = [];
+  private readonly calls: Calls;
+  /** The calls that are in no request yet, oldest first. Some of them may have given up. */
+  private readonly queue: Queued[] = [];
   private current: Current | undefined;
   private timer: NodeJS.Timeout | undefined;
   private isUpdateDue = false;
   private isClosed = false;
 
-  constructor(links: CallerLinks) {
+  /** @param timeoutMs - The timeout of a call that has none of its own. */
+  constructor(links: CallerLinks, timeoutMs: number) {
     this.links = links;
+    this.calls = new Calls(timeoutMs, (at) => this.withdraw(at));
   }
 
-  execute(given: unknown): Promise<unknown> {
+  execute(given: unknown, options?: CallOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      if (options !== undefined) checkCall(options);
       if (this.isClosed) throw new QuorateError("closed", STOPPED);
       const command = given === undefined ? "" : JSON.stringify(jsonCopy(given, ["command"]));
       if (Buffer.byteLength(command) > COMMAND_BYTES) {
         throw new QuorateError("refused", `a command may have at most ${COMMAND_BYTES >> 20} MiB`);
       }
-      this.calls.push({ command, deadlineMs: performance.now() + TIMEOUT_MS, resolve, reject });
+      this.queue.push({ command, call: this.calls.add("never", options, resolve, reject) });
       this.wake();
     });
   }
@@ -94,23 +99,32 @@ export class Caller {
   resend(): void {
     const { current } = this;
     if (current === undefined || this.settle(current)) return this.wake();
-    const { id, commands, deadlineMs, resendMs } = current;
+    const { id, commands, resendMs } = current;
     const after = this.links.receipt()?.id ?? "";
     clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.onTimer(current), Math.min(resendMs, deadlineMs - performance.now()));
-    if (this.links.send({ id, after, commands })) current.after = after;
+    this.timer = setTimeout(() => {
+      current.resendMs = Math.min(2 * resendMs, LONGEST_RESEND_MS);
+      this.resend();
+    }, resendMs);
+    if (!this.links.send({ id, after, commands })) return;
+    current.after = after;
+    for (const { call } of current.members) call.outcome = "unknown";
+  }
+
+  /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. */
+  drained(timeoutMs: number): Promise<void> {
+    return this.calls.drained(timeoutMs);
   }
 
   /** Fails all pending and future calls. */
   close(): void {
     this.isClosed = true;
-    const { current } = this;
-    if (current !== undefined && !this.settle(current)) this.giveUp(current, "closed", STOPPED);
-    for (const { reject } of this.calls.splice(0)) reject(new QuorateError("closed", STOPPED));
+    if (this.current !== undefined) this.settle(this.current);
+    this.calls.rejectAll((outcome) => new QuorateError("closed", STOPPED, outcome));
   }
 
   private update(): void {
-    const { current, calls } = this;
+    const { current, queue } = this;
     if (current !== undefined) {
       if (this.settle(current)) return this.wake();
       // Each request names our current receipt (the record of our last executed request), and runs only if that is
@@ -119,65 +133,65 @@ export class Caller {
       if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? "")) this.resend();
       return;
     }
-    const nowMs = performance.now();
-    while (calls.length > 0 && calls[0]!.deadlineMs <= nowMs) {
-      calls.shift()!.reject(new QuorateError("unavailable", `not sent within ${TIMEOUT_MS} ms`));
+    const members: Queued[] = [];
+    let [taken, bytes] = [0, 0];
+    while (taken < queue.length && members.length < BATCH_CALLS && bytes < BATCH_BYTES) {
+      const next = queue[taken++]!;
+      if (!next.call.isWaiting) continue;
+      next.call.request = members.push(next) - 1;
+      bytes += next.command.length;
     }
-    if (calls.length === 0) return;
-    const commands: string[] = [];
-    let bytes = 0;
-    for (const { command } of calls) {
-      bytes += command.length;
-      if (commands.push(command) === BATCH_CALLS || bytes >= BATCH_BYTES) break;
-    }
+    queue.splice(0, taken);
+    if (members.length === 0) return;
+    const commands = members.map(({ command }) => command);
     this.current = {
       id: randomUUID(),
+      members,
       commands,
-      deadlineMs: nowMs + TIMEOUT_MS,
+      waiting: members.length,
       after: undefined,
       resendMs: RESEND_MS,
     };
     this.resend();
   }
 
-  private onTimer(current: Current): void {
-    current.resendMs *= 2;
-    if (performance.now() < current.deadlineMs) return this.resend();
-    const reason = current.after === undefined ? "no leader was elected" : "no majority has stored the command";
-    if (!this.settle(current)) this.giveUp(current, "unavailable", `${reason} within ${TIMEOUT_MS} ms`);
-    this.wake();
-  }
-
   /**
    * If the request's answers have been committed, resolves its calls and returns true. If only some of its commands
    * were executed, the rest go into the next request.
    */
-  private settle(current: Current): boolean {
+  private settle({ id, members }: Current): boolean {
     const receipt = this.links.receipt();
-    if (receipt?.request !== current.id) return false;
-    for (const [at, { resolve, reject }] of this.end(receipt.answers.length).entries()) {
-      const answer = receipt.answers[at]!;
-      if ("error" in answer) reject(new QuorateError("refused", answer.error));
+    if (receipt?.request !== id) return false;
+    this.end();
+    for (const [at, answer] of receipt.answers.entries()) {
+      const { call } = members[at]!;
+      if ("error" in answer) call.reject(new QuorateError("refused", answer.error));
       // Copy the result, because it is part of the replicated state, which the application must not change.
-      else resolve(jsonCopy(answer.result, []));
+      else call.resolve(jsonCopy(answer.result, []));
     }
+    const rest = members.slice(receipt.answers.length);
+    for (const { call } of rest) [call.outcome, call.request] = ["never", undefined];
+    this.queue.unshift(...rest);
     return true;
   }
 
   /**
-   * Fails the calls of the request in flight. If the request was already sent, it may still take effect, but never
-   * after a later request. That is because each request names the last executed one, and is rejected if another has run
-   * since.
+   * Keeps the command of a call that has given up out of all further retries. The other commands keep their places,
+   * because the answers may still come from a copy of the request that was sent earlier.
+   *
+   * A request that all its calls have left may still take effect, but never after a later request. That is because each
+   * request names the last executed one, and is rejected if another has run since.
    */
-  private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
-    const outcome = after === undefined ? "never" : "unknown";
-    for (const { reject } of this.end(commands.length)) reject(new QuorateError(code, reason, outcome));
+  private withdraw(at: number): void {
+    const current = this.current!;
+    current.commands[at] = WITHDRAWN;
+    if (--current.waiting > 0) return;
+    this.end();
+    this.wake();
   }
 
-  /** Ends the current request, and removes its first `count` calls. */
-  private end(count: number): readonly Call[] {
+  private end(): void {
     clearTimeout(this.timer);
     this.current = undefined;
-    return this.calls.splice(0, count);
   }
 }

@@ -1,10 +1,11 @@
 /** Tells the application how a replicated state has changed, on every instance. */
 
 import { jsonCopy } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
-import { guarded } from "../open/running-replica.ts";
+import { guarded } from "../open/lifetime.ts";
 import type { Edit } from "./json/edits.ts";
-import type { MachineEvent, Root } from "./json-machine.ts";
+import type { MachineEvent, Root } from "./edit-machine.ts";
 import { type CheckedMachine, readState } from "./machine.ts";
 
 /**
@@ -28,7 +29,7 @@ export type StateChange =
   | { readonly type: "reset" };
 
 /** What one command has changed. */
-export interface ChangeEvent<State> {
+export interface StateChangeEvent<State> {
   /** The changes, in order. Each path refers to the state after the preceding changes. */
   readonly changes: readonly StateChange[];
   /**
@@ -39,13 +40,15 @@ export interface ChangeEvent<State> {
   readonly read: { (): State; <Part>(select: (state: State) => Part): Part };
 }
 
-type Listener = (event: ChangeEvent<unknown>) => unknown;
+type Listener = (event: StateChangeEvent<unknown>) => unknown;
 
 export class ChangeListeners {
   private readonly machine: CheckedMachine;
+  private readonly logger: Log;
   private readonly listeners = new Set<{ readonly listener: Listener }>();
 
-  constructor(machine: CheckedMachine) {
+  constructor(machine: CheckedMachine, logger: Log) {
+    this.logger = logger;
     this.machine = machine;
   }
 
@@ -78,7 +81,7 @@ export class ChangeListeners {
     const read = (select?: (state: unknown) => unknown) => readState(this.machine, root, select);
     for (const { listener } of this.listeners) {
       const changes = edits?.map(changeOf) ?? [{ type: "reset" } as const];
-      guarded("a listener for change", listener, { changes, read });
+      guarded(this.logger, "a listener for change", listener, { changes, read });
     }
   }
 }

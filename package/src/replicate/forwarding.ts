@@ -31,7 +31,7 @@ export interface Request {
   readonly after: string;
   /** A hash of the sender's code, so that the leader can tell whether it runs the same `apply`. */
   readonly release: string;
-  /** The commands as JSON. An empty string stands for `undefined`. */
+  /** The commands as JSON. An empty string stands for `undefined`, and `WITHDRAWN` for a command that must not run. */
   readonly commands: readonly string[];
 }
 

@@ -1,19 +1,19 @@
 /** The state machine that an application passes to `replicate`, and helpers that run its functions. */
 
-import { QuorateError } from "@quorate/client";
-import { checkOptionNames, jsonCopy } from "@quorate/kernel";
+import { QuorateError } from "@quorate/calls";
+import { checkOptionNames, checkWholeNumber, jsonCopy } from "@quorate/kernel";
 
 import { types } from "node:util";
 
 import { createDraft } from "./json/draft.ts";
 import { toJson } from "./json/stored.ts";
-import type { Root } from "./json-machine.ts";
+import type { Root } from "./edit-machine.ts";
 
 /**
  * A state machine to replicate. Its state, commands and results may contain only plain objects, arrays, strings, finite
  * numbers, booleans and null.
  */
-export interface Machine<State, Command, Result> {
+export interface JsonMachine<State, Command, Result> {
   /** The initial state, which must be an object or an array. It is stored together with the first command. */
   readonly initial: State;
   /**
@@ -43,27 +43,25 @@ export interface Machine<State, Command, Result> {
 /**
  * A machine with its defaults filled in. Its values are untyped, because only the public interface knows their types.
  */
-export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
+export type CheckedMachine = Required<JsonMachine<unknown, unknown, unknown>>;
 
 const PROPERTIES: Record<keyof CheckedMachine, true> = { initial: true, apply: true, version: true, migrate: true };
 
 /**
  * Validates a machine and fills in its defaults.
- * @throws TypeError that names the invalid property.
+ * @throws TypeError or RangeError that names the invalid property.
  */
-export function checkedMachine<State, Command, Result>(machine: Machine<State, Command, Result>): CheckedMachine {
+export function checkedMachine<State, Command, Result>(machine: JsonMachine<State, Command, Result>): CheckedMachine {
   // If a misspelled `migrate` were ignored, the old state would be stored under the new version for good.
   checkOptionNames(machine, PROPERTIES);
   // The cast is safe because the functions only receive states and commands of this same machine.
-  const { initial, apply, version = 1, migrate = (state) => state } = machine as Machine<unknown, unknown, unknown>;
+  const { initial, apply, version = 1, migrate = (state) => state } = machine as JsonMachine<unknown, unknown, unknown>;
   for (const [name, given] of Object.entries({ apply, migrate })) {
     if (typeof given !== "function" || types.isAsyncFunction(given)) {
       throw new TypeError(`${name} must be a synchronous function`);
     }
   }
-  if (!Number.isSafeInteger(version) || version < 1) {
-    throw new TypeError(`version is ${version}, but must be a whole number from 1`);
-  }
+  checkWholeNumber("version", version, 1);
   return { initial: stateCopy(initial, "initial"), apply, version, migrate };
 }
 
@@ -88,19 +86,20 @@ export function upgraded(root: Root, machine: CheckedMachine): unknown {
 
 /**
  * A copy of a stored state in the machine's format, or of the part that `select` chooses.
- * @throws QuorateError `refused` if the state is too new, or if `migrate` or `select` fails
+ * @throws QuorateError `refused` if the state is too new, or if `migrate` fails. Errors of `select` are passed on.
  */
 export function readState(machine: CheckedMachine, root: Root, select?: (state: unknown) => unknown): unknown {
   // If neither `select` nor `migrate` has to run, copy the state directly. Copying it through a change-recording proxy
   // is slower.
   if (select === undefined && root.version === machine.version) return toJson(root.state);
+  let state: unknown;
   try {
     // The cast is safe because the proxy has the same properties as `root`.
-    const state = upgraded(createDraft(root).view as Root, machine);
-    return resultCopy(select === undefined ? state : select(state));
-  } catch (error) {
-    throw new QuorateError("refused", messageOf(error));
+    state = upgraded(createDraft(root).view as Root, machine);
+  } catch (cause) {
+    throw new QuorateError("refused", messageOf(cause), "never", { cause });
   }
+  return resultCopy(select === undefined ? state : select(state));
 }
 
 export function messageOf(error: unknown): string {

@@ -7,7 +7,7 @@ import { after, test, type TestContext } from "node:test";
 
 import { createDraft } from "./json/draft.ts";
 import { type Machine, Node, type StateChange } from "../entries/node.ts";
-import type { Root } from "./json-machine.ts";
+import type { Root } from "./edit-machine.ts";
 import { checkedMachine, upgraded } from "./machine.ts";
 
 const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));

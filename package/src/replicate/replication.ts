@@ -1,12 +1,14 @@
 /**
- * Runs one state machine from `Node.replicate` on one instance of the application. It is a {@link JsonMachine},
+ * Runs one state machine from `Node.replicate` on one instance of the application. It is a {@link EditMachine},
  * replicated in the same way as a machine passed to `open`. A command passes through these parts:
  *
- *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ JsonMachine on every instance ──receipt──▶ Caller
+ *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ EditMachine on every instance ──receipt──▶ Caller
  */
 
 import { createHash } from "node:crypto";
 
+import type { CallOptions } from "@quorate/calls";
+import type { Log } from "@quorate/net/log";
 import type { RunningNode } from "@quorate/server";
 
 import { Applier } from "../open/applier.ts";
@@ -15,7 +17,7 @@ import { APPLIER_SETTINGS, RunningReplica } from "../open/running-replica.ts";
 import { Caller } from "./caller.ts";
 import type { ChangeListeners } from "./change-events.ts";
 import type { Message, Request, Send } from "./forwarding.ts";
-import { JsonMachine } from "./json-machine.ts";
+import { EditMachine } from "./edit-machine.ts";
 import { type CheckedMachine, readState } from "./machine.ts";
 import { Runner } from "./runner.ts";
 
@@ -28,6 +30,9 @@ export interface ReplicationOptions {
   readonly dataDir: string;
   readonly machine: CheckedMachine;
   readonly listeners: ChangeListeners;
+  readonly logger: Log;
+  /** The timeout of a call that has none of its own. */
+  readonly timeoutMs: number;
 }
 
 export class Replication {
@@ -39,23 +44,23 @@ export class Replication {
    * code.
    */
   private readonly release: string;
-  private readonly state: JsonMachine;
+  private readonly state: EditMachine;
   private readonly runner: Runner;
-  private readonly applier: Applier<JsonMachine>;
-  private readonly replica: RunningReplica<JsonMachine>;
+  private readonly applier: Applier<EditMachine>;
+  private readonly replica: RunningReplica<EditMachine>;
   /** The request that this instance has last sent to the leader. */
   private forwarded: Request | undefined;
 
   /** Adds the machine to a node that has not started. */
   constructor(node: RunningNode, send: Send, onFatal: (error: unknown) => void, options: ReplicationOptions) {
-    const { id, name, self, dataDir, machine, listeners } = options;
+    const { id, name, self, dataDir, machine, listeners, logger, timeoutMs } = options;
     this.options = options;
     this.send = send;
     this.release = createHash("sha256")
       .update(`${machine.version} ${String(machine.apply)}`)
       .digest("base64")
       .slice(0, 12);
-    this.state = new JsonMachine((event) => {
+    this.state = new EditMachine((event) => {
       listeners.onEvent(event, this.state.head.root);
       this.runner.onEvent(event);
       if (event.type === "restored" || event.proposal.from === self) this.caller.wake();
@@ -63,12 +68,16 @@ export class Replication {
     const applier = new Applier(this.state, () => fileSpool(dataDir));
     const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
     this.applier = applier;
-    this.replica = new RunningReplica({ name: self, group, applier, stop: () => node.stop(), onFatal });
+    // The replica has no host of its own to stop, because the node belongs to `Node`.
+    this.replica = new RunningReplica({ name: self, group, applier, timeoutMs, logger, stop: async () => {}, onFatal });
     this.runner = new Runner(machine, { head: () => this.state.head, propose: (json) => this.replica.execute(json) });
-    this.caller = new Caller({
-      receipt: () => this.state.head.receipts.get(self),
-      send: (request) => this.submit({ ...request, from: self, release: this.release }),
-    });
+    this.caller = new Caller(
+      {
+        receipt: () => this.state.head.receipts.get(self),
+        send: (request) => this.submit({ ...request, from: self, release: this.release }),
+      },
+      timeoutMs,
+    );
     this.replica.on("leader", () => this.caller.resend());
   }
 
@@ -77,14 +86,19 @@ export class Replication {
     return this.applier.drained();
   }
 
-  read(select?: (state: unknown) => unknown): Promise<unknown> {
-    return this.replica.read(({ head }) => readState(this.options.machine, head.root, select));
+  read(select: ((state: unknown) => unknown) | undefined, options: CallOptions): Promise<unknown> {
+    return this.replica.read(({ head }) => readState(this.options.machine, head.root, select), options);
   }
 
-  /** Call this when the node has stopped. */
+  /** Resolves when the commands and reads that are waiting now have ended, or after `timeoutMs`. */
+  async drained(timeoutMs: number): Promise<void> {
+    await Promise.all([this.caller.drained(timeoutMs), this.replica.drained(timeoutMs)]);
+  }
+
+  /** Fails the calls that are still waiting, and stops applying commands. */
   close(): Promise<void> {
     this.caller.close();
-    return this.replica.close();
+    return this.replica.close({ timeoutMs: 0 });
   }
 
   onMessage(message: Message): void {

@@ -10,7 +10,7 @@ import { Random } from "@quorate/kernel";
 import { toJson } from "./json/stored.ts";
 import { Caller } from "./caller.ts";
 import type { Request } from "./forwarding.ts";
-import { JsonMachine } from "./json-machine.ts";
+import { EditMachine } from "./edit-machine.ts";
 import { checkedMachine } from "./machine.ts";
 import { Runner } from "./runner.ts";
 
@@ -24,14 +24,14 @@ interface Entry {
 }
 
 class Instance {
-  readonly machine: JsonMachine;
+  readonly machine: EditMachine;
   readonly runner: Runner;
   readonly caller: Caller;
   /** Number of entries of the log that this instance has applied. */
   applied = 0;
 
   constructor(name: string, propose: (entry: Entry) => void, send: (request: Request) => void) {
-    this.machine = new JsonMachine((event) => {
+    this.machine = new EditMachine((event) => {
       this.runner.onEvent(event);
       this.caller.wake();
     });

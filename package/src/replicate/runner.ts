@@ -12,7 +12,7 @@ import { randomBytes } from "node:crypto";
 import { createDraft } from "./json/draft.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
 import type { Request } from "./forwarding.ts";
-import { advance, type Answer, type Head, type MachineEvent, type Proposal, type Root } from "./json-machine.ts";
+import { advance, type Answer, type Head, type MachineEvent, type Proposal, type Root } from "./edit-machine.ts";
 import { type CheckedMachine, messageOf, resultCopy, upgraded } from "./machine.ts";
 
 /**
@@ -25,6 +25,8 @@ export const BATCH_BYTES: number = 512 << 10;
  * one log entry.
  */
 export const COMMAND_BYTES: number = 15 << 20;
+/** Stands in a request for a command whose caller has given up. No JSON text looks like it. */
+export const WITHDRAWN = "-";
 /** Commands are batched into one log entry for at most this long, so that slow commands do not block the event loop. */
 const BATCH_MS = 10;
 /**
@@ -156,6 +158,7 @@ interface Step {
  * answer. That goes through the log too, because it depends on the state like any other result.
  */
 function runCommand(machine: CheckedMachine, root: Root, command: string): Step {
+  if (command === WITHDRAWN) return stepOf({ error: "the command was withdrawn" }, []);
   try {
     const draft = createDraft(root);
     // The cast is safe because the proxy has the same properties as `root`.

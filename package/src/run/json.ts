@@ -37,6 +37,6 @@ function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value:
       ? String(original)
       : "a function";
   throw new TypeError(
-    `json() cannot encode ${what}${key === "" ? "" : ` in "${key}"`}: use plain data, or a codec made of struct, list and bytes`,
+    `json() cannot encode ${what}${key === "" ? "" : ` in "${key}"`}: use plain data, or a codec made of struct, array and bytes`,
   );
 }

@@ -1,10 +1,12 @@
 /** Runs one protocol `Process` on the same driver that a node uses, behind a promise-based API. */
 
-import { QuorateError } from "@quorate/calls";
-import { createPortableNode, type Driver, HOST_OPTIONS, type HostOptions, soon } from "@quorate/host/portable";
-import type { Codec, Process, Vocabulary } from "@quorate/kernel";
-import { checkOptionNames } from "@quorate/kernel";
+import { type CallOptions, checkCall, type CloseOptions, closeTimeout, QuorateError } from "@quorate/calls";
+import { createPortableNode, HOST_OPTIONS, type HostOptions, publicError, soon } from "@quorate/host/portable";
+import { checkOptionNames, type Codec, type OptionNames, type Process, type Vocabulary } from "@quorate/kernel";
+import { consoleLog, type Log } from "@quorate/net/log";
 
+import { Calls } from "../open/calls.ts";
+import { CALL_MS, checkCallback, CLOSE_MS, fatalReporter, started } from "../open/lifetime.ts";
 import { checkedProcess } from "./checked-process.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */
@@ -27,9 +29,16 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   /** A new instance of the process. Its handlers must be synchronous. */
   readonly process: P & Process<V>;
   readonly codecs: Codecs<NoInfer<V>>;
+  /** Cancels `run` if it aborts before the member has started. Afterwards it has no effect. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * How long a request waits for its reply, in milliseconds. Default 10,000. It does not limit `run` itself, because a long log
+   * may take long to load.
+   */
+  readonly timeoutMs?: number | undefined;
   /**
    * Receives each `ctx.output` of the process, in order and outside of any step. It is never called before `run` has
-   * resolved. It may be `async`, but the next output does not wait for it. If it fails, the error is printed.
+   * resolved. It may be `async`, but the next output does not wait for it. If it fails, the error is logged.
    */
   readonly onOutput?: NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown> | undefined;
   /**
@@ -38,7 +47,7 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   readonly onNote?: NoInfer<(note: V["Note"]) => unknown> | undefined;
   /**
    * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has refused
-   * it. All further requests reject as `closed`. By default the error is printed. It is never thrown.
+   * it. All further requests reject as `closed`. The error also goes to the `logger`, and is never thrown.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -53,36 +62,38 @@ export interface RunningProcess<V extends Vocabulary, P = Process<V>> {
   /**
    * Passes a request to the process's `onRequest`, and resolves to its reply.
    *
-   * @throws QuorateError `unavailable` if there is no reply within `timeoutMs` (default 10,000), or `closed` if the member
+   * @throws QuorateError `unavailable` if there is no reply within `timeoutMs`, `cancelled`, or `closed` if the member
    * stops. Its `outcome` is `unknown` if the process has received the request, which may then still take effect.
    * @example
    * const { tx } = await member.request({ type: "begin" });
    */
-  request(request: V["Request"], options?: { readonly timeoutMs?: number | undefined }): Promise<V["Response"]>;
+  request(request: V["Request"], options?: CallOptions): Promise<V["Response"]>;
   /**
-   * Stops the process, and releases its port and its storage. It may be called twice.
+   * Waits up to `timeoutMs` (default 1000) for the replies to pending requests. Then it stops the process, and releases its port
+   * and its storage.
    *
-   * @throws Nothing, because an error of the transport or the storage goes to the `logger`.
+   * @throws TypeError or RangeError for a wrong option. An error of the transport or the storage goes to the `logger`.
    * @example
    * await member.close();
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
+  /** The same as {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** All option names, for detecting misspelled options. The type makes the compiler check that the list is complete. */
-const OPTIONS: Record<keyof RunOptions<Vocabulary>, true> = {
+const OPTIONS: OptionNames<RunOptions<Vocabulary>> = {
   ...HOST_OPTIONS,
   process: true,
   codecs: true,
+  signal: true,
+  timeoutMs: true,
   onOutput: true,
   onNote: true,
   onFatal: true,
 };
 
 const PROCESS_ID = 1;
-const DEFAULT_TIMEOUT_MS = 10_000;
-/** The longest delay that `setTimeout` accepts. With a longer one it fires immediately. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 /** The driver's response to requests that are pending when it stops. No process can reply with it. */
 const STOPPED = Symbol("stopped");
 
@@ -96,8 +107,9 @@ const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
  * It resolves without waiting for the other members. On a new disk, a process with records exchanges its first messages only after a
  * majority of the founders has confirmed that they know no earlier disk of this member.
  *
- * @throws Error that names a wrong option or an `async` handler; that the port or the storage is in use; that the storage is
- * damaged or belongs to another member; or that another member has refused this one.
+ * @throws TypeError or RangeError that names a wrong option or an `async` handler.
+ * @throws QuorateError `address` if the port is in use, `storage` if the storage is in use, is damaged or belongs to another
+ *   member, `refused` if another member does not accept this one, or `cancelled`.
  * @example
  * const member = await run({
  *   name: "a",
@@ -111,20 +123,24 @@ const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
 export async function run<V extends Vocabulary, P = Process<V>>(
   options: RunOptions<V, P>,
 ): Promise<RunningProcess<V, P>> {
-  checkOptionNames(options, OPTIONS);
-  const { name, codecs, onOutput, onNote, onFatal = printFatal } = options;
+  checkCall(options, OPTIONS);
+  const { name, codecs, onOutput, onNote, signal, timeoutMs = CALL_MS, logger = consoleLog } = options;
   const process = checkedProcess<V>(options.process);
   checkCodecs(codecs, process);
-  let isRunning = true;
-  const callbacks = new Callbacks();
-  const close = (): Promise<void> => {
-    isRunning = false;
-    return node.stop();
+  checkCallback("onOutput", onOutput);
+  checkCallback("onNote", onNote);
+  const report = fatalReporter(logger, options.onFatal);
+  const callbacks = new Callbacks(logger);
+  const calls = new Calls(timeoutMs, (id) => driver.forget(id), "the process has not replied");
+  const closedError = (outcome: QuorateError["outcome"]) => new QuorateError("closed", `${name} has stopped`, outcome);
+  let closing: Promise<void> | undefined;
+  const close = (waitMs: number): Promise<void> => {
+    return (closing ??= calls.drained(waitMs).then(() => {
+      calls.rejectAll(closedError);
+      return node.stop();
+    }));
   };
-  const fail = (cause: unknown): void => {
-    const error = cause instanceof Error ? cause : new Error(String(cause));
-    void close().then(() => callbacks.add(() => onFatal(error)));
-  };
+  const fail = (cause: unknown): void => void close(0).then(() => callbacks.add(() => report(publicError(cause))));
   const isPersistent = codecs.records !== undefined && codecs.mayForget !== true;
   const node = await createPortableNode(options, fail, isPersistent);
   const driver = node.host<V>({
@@ -135,48 +151,33 @@ export async function run<V extends Vocabulary, P = Process<V>>(
     records: codecs.records ?? NO_RECORDS,
     onOutput: (output) => onOutput && callbacks.add(() => onOutput(output, member)),
     onNote: (note) => onNote && callbacks.add(() => onNote(note)),
-    onError: printFailure,
+    onError: callbacks.onError,
     stopped: STOPPED,
   });
   const member: RunningProcess<V, P> = {
     name,
     process: options.process,
     get isRunning() {
-      return isRunning;
+      return closing === undefined;
     },
-    async request(request, { timeoutMs = DEFAULT_TIMEOUT_MS } = {}) {
-      if (process.onRequest === undefined)
-        throw new TypeError("this process has no onRequest, so it takes no requests");
-      if (!isRunning) throw new QuorateError("closed", `${name} has stopped`);
-      return ask(driver, request, timeoutMs);
-    },
-    close,
+    request: (request, callOptions) =>
+      new Promise((resolve, reject) => {
+        if (callOptions !== undefined) checkCall(callOptions);
+        if (process.onRequest === undefined)
+          throw new TypeError("this process has no onRequest, so it takes no requests");
+        if (closing !== undefined) throw closedError("never");
+        const call = calls.add("unknown", callOptions, resolve, reject);
+        call.request = driver.request(request, (response) => {
+          if (response === STOPPED) call.reject(closedError("unknown"));
+          else call.resolve(response);
+        });
+      }),
+    close: async (closeOptions = {}) => close(closeTimeout(closeOptions, CLOSE_MS)),
+    [Symbol.asyncDispose]: () => close(CLOSE_MS),
   };
-  await node.start();
+  await started(node.start(), { signal }, () => close(0));
   callbacks.start();
   return member;
-}
-
-function ask<V extends Vocabulary>(
-  driver: Driver<V>,
-  request: V["Request"],
-  timeoutMs: number,
-): Promise<V["Response"]> {
-  if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be a positive number, but is ${timeoutMs}`);
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => {
-        driver.forget(id);
-        reject(new QuorateError("unavailable", `the process has not replied within ${timeoutMs} ms`, "unknown"));
-      },
-      Math.min(timeoutMs, MAX_TIMEOUT_MS),
-    );
-    const id = driver.request(request, (response) => {
-      clearTimeout(timer);
-      if (response === STOPPED) reject(new QuorateError("closed", `${driver.self} has stopped`, "unknown"));
-      else resolve(response);
-    });
-  });
 }
 
 /**
@@ -186,10 +187,15 @@ function ask<V extends Vocabulary>(
 class Callbacks {
   /** Calls that wait until `run` has resolved, because the application's callbacks may refer to its result. */
   private early: (() => unknown)[] | undefined = [];
+  readonly onError: (error: unknown) => void;
+
+  constructor(logger: Log) {
+    this.onError = (err) => logger.error({ err }, "a callback of the application has failed");
+  }
 
   add(call: () => unknown): void {
     if (this.early !== undefined) return void this.early.push(call);
-    Promise.resolve().then(call).catch(printFailure);
+    Promise.resolve().then(call).catch(this.onError);
   }
 
   start(): void {
@@ -201,7 +207,9 @@ class Callbacks {
   }
 }
 
-function checkCodecs<V extends Vocabulary>({ messages, records }: Partial<Codecs<V>> = {}, process: Process<V>): void {
+function checkCodecs<V extends Vocabulary>(codecs: Partial<Codecs<V>> = {}, process: Process<V>): void {
+  checkOptionNames(codecs, { messages: true, records: true, mayForget: true }, "codecs");
+  const { messages, records } = codecs;
   if (!isCodec(messages) || (records !== undefined && !isCodec(records))) {
     throw new TypeError("`codecs` must say how to encode messages and records: { messages: json(), records: json() }");
   }
@@ -214,12 +222,4 @@ function isCodec(codec: Codec<unknown> | undefined): boolean {
 
 function lacksRecords(): never {
   throw new TypeError("this process persists records, so it needs `codecs.records`, and `dataDir` or `storage`");
-}
-
-function printFatal(error: Error): void {
-  console.error("quorate: this member has stopped:", error);
-}
-
-function printFailure(error: unknown): void {
-  console.error("quorate: a callback of the application has failed:", error);
 }

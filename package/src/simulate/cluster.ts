@@ -3,6 +3,7 @@
  * client. Only the bytes between them travel differently: over the simulated network instead of HTTP/2.
  */
 
+import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
 import { connectThrough, type Quorate } from "@quorate/client";
 import { dialThrough, EtcdMembers, memberFormat } from "@quorate/etcd/simulated-members";
 import { checkOptionNames } from "@quorate/kernel";
@@ -72,7 +73,7 @@ export class SimulatedCluster {
     const { nodes = this.nodes, timeoutMs } = options;
     const host = currentProcess();
     if (host?.world !== this.world) {
-      throw new Error("cluster.connect() works only inside the simulation that owns the cluster");
+      throw new TypeError("cluster.connect() works only inside the simulation that owns the cluster");
     }
     const dial = dialThrough((member, handler) => this.connections.connect(host, member, handler));
     const endpoints = nodes.map((name) => this.member(name));
@@ -81,18 +82,21 @@ export class SimulatedCluster {
 
   /**
    * Waits until a leader is running and reaches a majority of the members, and returns its name.
-   * @throws Error if there is no such leader within 30 s of virtual time.
+   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` of virtual time (default 30 s), or `cancelled`.
    * @example
    * cluster.crash(await cluster.leader());
    */
-  async leader(): Promise<string> {
-    const deadline = this.world.now + LEADER_MS;
+  async leader(options: CallOptions = {}): Promise<string> {
+    checkCall(options);
+    const { signal, timeoutMs = LEADER_MS } = options;
+    const deadline = this.world.now + timeoutMs;
     while (this.world.now < deadline) {
+      if (signal?.aborted === true) throw cancelled(signal);
       const name = this.currentLeader();
       if (name !== undefined) return name;
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
-    throw new Error(`the cluster has elected no leader within ${LEADER_MS / 1000} s`);
+    throw new QuorateError("unavailable", `the cluster has elected no leader within ${timeoutMs} ms`);
   }
 
   /**
@@ -118,13 +122,13 @@ export class SimulatedCluster {
 
   /**
    * Freezes a member as SIGSTOP does, until {@link heal}. Its connections stay open.
-   * @throws RangeError for an unknown member, or Error if the member has crashed.
+   * @throws RangeError for an unknown member, or QuorateError `refused` if the member has crashed.
    * @example
    * cluster.pause(await cluster.leader());
    */
   pause(name: string): void {
     if (!this.world.simulation.isUp(this.member(name))) {
-      throw new Error(`${name} has crashed, so it cannot be paused: restart it first`);
+      throw new QuorateError("refused", `${name} has crashed, so it cannot be paused: restart it first`);
     }
     this.act({ type: "pause", node: name });
   }

@@ -1,5 +1,7 @@
 /** The objects through which a simulated test controls its hosts and its network. */
 
+import type { CallOptions } from "@quorate/calls";
+
 /** Handles a message. For a call, the returned value (or that of the returned promise) is the reply. */
 export type Handler<Message = unknown> = (message: Message, from: string) => unknown;
 
@@ -23,13 +25,9 @@ export interface Self {
   /**
    * Sends a message and resolves to what the receiver's handler returns.
    * @param options - `timeoutMs` is how long to wait for the reply. Default: 5000.
-   * @throws An error named `TimeoutError` if no reply arrives in time. The receiver may still have handled the message.
+   * @throws QuorateError `unavailable` if no reply arrives in time, or `cancelled`. The receiver may still have handled the message.
    */
-  readonly call: <Reply = unknown>(
-    to: string,
-    message: unknown,
-    options?: { readonly timeoutMs?: number },
-  ) => Promise<Reply>;
+  readonly call: <Reply = unknown>(to: string, message: unknown, options?: CallOptions) => Promise<Reply>;
   /**
    * Sets the function that handles this host's messages. Messages that arrived earlier have waited for it. If the
    * handler throws, the test fails, so return an expected error as a value.

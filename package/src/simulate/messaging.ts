@@ -2,7 +2,7 @@
 
 import { inspect } from "node:util";
 
-import { checkOptionNames } from "@quorate/kernel";
+import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
 
 import type { AppProcess } from "./app-process.ts";
 import type { Handler, Self } from "./interfaces.ts";
@@ -58,20 +58,29 @@ export class Messaging {
     for (const [from, envelope] of this.early.splice(0)) this.process.after(0, () => this.receive(from, envelope));
   }
 
-  private call(to: string, message: unknown, options: { timeoutMs?: number }): Promise<unknown> {
+  private call(to: string, message: unknown, options: CallOptions): Promise<unknown> {
     const { process } = this;
     return new Promise((resolve, reject) => {
-      checkOptionNames(options, { timeoutMs: true });
-      const { timeoutMs = CALL_TIMEOUT_MS } = options;
-      if (!(timeoutMs > 0)) throw new RangeError("timeoutMs must be a positive number");
-      const settle = (reply: unknown): void => {
+      checkCall(options);
+      const { signal, timeoutMs = CALL_TIMEOUT_MS } = options;
+      const end = (): void => {
         cancel();
+        signal?.removeEventListener("abort", onAbort);
+      };
+      const fail = (error: QuorateError): void => {
+        end();
+        reject(error);
+      };
+      const onAbort = (): void => fail(cancelled(signal!, "unknown"));
+      const settle = (reply: unknown): void => {
+        end();
         resolve(reply);
       };
       this.post(to, { type: "call", body: copy(message), call: { caller: process, settle } });
       const text = `${to} did not reply within ${timeoutMs} ms`;
-      const giveUp = (): void => reject(Object.assign(new Error(text), { name: "TimeoutError" }));
+      const giveUp = (): void => fail(new QuorateError("unavailable", text, "unknown"));
       const cancel = timeoutMs === Infinity ? () => {} : process.after(timeoutMs, giveUp, `times out: ${text}`);
+      signal?.addEventListener("abort", onAbort);
     });
   }
 

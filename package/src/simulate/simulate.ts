@@ -1,6 +1,7 @@
 /** Deterministic simulation testing for ordinary `async` code. The guide is docs/guides/simulation.md. */
 
-import { checkOptionNames } from "@quorate/kernel";
+import { CALL_OPTIONS, type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
 import { currentProcess } from "./app-process.ts";
 import { EscapeError } from "./escapes.ts";
@@ -11,7 +12,8 @@ import { inSandbox } from "./sandbox.ts";
 import { shrink } from "./shrink.ts";
 import { createContext, type TestContext } from "./test-context.ts";
 
-export interface SimulateOptions {
+/** `signal` and `timeoutMs` count in real time, and are looked at before each seed. By default there is no limit. */
+export interface SimulateOptions extends CallOptions {
   /** How many seeds to try, counting up from `seed`. Default: 100, or 1 if `seed` is given. */
   readonly seeds?: number;
   /**
@@ -28,7 +30,8 @@ export interface SimulateOptions {
   readonly nodes?: number;
 }
 
-const OPTIONS: Record<keyof SimulateOptions, true> = {
+const OPTIONS: OptionNames<SimulateOptions> = {
+  ...CALL_OPTIONS,
   seeds: true,
   seed: true,
   faults: true,
@@ -45,6 +48,7 @@ const REPEAT_EVERY = 100;
  * create all of its state itself.
  * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
  *   thrown if the code uses a real socket, file or child process, or behaves differently when a seed is repeated.
+ * @throws QuorateError `cancelled` or `unavailable` if `signal` or `timeoutMs` ends it before the last seed.
  * @throws TypeError or RangeError for an invalid option.
  * @example
  * await simulate({ seeds: 200 }, async ({ hosts }) => {
@@ -54,9 +58,9 @@ const REPEAT_EVERY = 100;
  * });
  */
 export async function simulate(options: SimulateOptions, test: (context: TestContext) => unknown): Promise<void> {
-  checkOptionNames(options, OPTIONS);
+  checkCall(options, OPTIONS);
   if (typeof test !== "function") throw new TypeError("simulate needs options and a function");
-  if (currentProcess() !== undefined) throw new Error("simulate cannot run inside a simulation");
+  if (currentProcess() !== undefined) throw new TypeError("simulate cannot run inside a simulation");
   const { first, count } = seedsOf(options);
   const nodes = wholeNumber("nodes", options.nodes ?? 3, 1);
   const scenario: Scenario = {
@@ -64,8 +68,13 @@ export async function simulate(options: SimulateOptions, test: (context: TestCon
     timeLimitMs: wholeNumber("timeLimitMs", options.timeLimitMs ?? 600_000, 1),
     main: (world, faults, self) => test(createContext(world, faults, self, nodes)),
   };
+  const { signal, timeoutMs = Infinity } = options;
+  const endMs = performance.now() + timeoutMs;
   await inSandbox(async () => {
     for (let i = 0; i < count; i++) {
+      if (signal?.aborted === true) throw cancelled(signal);
+      if (performance.now() > endMs)
+        throw new QuorateError("unavailable", `only ${i} of ${count} seeds have run within ${timeoutMs} ms`);
       const isRepeated = i % REPEAT_EVERY === 0;
       const outcome = await runOnce(scenario, first + i, isRepeated ? "timeline" : "nothing");
       if (outcome.failure !== undefined) throw await explain(scenario, outcome);
@@ -101,6 +110,6 @@ function kindsOf({ faults = FAULT_KINDS }: SimulateOptions): readonly FaultKind[
 }
 
 function wholeNumber(name: string, value: number, least: number): number {
-  if (Number.isSafeInteger(value) && value >= least) return value;
-  throw new RangeError(`${name} must be a whole number of at least ${least}, but is ${value}`);
+  checkWholeNumber(name, value, least);
+  return value;
 }

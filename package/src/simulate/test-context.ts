@@ -57,6 +57,7 @@ export function createContext(world: World, faults: Faults, self: Self, nodes: n
     checkOptionNames(options, { reliable: true });
     if (typeof name !== "string" || name === "" || typeof main !== "function")
       throw new TypeError('a host needs a name and a function, as in host("worker", work)');
+    if (typeof (options.reliable ?? false) !== "boolean") throw new TypeError("reliable must be true or false");
     const isReliable = options.reliable === true;
     return outside(() => new AppHost(world, { name, index, main, isReliable }).handle);
   }

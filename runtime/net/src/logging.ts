@@ -2,6 +2,8 @@
 
 import { type Level, type Logger, type LoggerOptions, pino } from "pino";
 
+import { consoleLog, type Log } from "./log.ts";
+
 export type { Logger };
 export type LogLevel = Level | "silent";
 
@@ -21,15 +23,17 @@ export function createLogger(
   return pino({ name, level, ...format }, { write: (line) => streams.forEach((each) => each.write(line)) });
 }
 
-type Levels = "debug" | "info" | "warn" | "error";
-
-/** A logger that passes each line to the logger of an application, which decides what to keep. */
-export function forwardingLogger(target: Record<Levels, (facts: object, text: string) => void>): Logger {
+/**
+ * A logger that passes each line to the logger of an application, which decides what to keep. It drops the `fatal` line
+ * of a node that has failed, because the library reports that error itself, in its public form.
+ */
+export function forwardingLogger(target: Log): Logger {
   const write = (line: string): void => {
     // The cast is safe because pino wrote this line with the options below.
-    const { level, msg, ...facts } = JSON.parse(line) as { level: Levels | "fatal"; msg: string };
-    target[level === "fatal" ? "error" : level](facts, msg);
+    const { level, msg, ...facts } = JSON.parse(line) as { level: keyof Log | "fatal"; msg: string };
+    if (level !== "fatal") target[level](facts, msg);
   };
   const formatters = { level: (level: string) => ({ level }) };
-  return pino({ level: "debug", base: null, timestamp: false, formatters }, { write });
+  // Do not format lines that the default logger would drop.
+  return pino({ level: target === consoleLog ? "warn" : "debug", base: null, timestamp: false, formatters }, { write });
 }

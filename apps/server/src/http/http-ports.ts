@@ -17,7 +17,7 @@ import {
 } from "@quorate/net";
 import type { Operation, PreparedService } from "@quorate/service";
 
-import { operatorSocket } from "../listeners.ts";
+import { operatorSocket, sharesPeerPort } from "../listeners.ts";
 import { HTTP } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { memberRoutes, type NodeRoutes, routes, type RoutesOptions } from "./routes.ts";
@@ -47,8 +47,8 @@ export class HttpPorts {
 
   constructor(options: HttpPortsOptions) {
     this.options = options;
-    const { hostTls, listeners } = options.settings;
-    const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+    const { hostTls } = options.settings;
+    const isForMembers = hostTls !== undefined && !sharesPeerPort(options.settings);
     this.hostTls = isForMembers ? new RenewableTls(mutualTls(hostTls)) : undefined;
   }
 

@@ -84,13 +84,14 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
  * The routes that other members call on the peer port. None of them reveals a service's data.
  *
  * With `/members/claim`, a starting node takes over a member slot that an operator has reserved. The route needs no
- * further credential here, because anyone who can connect to the peer port can already act as a member.
+ * further credential here, because anyone who can connect to the peer port can already act as a member. `/members/add` is
+ * for a node with `--join-as`, and needs an operator's credential as it does on the HTTP port.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;
   const claims = (): readonly (readonly [string, Route])[] => {
-    const found = operations().filter(({ path }) => path === "/members/claim");
-    return found.map((each) => [each.path, operationRoute({ ...each, isOpen: true }, rules)]);
+    const found = operations().filter(({ path }) => path === "/members/claim" || path === "/members/add");
+    return found.map((each) => [each.path, operationRoute({ ...each, isOpen: each.path === "/members/claim" }, rules)]);
   };
   return router({ routes: () => new Map([...reports(options), ...claims()]), hostNames });
 }

@@ -37,6 +37,8 @@ export interface JoinOptions extends WaitOptions {
   readonly mayRejoin?: boolean;
   /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
   readonly joinAs?: string | undefined;
+  /** Whether the members answer HTTP requests on their peer ports, as those inside an application do. */
+  readonly sharesPeerPort?: boolean;
 }
 
 export interface JoinedCluster extends SavedCluster {
@@ -63,7 +65,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
   const { contacts, request } = options;
   let failure = "";
   for (const contact of contacts) {
-    const http = httpOf(contact);
+    const http = httpOf(contact, options.sharesPeerPort);
     const asked = await fetchStatus(http, request);
     // Ignore the status report of a member that is still starting, because it may not list all consensus groups yet.
     if (asked.type === "report" && asked.report.reason !== STARTING) {
@@ -106,7 +108,8 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
   if (unstarted === undefined) {
     if (joinAs !== undefined) return addSelf(http, options);
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
-    const command = `quorate members add ${name} --address ${address} --endpoints ${http}`;
+    const endpoint = options.sharesPeerPort === true ? "<the http port of a member>" : http;
+    const command = `quorate members add ${name} --address ${address} --endpoints ${endpoint}`;
     return waiting(`being added: ${command}`);
   }
   const claimed = await callOperation(
@@ -200,10 +203,10 @@ function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: N
 
 /**
  * Returns the HTTP address of a contact. A URL is used as it is; for `HOST:PEERPORT`, the HTTP port is derived from the
- * peer port.
+ * peer port, unless that port answers HTTP requests itself.
  */
-export function httpOf(contact: string): string {
+export function httpOf(contact: string, sharesPeerPort: boolean = false): string {
   const address = parseAddress(contact);
   if (address === undefined) return contact.replace(/^https?:\/\//, "");
-  return addressOf({ name: "", ...address }, HTTP);
+  return sharesPeerPort ? contact : addressOf({ name: "", ...address }, HTTP);
 }

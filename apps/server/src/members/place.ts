@@ -33,10 +33,18 @@ export async function findPlace(given: CompleteSettings, waiting: WaitOptions): 
   const mayRejoin = canRejoin(given);
   const settings = mayRejoin ? await readyToRejoin(given, request, waiting) : given;
   if (settings.membership !== "joining") return settings;
-  const { name, host, portOf, join: contacts } = settings;
-  const self = { name, host, port: portOf(PEER) };
+  const { name, host, portOf, join: contacts, peerListener } = settings;
+  const self = { name, host: peerListener?.host ?? host, port: portOf(PEER) };
   const joinAs = settings.joinAs || undefined;
-  const cluster = await join({ self, contacts, request, mayRejoin, joinAs, ...waiting });
+  const cluster = await join({
+    self,
+    contacts,
+    request,
+    mayRejoin,
+    joinAs,
+    sharesPeerPort: peerListener !== undefined,
+    ...waiting,
+  });
   if (cluster === undefined) return undefined;
   const placed = withKept(joined(settings, cluster), cluster.kept, "the cluster");
   if (cluster.hasEntries && isFounderWithJoin(given) && !(await hasData(given))) {

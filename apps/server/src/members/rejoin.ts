@@ -24,7 +24,7 @@ const WATCH_MS = 2000;
  * different cluster id.
  */
 export async function membersOfOtherCluster(
-  { name, cluster, founders, clusterToken }: CompleteSettings,
+  { name, cluster, founders, clusterToken, peerListener }: CompleteSettings,
   request: RequestOptions,
 ): Promise<readonly string[]> {
   const own = clusterIdOf(
@@ -34,7 +34,7 @@ export async function membersOfOtherCluster(
   const others = cluster.filter((member) => member.name !== name && member.port !== 0);
   const found = await Promise.all(
     others.map(async (member) => {
-      const asked = await fetchStatus(httpOf(formatAddress(member)), request);
+      const asked = await fetchStatus(httpOf(formatAddress(member), peerListener !== undefined), request);
       if (asked.type !== "report" || asked.report.name !== member.name) return [];
       const { clusterId, groups } = asked.report;
       const hasData = groups.some(({ lastIndex }) => lastIndex > 0);

@@ -4,12 +4,12 @@
  */
 
 import type { PeerTls } from "@quorate/host";
-import { isLoopback } from "@quorate/net";
+import { type Address, isLoopback } from "@quorate/net";
 import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { servicesNamed } from "../catalogue.ts";
-import type { Listeners } from "../listeners.ts";
+import { type Listeners, sharesPeerPort } from "../listeners.ts";
 import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
@@ -20,6 +20,7 @@ export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allo
   readonly peerTls: PeerTls | undefined;
   readonly hostTls?: object | undefined;
   readonly listeners?: Listeners | undefined;
+  readonly peerListener?: Address | undefined;
   readonly ofService: ReadonlyMap<string, object>;
 }
 
@@ -53,10 +54,10 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
 
 /**
  * Whether the node lacks peer certificates although it needs them. A single-node cluster has no peer connections, and
- * so needs none.
+ * so needs none. The peer port of a node inside an application is checked with that node's options.
  */
-function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): boolean {
-  const isChecked = peerTls !== undefined || listeners?.peerTls?.requestCert === true;
+function needsPeerTls({ peerTls, listeners, peerListener, membership, cluster }: Exposure): boolean {
+  const isChecked = (peerTls ?? peerListener) !== undefined || listeners?.peerTls?.requestCert === true;
   return !isChecked && (membership !== "founder" || cluster.length > 1);
 }
 
@@ -65,8 +66,8 @@ function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): bo
  * warnings at each start.
  */
 export function openDoors(exposure: Exposure): readonly string[] {
-  const { host, clientTls, hostTls, listeners } = exposure;
-  const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+  const { host, clientTls, hostTls } = exposure;
+  const isForMembers = hostTls !== undefined && !sharesPeerPort(exposure);
   if (isLoopback(host) || isForMembers) return [];
   const reach = `every host that reaches ${host} can`;
   const doors: string[] = [];

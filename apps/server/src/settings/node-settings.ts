@@ -3,7 +3,7 @@
 import { isIP } from "node:net";
 
 import { givenName, type NodeOptions, type PeerTls, type SharedSetting } from "@quorate/host";
-import { isLoopback, parseAddress } from "@quorate/net";
+import { type Address, isLoopback, parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
@@ -33,6 +33,11 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly given: Partial<Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">>;
   /** Returns the number on which a port should listen, or 0 for any free port. */
   readonly portOf: (port: NamedPort) => number;
+  /**
+   * Where the peer port of a node inside an application listens. `host` then applies only to the ports for clients. The members
+   * send their HTTP requests to each other's peer ports, so that no other port has to be open to the network.
+   */
+  readonly peerListener?: Address | undefined;
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
@@ -76,12 +81,13 @@ const CERTIFICATE_FILES: readonly FileSetting[] = [
 
 /**
  * Resolves and validates a node's settings from flags, environment variables and the configuration file.
- * @param ofOriginal - Settings that etcd's or ZooKeeper's configuration can express, but Quorate's own flags cannot.
+ * @param ofOriginal - Settings that Quorate's own flags cannot express. They come from etcd's or ZooKeeper's configuration, or
+ *   from the options of a node inside an application.
  * @throws ServerError that names the first invalid setting.
  */
 export function nodeSettings(
   sources: Sources,
-  ofOriginal: Partial<Pick<CompleteSettings, "listeners" | "hostTls" | "host">> = {},
+  ofOriginal: Partial<Pick<CompleteSettings, "listeners" | "hostTls" | "peerTls" | "host" | "peerListener">> = {},
 ): CompleteSettings {
   checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
@@ -96,9 +102,11 @@ export function nodeSettings(
     throw new ServerError({ code: "settings", reason });
   }
   const portOf = readPorts(resolved, sources);
-  const alone = { name: values.name, host: ofOriginal.host ?? values.host, port: portOf(PEER) };
+  const { peerListener } = ofOriginal;
+  const alone = { name: values.name, host: peerListener?.host ?? ofOriginal.host ?? values.host, port: portOf(PEER) };
   const cluster = values.cluster.length === 0 ? [alone] : values.cluster;
-  checkMembership(resolved, cluster, ofOriginal.listeners === undefined ? alone.port : undefined);
+  // A node with listeners of its own may be known to the others under another port, as it is behind NAT.
+  checkMembership(resolved, cluster, (ofOriginal.listeners ?? peerListener) === undefined ? alone.port : undefined);
   checkJoinAs(resolved, alone.port, isFounder);
   checkTimes(resolved);
   const [lonely] = servicesForOneNode(values.services, sources);
@@ -135,7 +143,7 @@ export function nodeSettings(
     // settings and need the same check as in a new cluster.
     const founders = continues(saved, name) ? complete.cluster : [];
     checkAddresses(isFounder ? cluster : founders, alone);
-    if (!given("host")) checkReach(complete);
+    if (!given("host") && peerListener === undefined) checkReach(complete);
   }
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
 }
@@ -186,7 +194,7 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
     throw new ServerError({ code: "settings", reason });
   }
-  const alone = { name, host, port: portOf(PEER) };
+  const alone = { name, host: settings.peerListener?.host ?? host, port: portOf(PEER) };
   // An initial member of a restored or recovered cluster takes the members' addresses from `--cluster`, if given, as in
   // a new cluster.
   const told = isFounder ? (given.cluster ?? []) : [];

@@ -20,11 +20,12 @@ export async function addressWarnings({
   host,
   cluster,
   listeners,
-}: Pick<CompleteSettings, "name" | "host" | "cluster" | "listeners">): Promise<readonly string[]> {
-  const peerListeners: readonly Pick<Address, "host">[] = listeners?.peer ?? [{ host }];
+  peerListener,
+}: Pick<CompleteSettings, "name" | "host" | "cluster" | "listeners" | "peerListener">): Promise<readonly string[]> {
+  const peerListeners: readonly Pick<Address, "host">[] = listeners?.peer ?? [peerListener ?? { host }];
   const warnings = await Promise.all(peerListeners.map((each) => loopbackName(each.host)));
   const listed = cluster.find((member) => member.name === name)?.host ?? host;
-  if (listeners === undefined && !(await leadsHere(listed, host))) {
+  if ((listeners ?? peerListener) === undefined && !(await leadsHere(listed, host))) {
     warnings.push(
       `--cluster lists ${name} at ${listed}, but this node listens on ${host}: unless that address is forwarded here, correct --cluster on all members`,
     );

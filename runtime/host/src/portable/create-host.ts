@@ -3,17 +3,16 @@
  * another transport or storage.
  */
 
-import type { Vocabulary } from "@quorate/kernel";
-import type { Log } from "@quorate/net/log";
+import { checkOptionNames, type Vocabulary } from "@quorate/kernel";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import type { Driver } from "../core/driver.ts";
-import { HostError } from "../core/errors.ts";
 import type { Group } from "../core/group/group.ts";
 import type { GroupOptions } from "../core/group/hosted-group.ts";
 import type { ProcessOptions } from "../core/hosted-process.ts";
 import { blockLog } from "./block-log.ts";
 import { memoryStorage } from "./memory-storage.ts";
-import type { HostOptions } from "./options.ts";
+import type { HostOptions, MemberOptions } from "./options.ts";
 import { PortableNode } from "./portable-node.ts";
 
 /** What `Node` and `PortableNode` have in common. Groups and processes are added before the start. */
@@ -33,8 +32,6 @@ export interface Settings extends Omit<HostOptions, "members"> {
   readonly onFatal: (error: unknown) => void;
 }
 
-const SILENT: Log = { debug() {}, info() {}, warn() {}, error() {} };
-
 /** In a browser, the package resolves this import to `no-defaults.ts`, so that bundlers never see a Node module. */
 const nodeDefaults = () => import("@quorate/host/node-defaults");
 
@@ -42,7 +39,7 @@ const nodeDefaults = () => import("@quorate/host/node-defaults");
  * Creates a node that can host replicated groups. With TCP and a data directory, this is the server's own `Node`, which
  * can also repair a damaged disk. Otherwise it is a `PortableNode`.
  * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its resources.
- * @throws HostError `configuration`, which names the wrong option.
+ * @throws TypeError that names the wrong option.
  */
 export async function createHost(options: HostOptions, onFatal: (error: unknown) => void): Promise<Host> {
   if (options.transport !== undefined || options.storage !== undefined) {
@@ -55,7 +52,7 @@ export async function createHost(options: HostOptions, onFatal: (error: unknown)
 /**
  * Creates a `PortableNode`. It uses TCP if no `transport` is given, and the on-disk log if no `storage` is given.
  * @param isPersistent - False if the processes stay correct when they lose their records, which makes storage optional.
- * @throws HostError `configuration`, which names the wrong option.
+ * @throws TypeError that names the wrong option.
  */
 export async function createPortableNode(
   options: HostOptions,
@@ -69,8 +66,12 @@ export async function createPortableNode(
   return new PortableNode({ ...settings, transport, openLog, isPersistent, isVolatile: storage?.isVolatile === true });
 }
 
-function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersistent: boolean): Settings {
-  const { name, members: given, transport, storage, dataDir } = options;
+/**
+ * Checks the options that describe a member, whichever call runs it, and returns the members' addresses by name.
+ * @throws TypeError that names the wrong option.
+ */
+export function checkMember(options: MemberOptions & Pick<HostOptions, "members">): ReadonlyMap<string, string> {
+  const { name, members: given, dataDir, listen, tls } = options;
   check(typeof name === "string" && name !== "", "`name` must be the name of this member");
   check(Object(given) === given, '`members` must list the members: { a: "10.0.0.1:7001", … }');
   const entries = Array.isArray(given) ? given.map((each: string) => [each, ""] as const) : Object.entries(given);
@@ -80,6 +81,24 @@ function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersis
   );
   const members = new Map<string, string>(entries);
   check(members.has(name), `${name} is not among the \`members\` ${[...members.keys()].join(", ")}`);
+  check(
+    dataDir === undefined || (typeof dataDir === "string" && dataDir !== ""),
+    "`dataDir` must be the path of a directory",
+  );
+  check(
+    listen === undefined || typeof listen === "string",
+    '`listen` must have the form host:port, as in "0.0.0.0:7001"',
+  );
+  if (tls !== undefined && tls !== false) checkOptionNames(tls, { cert: true, key: true, ca: true }, "tls");
+  checkLogger(options.logger);
+  return members;
+}
+
+function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersistent: boolean): Settings {
+  const { transport, storage, dataDir, cluster = "quorate", logger = consoleLog } = options;
+  check(typeof cluster === "string", "`cluster` must be a name for the cluster; list the members in `members`");
+  const members = checkMember(options);
+  check(options.founders === undefined || Array.isArray(options.founders), "`founders` must be a list of names");
   const founders = [...new Set(options.founders ?? members.keys())].toSorted();
   check(founders.length > 0, "`founders` must name at least one member");
   if (transport !== undefined) {
@@ -90,11 +109,9 @@ function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersis
   if (storage !== undefined) checkMethods("storage", storage, ["read", "write", "deleteBefore"]);
   const places = Number(storage !== undefined) + Number(dataDir !== undefined);
   check(
-    dataDir !== "" && (places === 1 || (places === 0 && !isPersistent)),
+    places === 1 || (places === 0 && !isPersistent),
     "pass either `dataDir` or `storage`, to say where this member keeps its log",
   );
-  const { cluster = "quorate", logger = SILENT } = options;
-  checkMethods("logger", logger, ["debug", "info", "warn", "error"]);
   // Without persistent data there is no fixed list of initial members, so each member may have a different member list.
   return { ...options, members, founders: isPersistent ? founders : [], cluster, logger, onFatal };
 }
@@ -104,7 +121,7 @@ function checkMethods<T>(option: string, value: T, methods: readonly (keyof T & 
   check(missing.length === 0, `\`${option}\` must be an object with the methods ${missing.join(", ")}`);
 }
 
-/** @throws HostError unless the condition holds. */
+/** @throws TypeError unless the condition holds. */
 export function check(condition: boolean, reason: string): asserts condition {
-  if (!condition) throw new HostError({ code: "configuration", reason });
+  if (!condition) throw new TypeError(reason);
 }

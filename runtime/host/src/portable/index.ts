@@ -7,10 +7,17 @@ export { HostError, type HostErrorData } from "../core/errors.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";
 export type { GroupOptions } from "../core/group/hosted-group.ts";
 export { publicError } from "../core/public-error.ts";
-export { createHost, createPortableNode, type Host } from "./create-host.ts";
+export { checkMember, createHost, createPortableNode, type Host } from "./create-host.ts";
 export { indexedDbStorage } from "./indexed-db-storage.ts";
 export { memoryStorage } from "./memory-storage.ts";
-export { type Endpoint, HOST_OPTIONS, type HostOptions, type Storage, type Transport } from "./options.ts";
+export {
+  type Endpoint,
+  HOST_OPTIONS,
+  type HostOptions,
+  type MemberOptions,
+  type Storage,
+  type Transport,
+} from "./options.ts";
 export { broadcastChannelTransport, messagePortTransport, type Port } from "./port-transports.ts";
 export {
   type WebSocketLike,

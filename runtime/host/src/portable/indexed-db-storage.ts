@@ -1,5 +1,7 @@
 /** A member's log in IndexedDB: one object store, with the index of a block as its key. */
 
+import { QuorateError } from "@quorate/calls";
+
 import type { Storage } from "./options.ts";
 
 /** The parts of IndexedDB and Web Locks that are used here. This package is compiled without the types of the DOM. */
@@ -65,16 +67,15 @@ export function indexedDbStorage(name: string): Storage {
       // By default a browser may report success before the data is on disk, and a vote must survive a power cut.
       const transaction = database!.transaction(STORE, "readwrite", { durability: "strict" });
       transaction.addEventListener("complete", () => resolve());
-      transaction.addEventListener("abort", () =>
-        reject(transaction.error ?? new Error(`a write to ${name} was aborted`)),
-      );
+      transaction.addEventListener("abort", () => reject(failure(`a write to ${name} was aborted`, transaction.error)));
       action(transaction.objectStore(STORE));
     });
   };
   return {
     async open() {
       const { indexedDB } = browser;
-      if (indexedDB === undefined) throw new Error("this runtime has no IndexedDB: use `dataDir` or another `storage`");
+      if (indexedDB === undefined)
+        throw new TypeError("this runtime has no IndexedDB: use `dataDir` or another `storage`");
       unlock = await lock(name);
       const request = indexedDB.open(name, 1);
       request.addEventListener("upgradeneeded", () => request.result.createObjectStore(STORE));
@@ -121,7 +122,11 @@ function lock(name: string): Promise<() => void> {
     const hold = () => new Promise<void>((release) => resolve(release));
     locks.request(`quorate ${name}`, { signal: AbortSignal.timeout(LOCK_MS) }, hold).catch((cause: unknown) => {
       const advice = "close that one, or give each member a database of its own";
-      reject(new Error(`another tab or worker is using the database ${name}: ${advice}`, { cause }));
+      reject(
+        new QuorateError("storage", `another tab or worker is using the database ${name}: ${advice}`, "never", {
+          cause,
+        }),
+      );
     });
   });
 }
@@ -129,6 +134,10 @@ function lock(name: string): Promise<() => void> {
 function resultOf<T>(request: Request<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     request.addEventListener("success", () => resolve(request.result));
-    request.addEventListener("error", () => reject(request.error ?? new Error("IndexedDB has failed")));
+    request.addEventListener("error", () => reject(failure("IndexedDB has failed", request.error)));
   });
+}
+
+function failure(reason: string, cause: Error | null): QuorateError {
+  return new QuorateError("storage", cause === null ? reason : `${reason}: ${cause.message}`, "never", { cause });
 }

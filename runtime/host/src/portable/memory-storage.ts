@@ -1,3 +1,5 @@
+import { QuorateError } from "@quorate/calls";
+
 import type { Storage } from "./options.ts";
 
 /**
@@ -15,7 +17,8 @@ export function memoryStorage(): Storage {
   return {
     isVolatile: true,
     open() {
-      if (isOpen) throw new Error("this storage is in use: call memoryStorage() once for each member");
+      if (isOpen)
+        throw new QuorateError("storage", "this storage is in use: call memoryStorage() once for each member");
       isOpen = true;
     },
     read: () => blocks.entries(),

@@ -4,6 +4,7 @@
  */
 
 import { scryptSync } from "node:crypto";
+import { createSecureContext } from "node:tls";
 
 import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quorate/net";
 import { forwardingLogger } from "@quorate/net/logging";
@@ -118,10 +119,10 @@ function portableId({ founders, cluster }: Settings): string {
 
 /**
  * Parses the addresses and chooses the TLS settings for TCP.
- * @throws HostError if an address cannot be parsed, or if members on different machines would use plain TCP without
+ * @throws TypeError if an address cannot be parsed, or if members on different machines would use plain TCP without
  *   `tls: false`.
  */
-function tcpOptions(settings: Settings): {
+export function tcpOptions(settings: Pick<Settings, "name" | "members" | "listen" | "secret" | "tls">): {
   members: ReadonlyMap<string, Address>;
   listen: Address;
   tls: PeerTls | HostTls | undefined;
@@ -141,6 +142,14 @@ function tcpOptions(settings: Settings): {
   }
   if (tls) {
     check(Boolean(tls.cert && tls.key && tls.ca), "`tls` needs `cert`, `key` and `ca` in PEM format");
+    try {
+      createSecureContext(tls);
+    } catch (cause) {
+      throw new TypeError(
+        `\`tls\` needs the contents of PEM files, and a key that fits its certificate (${String(cause)})`,
+        { cause },
+      );
+    }
     return { members, listen, tls };
   }
   check(

@@ -5,7 +5,7 @@ import type { Log } from "@quorate/net/log";
 /**
  * Carries messages between members. It may lose, repeat, delay and reorder them, because the protocols send again
  * whatever must arrive. It must never change a message or name the wrong sender, so authentication and encryption are
- * its job. `transportConformance` of `quorate/conformance` tests an implementation.
+ * its job. `transportConformance` of `quorate/process` tests an implementation.
  *
  * @example
  * const inboxes = new Map();
@@ -51,7 +51,7 @@ export interface Endpoint {
 /**
  * Keeps the log of one member as numbered blocks of bytes. Batching, checksums, atomic checkpoints and the detection of
  * lost data are built on top of it, so any key-value store or table will do. A member makes one call at a time, and stops
- * if one fails. `storageConformance` of `quorate/conformance` tests an implementation.
+ * if one fails. `storageConformance` of `quorate/process` tests an implementation.
  *
  * @example
  * const storage = {
@@ -83,9 +83,29 @@ export interface Storage {
   close?(): void | Promise<void>;
 }
 
-export interface HostOptions {
+/** The options that `open`, `run`, `Node` and `Documents` share (docs/reference/conventions.md). */
+export interface MemberOptions {
   /** The name of this member, which is one of `members`. */
   readonly name: string;
+  /** The directory for this member's data. It belongs to this member alone, and is created if it does not exist. */
+  readonly dataDir?: string | undefined;
+  /** The `host:port` at which TCP listens, if that is not this member's address: behind NAT, or in a container. */
+  readonly listen?: string | undefined;
+  /** A secret of at least 16 characters that all members share. TCP then uses TLS with a key derived from it. */
+  readonly secret?: string | undefined;
+  /**
+   * Certificates in PEM format for mutual TLS. Each member's certificate has its name as a DNS name in `subjectAltName`.
+   * `false` allows plain TCP between machines, where anybody who reaches the port can act as a member.
+   */
+  readonly tls?: { readonly cert: string; readonly key: string; readonly ca: string } | false | undefined;
+  /**
+   * Receives log lines, for example about elections and refused connections. By default, warnings and errors are printed
+   * to the console.
+   */
+  readonly logger?: Log | undefined;
+}
+
+export interface HostOptions extends MemberOptions {
   /**
    * The members and their addresses, this one included: `{ a: "10.0.0.1:7001", … }`. A list of names is enough for a
    * `transport` that needs no addresses.
@@ -97,21 +117,8 @@ export interface HostOptions {
   readonly cluster?: string | undefined;
   /** A transport to use instead of TCP. */
   readonly transport?: Transport | undefined;
-  /** The `host:port` at which TCP listens, if that is not this member's address: behind NAT, or in a container. */
-  readonly listen?: string | undefined;
-  /** A secret of at least 16 characters that all members share. TCP then uses TLS with a key derived from it. */
-  readonly secret?: string | undefined;
-  /**
-   * Certificates in PEM format for mutual TLS. Each member's certificate has its name as a DNS name in `subjectAltName`.
-   * `false` allows plain TCP between machines, where anybody who reaches the port can act as a member.
-   */
-  readonly tls?: { readonly cert: string; readonly key: string; readonly ca: string } | false | undefined;
   /** A storage to use instead of the write-ahead log in `dataDir`. */
   readonly storage?: Storage | undefined;
-  /** The directory for the write-ahead log. It belongs to this member alone, and is created if it does not exist. */
-  readonly dataDir?: string | undefined;
-  /** Receives log lines, for example about elections and refused connections. Default: nothing is logged. */
-  readonly logger?: Log | undefined;
 }
 
 /** The names of all host options. `open` and `run` use them to detect a misspelled option. */

@@ -429,7 +429,6 @@ export class PortableNode {
     if (this.state === "stopped") return;
     this.failure = error;
     this.halt();
-    this.options.logger.error({ err: error }, error instanceof Error ? error.message : String(error));
     // If `start` is still running, it throws the error instead.
     if (this.wake === undefined) this.options.onFatal(error);
   }

@@ -9,7 +9,7 @@
  * whether the member receives there. Later frames name the recipient, and the relay replaces that by the sender.
  */
 
-import { MalformedInput, Reader, text, Writer } from "@quorate/kernel";
+import { checkOptionNames, MalformedInput, Reader, text, Writer } from "@quorate/kernel";
 
 import type { Endpoint, Transport } from "./options.ts";
 
@@ -49,7 +49,9 @@ const PROBE_MS = 10_000;
  * const transport = webSocketTransport("wss://example.com/relay");
  */
 export function webSocketTransport(options: string | WebSocketOptions = {}): Transport {
+  if (typeof options !== "string") checkOptionNames(options, { url: true, connect: true });
   const { url: shared, connect = builtIn() } = typeof options === "string" ? { url: options } : options;
+  if (typeof connect !== "function") throw new TypeError("connect must be a function that returns a WebSocket");
   const connections = new Map<string, RelayConnection>();
   let urls = new Map<string, string>();
   let endpoint: Endpoint;

@@ -37,18 +37,42 @@ export type Answer<T> =
 const RESTORE_ATTEMPTS = 3;
 
 type AdministrationLoading = Pick<Loading, "hasHook" | "recall" | "reload">;
+type AdministrationCalls = Pick<StoreCalls, "catchUp" | "execute">;
 
 export class Administration {
   private readonly documents: DocumentStore;
-  private readonly calls: StoreCalls;
+  private readonly calls: AdministrationCalls;
   private readonly loading: AdministrationLoading;
   private readonly randomId: () => number;
 
-  constructor(documents: DocumentStore, calls: StoreCalls, loading: AdministrationLoading, randomId: () => number) {
+  constructor(
+    documents: DocumentStore,
+    calls: AdministrationCalls,
+    loading: AdministrationLoading,
+    randomId: () => number,
+  ) {
     this.documents = documents;
     this.calls = calls;
     this.loading = loading;
     this.randomId = randomId;
+  }
+
+  /**
+   * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
+   * first have to wait for the `load` hook.
+   */
+  guardedBy(mayWrite: () => boolean): Administration {
+    const calls: AdministrationCalls = {
+      catchUp: (reply) => this.calls.catchUp(reply),
+      execute: (command, reply) =>
+        mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
+    };
+    return new Administration(this.documents, calls, this.loading, this.randomId);
+  }
+
+  /** Resolves to whether this node has reached a majority. */
+  catchUp(): Promise<boolean> {
+    return new Promise((resolve) => this.calls.catchUp(resolve));
   }
 
   /** Lists up to `limit` documents in the order of their names, starting after the name `after`. */

@@ -3,7 +3,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
 import { type HttpResponse, json, readText, send } from "@quorate/http";
+import { checkOptionNames } from "@quorate/kernel";
 
+import { checkHooks, HOOK_NAMES } from "./hook-names.ts";
 import type { AuthenticateRequest, DocumentChange, Hooks, LoadRequest, StatelessMessage } from "./hooks.ts";
 import { hookKey, isSigned } from "./signature.ts";
 
@@ -21,12 +23,15 @@ const NOTHING: HttpResponse = { status: 204, type: BYTES, body: "" };
  * Creates an HTTP request handler that checks each request's signature and calls your hooks. Mount it before any body
  * parser. If a hook throws, the response has status 500 and the error's message, which the node logs.
  * @param key - The text of `--documents-hook-key-file`.
- * @throws RangeError if the key has less than 24 bytes
+ * @throws TypeError for an unknown hook, or RangeError if the key has less than 24 bytes
  * @example
  * const change = ({ document }) => console.log(`${document} has changed`);
  * createServer(hookHandler({ change }, process.env.HOOK_KEY)).listen(3000);
  */
 export function hookHandler(hooks: Hooks, key: string): (request: IncomingMessage, response: ServerResponse) => void {
+  checkOptionNames(hooks, HOOK_NAMES);
+  checkHooks(hooks);
+  if (typeof key !== "string") throw new TypeError("hookHandler needs the text of the key as its second argument");
   const bytes = hookKey(key);
   const answer = async (request: IncomingMessage): Promise<HttpResponse> => {
     if (request.readableEnded) throw new Error("the body was read before hookHandler: mount it before any body parser");

@@ -1,4 +1,5 @@
 export { hookHandler } from "./hook-handler.ts";
+export { checkHooks, HOOK_NAMES } from "./hook-names.ts";
 export type {
   AuthenticateRequest,
   DocumentChange,

@@ -3,6 +3,8 @@
  * extension.
  */
 
+import { checkOptionNames } from "@quorate/kernel";
+
 import { hasAllOf } from "../storage/known-ids.ts";
 import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
@@ -54,11 +56,12 @@ const ROW_BYTES = 1000;
  */
 export function postgresHooks(
   database: Database,
-  { table: given = "documents", columns = {} }: PostgresHooksOptions = {},
+  options: PostgresHooksOptions = {},
 ): {
   readonly load: (request: Pick<LoadRequest, "document">) => Promise<Uint8Array | undefined>;
   readonly change: (change: Pick<DocumentChange, "document" | "update">) => Promise<void>;
 } {
+  const { table: given = "documents", columns = {} } = checked(database, options);
   const table = given.split(".").map(quoted).join(".");
   const [name, data] = [quoted(columns.name ?? "name"), quoted(columns.data ?? "data")];
   const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
@@ -108,6 +111,14 @@ export function postgresHooks(
       throw new Error(`the row of ${document} keeps changing, or a policy forbids writing it`);
     },
   };
+}
+
+/** @throws TypeError that names the wrong argument or option. */
+function checked(database: Partial<Database> | undefined, options: PostgresHooksOptions): PostgresHooksOptions {
+  if (typeof database?.query !== "function") throw new TypeError("postgresHooks needs a Pool or a Client of pg");
+  checkOptionNames(options, { table: true, columns: true });
+  checkOptionNames(options.columns ?? {}, { name: true, data: true, json: true, text: true }, "columns");
+  return options;
 }
 
 /**

@@ -14,6 +14,7 @@ type CreateStorage = (name: string) => Storage | Promise<Storage>;
  * for (const { title, run } of storageConformance((name) => indexedDbStorage(name))) test(title, run);
  */
 export function storageConformance(create: CreateStorage): readonly ConformanceCase[] {
+  if (typeof create !== "function") throw new TypeError("storageConformance needs a function that returns a storage");
   const own = Object.entries(CASES).map(([title, test]) => ({
     title,
     run: () => {

@@ -1,3 +1,5 @@
+import { checkOptionNames } from "@quorate/kernel";
+
 import { memoryStorage } from "../memory-storage.ts";
 import type { Storage, Transport } from "../options.ts";
 import { areEqual, type ConformanceCase, eventually, expect, pattern, uniqueName } from "./cases.ts";
@@ -22,9 +24,14 @@ export interface TransportSuiteOptions {
  */
 export function transportConformance(
   create: CreateTransport,
-  { addresses }: TransportSuiteOptions = {},
+  options: TransportSuiteOptions = {},
 ): readonly ConformanceCase[] {
-  const address = (name: string): string => new Map(Object.entries(addresses ?? {})).get(name) ?? "";
+  if (typeof create !== "function")
+    throw new TypeError("transportConformance needs a function that returns a transport");
+  checkOptionNames(options, { addresses: true });
+  const { addresses = {} } = options;
+  checkOptionNames(addresses, { a: true, b: true, c: true }, "addresses");
+  const address = (name: string): string => new Map(Object.entries<string>(addresses)).get(name) ?? "";
   const own = Object.entries(CASES).map(([title, test]) => ({
     title,
     async run() {

@@ -72,7 +72,7 @@ const proposals: CommandCodec<string> = {
 };
 
 /** The state machine that applies proposals. A proposal's result is whether it was accepted. */
-export class JsonMachine implements Machine<string, boolean> {
+export class EditMachine implements Machine<string, boolean> {
   readonly codec: CommandCodec<string> = proposals;
   /** Each version of the state is immutable, so new entries can be applied while a snapshot is being written. */
   readonly hasIsolatedSnapshots = true;

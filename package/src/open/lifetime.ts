@@ -1,0 +1,64 @@
+/** How a member starts, fails and calls back into the application. `open`, `run`, `Node` and `Documents` share this. */
+
+import { atMost, type CallOptions, waitFor } from "@quorate/calls";
+import { publicError } from "@quorate/host/portable";
+import type { Log } from "@quorate/net/log";
+
+/** How long a call waits for its result, unless an option says otherwise. */
+export const CALL_MS = 10_000;
+/** How long `close` waits for the work in progress, unless an option says otherwise. */
+export const CLOSE_MS = 1000;
+
+/**
+ * Waits for a member's start. If the start fails or the caller gives up, it closes the member before it rejects, so that
+ * another attempt finds the port and the data directory free.
+ */
+export async function started(
+  starting: Promise<unknown>,
+  options: CallOptions,
+  close: () => Promise<void>,
+): Promise<void> {
+  const settled = starting.then(
+    () => true,
+    () => true,
+  );
+  try {
+    await waitFor(starting, options, "the member has not started");
+  } catch (error) {
+    // A start that is still running may hang in the application's own storage or transport. It is then closed when it ends.
+    const hasEnded = await atMost(0, settled);
+    await atMost(
+      hasEnded ? Infinity : CLOSE_MS,
+      close().catch(() => {}),
+    );
+    throw publicError(error);
+  }
+}
+
+/**
+ * Returns the function that tells the application that its member has stopped by itself.
+ * @throws TypeError if `onFatal` is not a function.
+ */
+export function fatalReporter(logger: Log, onFatal: ((error: Error) => unknown) | undefined): (error: Error) => void {
+  checkCallback("onFatal", onFatal);
+  return (err) => {
+    logger.error({ err }, "this member has stopped");
+    if (onFatal !== undefined) guarded(logger, "onFatal", onFatal, err);
+  };
+}
+
+/** Calls one of the application's callbacks, and logs its errors because no caller is waiting for them. */
+export function guarded<Value>(logger: Log, what: string, callback: (value: Value) => unknown, value: Value): void {
+  const log = (err: unknown): void => logger.error({ err }, `${what} has failed`);
+  try {
+    const result = callback(value);
+    if (result instanceof Promise) result.catch(log);
+  } catch (error) {
+    log(error);
+  }
+}
+
+/** @throws TypeError unless the option is missing or a function. */
+export function checkCallback(name: string, value: unknown): void {
+  if (value !== undefined && typeof value !== "function") throw new TypeError(`${name} must be a function`);
+}
