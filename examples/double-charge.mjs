@@ -26,7 +26,7 @@ async function retry(attempt) {
     try {
       return await attempt();
     } catch (error) {
-      if (error.name !== "TimeoutError") throw error;
+      if (error.code !== "unavailable") throw error;
       await sleep(backoffMs * Math.random());
     }
   }

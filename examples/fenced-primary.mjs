@@ -24,7 +24,7 @@ await write("a write of primary B", second.sequencer);
 await write("the late write of A", first.sequencer);
 
 await Promise.all([b.close(), storage.close()]);
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // a write of primary A: stored

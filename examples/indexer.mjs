@@ -57,7 +57,7 @@ while ((await far.getBlockNumber()) <= height + 6n) await sleep(100);
 await cluster.heal(); // n1 changes to that chain, and the payment returns to the pool.
 while ([blockHash, null].includes((await near.getTransaction({ hash })).blockHash)) await sleep(100);
 await report("after the fork");
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // paid: naive 100, correct 100

@@ -29,7 +29,7 @@ const { value } = await transactions.run(async (tx) => {
 });
 console.log(value);
 await transactions.close();
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // refused: sold out

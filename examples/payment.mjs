@@ -26,7 +26,7 @@ console.log(`payment: ${status}`);
 
 await cluster.crash("n1");
 console.log(`the supplier has ${formatEther(await auditor.getBalance({ address: supplier }))} ether`);
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // payment: success

@@ -27,7 +27,7 @@ async function copyOfTheService() {
 }
 
 await Promise.all([copyOfTheService(), copyOfTheService(), copyOfTheService()]);
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // report 1

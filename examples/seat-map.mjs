@@ -1,42 +1,53 @@
-// No seat is sold twice, although customers book at different replicas and the leader crashes: on Raft, Multi-Paxos and Zab.
+// No seat is sold twice, although customers book at different replicas and the leader stops: on Raft, Multi-Paxos and Zab.
 //
 //     npm install quorate
 //     node seat-map.mjs
 
-import { execute, JsonStateMachine, Replica } from "quorate/consensus";
-import { MultiPaxos, multiPaxosDefaults, Raft, raftDefaults, Zab, zabDefaults } from "quorate/consensus";
-import { Simulation } from "quorate/lab";
+import { broadcastChannelTransport, memoryStorage, open, Refusal } from "quorate/consensus";
 
-const voters = ["a", "b", "c"];
-const logs = {
-  Raft: () => new Raft(raftDefaults({ voters })),
-  "Multi-Paxos": () => new MultiPaxos(multiPaxosDefaults({ voters })),
-  Zab: () => new Zab(zabDefaults({ voters })),
-};
+class SeatMap {
+  seats = {};
 
-function book(seats, { seat, guest }) {
-  if (seat in seats) throw new Error(`${seat} is taken`);
-  seats[seat] = guest;
-  return `${guest} has ${seat}`;
+  apply({ seat, guest }) {
+    if (seat in this.seats) throw new Refusal(`${seat} is taken`);
+    this.seats[seat] = guest;
+    return `${guest} has ${seat}`;
+  }
+
+  snapshot() {
+    return [new TextEncoder().encode(JSON.stringify(this.seats))];
+  }
+
+  async restore(chunks) {
+    for await (const chunk of chunks) this.seats = JSON.parse(new TextDecoder().decode(chunk));
+  }
 }
 
-for (const [name, log] of Object.entries(logs)) {
-  const create = () => new Replica(log(), new JsonStateMachine({}, book));
-  const cluster = new Simulation({ seed: 1, nodes: voters, create, lossPermille: 50 });
-  const print = ({ result }) => console.log(`${name}: ${result.value ?? result.error}`);
-  cluster.request("a", execute({ seat: "12A", guest: "Ada" }), print);
-  cluster.runFor(5000);
+const members = ["a", "b", "c"];
 
-  cluster.crash(cluster.process("a").leader);
-  const survivor = voters.find((node) => cluster.isUp(node));
-  cluster.request(survivor, execute({ seat: "12A", guest: "Bob" }), print);
-  cluster.runFor(5000);
+for (const protocol of ["raft", "paxos", "zab"]) {
+  // The three replicas run in this one process, so they need neither ports nor disks.
+  const start = (name) => {
+    const transport = broadcastChannelTransport(protocol);
+    return open({ name, members, protocol, transport, storage: memoryStorage(), machine: new SeatMap() });
+  };
+  const replicas = await Promise.all(members.map(start));
+  const book = async (replica, guest) => {
+    console.log(`${protocol}: ${await replica.execute({ seat: "12A", guest }).catch((error) => error.message)}`);
+  };
+  await book(replicas[0], "Ada");
+
+  const leader = replicas.find(({ name }) => name === replicas[0].leader);
+  await leader.close();
+  const survivor = replicas.find((replica) => replica !== leader);
+  await book(survivor, "Bob");
+  await Promise.all(replicas.map((replica) => replica.close()));
 }
 
 // Prints:
-// Raft: Ada has 12A
-// Raft: 12A is taken
-// Multi-Paxos: Ada has 12A
-// Multi-Paxos: 12A is taken
-// Zab: Ada has 12A
-// Zab: 12A is taken
+// raft: Ada has 12A
+// raft: 12A is taken
+// paxos: Ada has 12A
+// paxos: 12A is taken
+// zab: Ada has 12A
+// zab: 12A is taken

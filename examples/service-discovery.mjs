@@ -35,7 +35,7 @@ await askAll(2);
 await first.stop();
 await askAll(1);
 await Promise.all([second.stop(), balancer.close()]);
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // answers from web-1 and web-2

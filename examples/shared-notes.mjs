@@ -37,7 +37,7 @@ await showWhenEqual();
 
 ada.shared.close();
 bob.shared.close();
-await cluster.stop();
+await cluster.close();
 
 // Prints:
 // both see: milk

@@ -35,7 +35,7 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
  */
 const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 /** The entry points that also run in browsers. */
-const PORTABLE = /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
+const PORTABLE = /^(blockchain|clocks|commit|consensus|crdt|documents|gossip|lab|process)$/;
 
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
 /**

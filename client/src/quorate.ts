@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 
 import { type ClientTls, closed } from "@quorate/calls";
+import { warnOfUnknownVariables } from "@quorate/calls/node";
 import type { Dial } from "@quorate/grpc/client";
 
 import { type Addresses, readAddresses } from "./addresses.ts";
@@ -68,6 +69,7 @@ const TIMEOUT_MS = 10_000;
 export function connect(addresses?: string | readonly string[], options: ConnectOptions = {}): Quorate {
   const { timeoutMs = TIMEOUT_MS } = options;
   const cluster = readAddresses(addresses);
+  warnOfUnknownVariables();
   return new Quorate(serviceAt(cluster, { ...options, timeoutMs }), timeoutMs, cluster);
 }
 

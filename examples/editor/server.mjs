@@ -10,7 +10,7 @@ import { Documents, postgresHooks } from "quorate/node";
 import { index, search } from "./search.mjs";
 import { addUser, logIn, logOut, userOf } from "./users.mjs";
 
-const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER, DISKLESS } = process.env;
+const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER, CLUSTER_SECRET, DISKLESS } = process.env;
 
 const db = new pg.Pool({ connectionString: DATABASE_URL }).on("error", console.error);
 await db.query(readFileSync("schema.sql", "utf8"));
@@ -26,7 +26,8 @@ const documents = await Documents.start({
   name: NAME,
   // Without a directory, the table is the only storage, and instances can come and go.
   dataDir: DISKLESS ? undefined : `data/${NAME}`,
-  flags: { host: HOST, cluster: CLUSTER },
+  members: CLUSTER ? Object.fromEntries(CLUSTER.split(",").map((member) => member.split("="))) : undefined,
+  secret: CLUSTER_SECRET,
   authenticate: ({ headers }) => userOf(db, headers.cookie),
   load: async (request) => (await notes.load(request)) ?? template,
   change: (change) => Promise.all([notes.change(change), index(db, change)]),
@@ -69,5 +70,5 @@ const server = createServer(app);
 documents.mount(server);
 server.listen(Number(PORT), HOST, () => console.log(`open http://${HOST}:${server.address().port}`));
 for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, () => void documents.stop().then(() => process.exit()));
+  process.once(signal, () => void documents.close().then(() => process.exit()));
 }

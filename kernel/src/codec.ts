@@ -283,10 +283,11 @@ export const text: Codec<string> = {
 };
 
 /**
- * A list of values with their number as a prefix. Each item must have at least one byte.
+ * A list of values with their number as a prefix. Each item must have at least one byte. The package exports it as
+ * `array`, because `list` is a CRDT there.
  *
  * @example
- * const names = list(text);
+ * const names = array(text);
  */
 export function list<T>(item: Codec<T>): Codec<readonly T[]> {
   return {

@@ -18,7 +18,7 @@ const LIBRARIES = /^\.\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
  * Matches the protocol classes in `quorate/consensus`, which are skipped because users do not call their handlers.
  * `open` and its replica are still checked.
  */
-const PROTOCOL_SOURCES = /^@quorate\/consensus\b|json-state-machine/;
+const PROTOCOL_SOURCES = /^@quorate\/consensus\b/;
 /** Matches the declaration of a method, or of a property that holds a function. */
 const CALL = /^(?:static |readonly )*(\w+)\??(?:: )?[<(]/;
 /** Members that need no example: listeners, and the methods of `Map`. */

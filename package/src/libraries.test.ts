@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { Random } from "@quorate/kernel";
 
 import { ClockError, compareHybrid, DottedSet, HybridClock, noDisk, VersionVector } from "./entries/clocks.ts";
-import { execute, JsonStateMachine, Raft, raftDefaults, Replica as LogReplica } from "./entries/consensus.ts";
+import { Raft, raftDefaults } from "./entries/consensus.ts";
 import {
   counter,
   CrdtError,
@@ -221,28 +221,24 @@ test("sides that declared each other failed reunite, and a quick restart shows i
 
 test("an isolated leader serves no stale read and loses its entry, and the other two keep their leader", () => {
   const nodes = ["a", "b", "c"];
-  const journal = () => new JsonStateMachine<string[], string, number>([], (all, one) => all.push(one));
-  const create = () => new LogReplica(new Raft(raftDefaults({ voters: nodes })), journal());
+  const create = () => new Raft(raftDefaults({ voters: nodes }));
   const cluster = new Simulation({ seed: 1, nodes, create });
   cluster.runFor(3000);
   const old = cluster.process("a")!.leader!;
   const other = nodes.find((node) => node !== old)!;
   cluster.partition([old]);
   const answers: string[] = [];
-  cluster.request(old, execute("isolated"), ({ type }) => answers.push(type));
+  cluster.request(old, { type: "propose", data: Uint8Array.of(1) }, ({ type }) => answers.push(type));
   cluster.request(old, { type: "read", level: "linearizable" }, ({ type }) => answers.push(type));
-  cluster.request(other, execute("majority"));
   cluster.runFor(3000);
-  const { leader, log } = cluster.process(other)!;
-  const { term } = log;
+  const { leader, term } = cluster.process(other)!;
+  cluster.request(leader!, { type: "propose", data: Uint8Array.of(2) });
   cluster.runFor(30_000);
-  assert.ok(!answers.includes("executed") && !answers.includes("readable"), answers.join());
-  // Without the restart, the replica would submit its command again.
-  cluster.crash(old);
-  cluster.start(old);
+  assert.ok(!answers.includes("committed") && !answers.includes("readable"), answers.join());
   cluster.heal();
   cluster.runFor(3000);
-  for (const replica of cluster.processes) {
-    assert.deepEqual([replica.machine.state, replica.leader, replica.log.term], [["majority"], leader, term]);
+  for (const raft of cluster.processes) {
+    const commands = raft.entries(1, raft.commitIndex).filter(({ kind }) => kind === "command");
+    assert.deepEqual([commands.map(({ data }) => data[0]), raft.leader, raft.term], [[2], leader, term]);
   }
 });

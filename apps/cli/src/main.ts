@@ -4,6 +4,7 @@
  */
 
 import { helpAt, QuorateError } from "@quorate/calls";
+import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
 import { type Command, CommanderError } from "commander";
@@ -21,6 +22,7 @@ const EXPECTED = new Set(["ForeignChain", "HostError", "ListenError", "ServerErr
 
 /** Runs a command and resolves to the process's exit status. */
 export async function main(argv: readonly string[], terminal: Terminal = systemTerminal()): Promise<number> {
+  warnOfUnknownVariables({ warn: (text) => terminal.warn(`quorate: ${text}`) });
   let root: Command | undefined;
   try {
     let status: ExitStatus = EXIT.fine;

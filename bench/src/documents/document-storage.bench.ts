@@ -46,7 +46,7 @@ import(entry).then(async ({ Documents, postgresHooks }) => {
   await pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)");
   const documents = await Documents.start({ ...(dataDir && { dataDir }), ...postgresHooks(pool) });
   documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
-  process.once("SIGTERM", () => documents.stop().finally(() => process.exit()));
+  process.once("SIGTERM", () => documents.close().finally(() => process.exit()));
 });
 `;
 

@@ -92,6 +92,6 @@ try {
   }));
   report("Importing the client and making one request", rows);
 } finally {
-  await cluster.stop();
+  await cluster.close();
   rmSync(scratch, { recursive: true });
 }

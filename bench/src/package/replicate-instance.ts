@@ -39,7 +39,7 @@ interface Library {
   readonly Node: new (options: object) => {
     replicate(name: string, machine: object): { execute(command: Command): Promise<unknown> };
     start(): Promise<void>;
-    stop(): Promise<void>;
+    close(): Promise<void>;
     address(port: string): string;
   };
 }
@@ -71,12 +71,12 @@ function apply(state: State, command: Command): void {
 const [checkout = "", name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
 const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/entries/node.js`).href)) as Library;
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
-const flags = { host: members[name]!.split(":")[0], httpPort: 0, etcdPort: 0, logLevel: "fatal" };
+const flags = { logLevel: "fatal" };
 
 // A node loads modules when it starts. Start a throwaway node first, so that module loading is not measured as a pause.
 const scratch = new Node({ name, dataDir: `${dataDir}.${process.pid}`, flags: { logLevel: "fatal" } });
 await scratch.start();
-await scratch.stop();
+await scratch.close();
 
 const clocks = {
   processor: () => parseInt(readFileSync(`/proc/${process.pid}/schedstat`, "utf8")) / 1e6,
@@ -92,7 +92,7 @@ for (const by of ["processor", "clock"] as const) {
   }, 4);
 }
 
-const node = new Node({ name, dataDir, cluster: members, flags });
+const node = new Node({ name, dataDir, members, flags });
 const initial: State = { count: 0, queue: [], byKey: {}, list: [], scribble: "" };
 const machine = node.replicate("bench", { initial, apply });
 const started = node.start();

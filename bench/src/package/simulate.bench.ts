@@ -62,7 +62,7 @@ async function onRealNodes(): Promise<number> {
   try {
     return await invoices(cluster, (client) => Promise.all([client(), client(), client()]));
   } finally {
-    await cluster.stop();
+    await cluster.close();
   }
 }
 

@@ -23,7 +23,7 @@ const cluster = await Cluster.start({ nodes: 3 });
 const started = performance.now();
 await cluster.connect().put("key", "value");
 console.log(JSON.stringify([imported - begin, started - imported, performance.now() - started]));
-await cluster.stop();`;
+await cluster.close();`;
 
 const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const execute = (program: string, ...args: readonly string[]): string =>

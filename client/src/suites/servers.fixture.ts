@@ -95,7 +95,7 @@ async function startCluster(
     crash: (name) => cluster.crash(name),
     restart: (name) => cluster.restart(name),
     cut: (name) => cluster.cut(name),
-    stop: () => cluster.stop(),
+    stop: () => cluster.close(),
   };
 }
 

@@ -14,7 +14,7 @@ async function start(
   options?: ClusterOptions,
 ): Promise<{ readonly cluster: Cluster; readonly q: Quorate }> {
   const cluster = await Cluster.start(options);
-  t.after(() => cluster.stop());
+  t.after(() => cluster.close());
   return { cluster, q: cluster.connect() };
 }
 
@@ -36,7 +36,7 @@ test("a cluster serves, and leaves nothing behind", async (t) => {
   await q.put("a", "1");
   assert.equal((await q.members()).length, 3);
   await q.close();
-  await cluster.stop();
+  await cluster.close();
   assert.deepEqual(readdirSync(own), []);
 });
 

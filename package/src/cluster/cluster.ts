@@ -272,7 +272,7 @@ export class Cluster {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     closeTimeout(options, 0);
-    await (this.closing ??= this.stop(options));
+    await (this.closing ??= this.release(options));
   }
 
   /** The same as {@link close}, for `await using`. */
@@ -280,8 +280,10 @@ export class Cluster {
     return this.close();
   }
 
-  private async stop(options: CloseOptions): Promise<void> {
-    await Promise.allSettled(Array.from(this.clients, (client) => client.close(options)));
+  private async release({ timeoutMs }: CloseOptions): Promise<void> {
+    await Promise.allSettled(
+      Array.from(this.clients, (client) => client.close(timeoutMs === undefined ? {} : { timeoutMs })),
+    );
     await Promise.all(Array.from(this.byName.values(), (node) => node.close()));
     await rm(this.directory, { recursive: true, force: true }).catch((cause: unknown) => {
       throw new QuorateError("storage", `cannot delete ${this.directory}`, "never", { cause });

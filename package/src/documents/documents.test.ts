@@ -29,7 +29,7 @@ test("documents are served at a path of the application's server, with its hooks
   const server = createServer(documents.handler("/app/documents")).listen(0, "127.0.0.1");
   documents.mount(server, "/app/documents");
   t.after(async () => {
-    await documents.stop();
+    await documents.close();
     server.close();
     await rm(dataDir, { recursive: true });
   });

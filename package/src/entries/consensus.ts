@@ -4,21 +4,7 @@
  * @module quorate/consensus
  */
 
-export {
-  type Applied,
-  type InitialMembers,
-  type LeaderSettings,
-  type OrderedLog,
-  Replica,
-  REPLICA_DEFAULTS,
-  type ReplicaConfig,
-  type ReplicaRequest,
-  type ReplicaResponse,
-  type ReplicaVocabulary,
-  type SnapshotSink,
-  type SnapshotSource,
-  type StateMachine,
-} from "@quorate/consensus";
+export type { InitialMembers, LeaderSettings, OrderedLog } from "@quorate/consensus";
 export {
   MultiPaxos,
   type MultiPaxosConfig,

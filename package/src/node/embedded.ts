@@ -1,6 +1,7 @@
 /** Starts and stops a node within a program. */
 
 import { type CallOptions, QuorateError } from "@quorate/calls";
+import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { publicError } from "@quorate/host";
 import { consoleLog, type Log } from "@quorate/net/log";
 import { createLogger, forwardingLogger, type Logger } from "@quorate/net/logging";
@@ -62,6 +63,8 @@ export class Embedded {
     this.logger = hasJsonLog ? this.serverLogger : (options.logger ?? consoleLog);
     this.timeoutMs = options.timeoutMs ?? CALL_MS;
     this.report = fatalReporter(this.logger, options.onFatal);
+    // A node takes no settings from the environment, but it does read the path of the operator token there.
+    warnOfUnknownVariables(this.logger);
   }
 
   get hasBegun(): boolean {

@@ -10,22 +10,20 @@ import { until } from "@quorate/testkit/wait";
 import { open } from "../entries/consensus.ts";
 import { Documents, Node } from "../entries/node.ts";
 
-const flags = { logLevel: "silent" };
-
 /**
  * The ways to embed a node. Each function starts one without `onFatal`, and returns a function that writes to its log.
  */
 const STARTS: Record<string, (t: TestContext, dataDir: string) => Promise<() => Promise<unknown>>> = {
   async Node(t, dataDir) {
-    const node = new Node({ name: "n1", dataDir, flags });
+    const node = new Node({ name: "n1", dataDir });
     const counter = node.replicate("counter", { initial: { n: 0 }, apply: (state, n: number) => (state.n += n) });
     await node.start();
-    atEnd(t, () => node.stop());
+    atEnd(t, () => node.close());
     return () => counter.execute(1);
   },
   async Documents(t, dataDir) {
-    const documents = await Documents.start({ dataDir, flags });
-    atEnd(t, () => documents.stop());
+    const documents = await Documents.start({ dataDir });
+    atEnd(t, () => documents.close());
     return () => documents.revoke("ann");
   },
   async open(t, dataDir) {

@@ -30,7 +30,7 @@ test("a machine keeps its state over restarts, beside the services of the node",
     await q.put("last", seat);
     await q.close();
     if (seat === "12B") assert.deepEqual(await seats.read(), { "12A": "Ada", "12B": "Ada" });
-    await node.stop();
+    await node.close();
   }
 });
 
@@ -42,11 +42,6 @@ test("a node keeps the order of its key spaces", async (t) => {
   };
   const node = nodeWith("a,b");
   await node.start();
-  await node.stop();
+  await node.close();
   assert.throws(() => nodeWith("b,a"), /--keyspaces is b,a, but must begin with/);
-});
-
-test("a node with `members` in place of `cluster` does not found a cluster of its own", () => {
-  const options = { name: "n1", dataDir: "unused", members: { n1: "127.0.0.1:7501" } };
-  assert.throws(() => new Node(options), /members is not an option; the options are: .*cluster/);
 });

@@ -10,13 +10,7 @@ import { Node } from "../entries/node.ts";
 const [name = "", dataDir = "", cluster = "", step = ""] = process.argv.slice(2);
 // The cast is safe because the test created this JSON.
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
-const [host] = members[name]!.split(":");
-const node = new Node({
-  name,
-  dataDir,
-  cluster: members,
-  flags: { host, httpPort: 0, etcdPort: 0, logLevel: "fatal" },
-});
+const node = new Node({ name, dataDir, members, flags: { logLevel: "fatal" } });
 const tickets = node.replicate("tickets", { initial: { last: 0 }, apply: (state) => (state.last += Number(step)) });
 await node.start();
 for (;;) {

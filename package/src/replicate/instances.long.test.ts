@@ -7,24 +7,18 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { type Machine, Node, type StateChange } from "../entries/node.ts";
+import { type JsonMachine, Node, type StateChange } from "../entries/node.ts";
 
 const NAMES = ["n1", "n2", "n3"] as const;
 
 /** Returns a function that starts one of the instances, keeping any data from its earlier runs. */
 function clusterFor(t: TestContext) {
   const directory = temporaryDirectory(t);
-  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7501`]));
-  return async <State, Command, Result>(name: string, machine: Machine<State, Command, Result>) => {
-    const flags = {
-      host: cluster[name]!.split(":")[0],
-      httpPort: 0,
-      etcdPort: 0,
-      logLevel: "fatal",
-      checkpointBytes: 1 << 20,
-    };
-    const node = new Node({ name, dataDir: `${directory}/${name}`, cluster, flags });
-    atEnd(t, () => node.stop(0));
+  const members = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7501`]));
+  return async <State, Command, Result>(name: string, machine: JsonMachine<State, Command, Result>) => {
+    const flags = { logLevel: "fatal", checkpointBytes: 1 << 20 };
+    const node = new Node({ name, dataDir: `${directory}/${name}`, members, flags });
+    atEnd(t, () => node.close({ timeoutMs: 0 }));
     const replicated = node.replicate("machine", machine);
     const changes: StateChange[] = [];
     replicated.on("change", (event) => changes.push(...event.changes));
@@ -53,7 +47,7 @@ test("commands of all instances are applied once while leaders stop, and every i
   }
   for (const [stopped, name] of NAMES.entries()) {
     const writing = [0, 1, 2].filter((at) => at !== stopped).map((at) => write(at, name));
-    await instances[stopped]!.node.stop(0);
+    await instances[stopped]!.node.close({ timeoutMs: 0 });
     await Promise.all(writing);
     instances[stopped] = await start(name, journal);
   }

@@ -15,18 +15,18 @@ const NAMES = ["n1", "n2", "n3"];
 test("an embedded instance that returns with an empty directory rejoins by itself", async (t) => {
   const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-lost-disk-"));
   const hosts = new Map(NAMES.map((name) => [name, ownAddress()]));
-  const cluster = Object.fromEntries(NAMES.map((name) => [name, `${hosts.get(name)}:7501`]));
+  const members = Object.fromEntries(NAMES.map((name) => [name, `${hosts.get(name)}:7501`]));
   const instances = new Map<string, Documents>();
   const errors: unknown[] = [];
   const start = async (name: string): Promise<Documents> => {
-    const options = { name, cluster, dataDir: path.join(directory, name) };
+    const options = { name, members, dataDir: path.join(directory, name) };
     const onFatal = (error: unknown): void => void errors.push(error);
-    const flags = { host: hosts.get(name), logLevel: "silent" };
+    const flags = { logLevel: "silent" };
     instances.set(name, await Documents.start({ ...options, flags, onFatal }));
     return instances.get(name)!;
   };
   t.after(async () => {
-    await Promise.all([...instances.values()].map((each) => each.stop()));
+    await Promise.all([...instances.values()].map((each) => each.close()));
     await rm(directory, { recursive: true });
   });
   const hasLetter = (instance: Documents): Promise<boolean> => {
@@ -41,7 +41,7 @@ test("an embedded instance that returns with an empty directory rejoins by itsel
   await until(() => n1.apply("letter", letter.encode()).then(() => true));
   for (const instance of instances.values()) await hasLetter(instance);
 
-  await instances.get("n3")!.stop();
+  await instances.get("n3")!.close();
   await rm(path.join(directory, "n3"), { recursive: true });
   await hasLetter(await start("n3"));
   assert.deepEqual(errors, []);

@@ -6,22 +6,26 @@ import path from "node:path";
 import { after, test, type TestContext } from "node:test";
 
 import { createDraft } from "./json/draft.ts";
-import { type Machine, Node, type StateChange } from "../entries/node.ts";
+import { type JsonMachine, Node, type StateChange } from "../entries/node.ts";
 import type { Root } from "./edit-machine.ts";
 import { checkedMachine, upgraded } from "./machine.ts";
 
 const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));
 
-async function start<State, Command, Result>(t: TestContext, data: string, machine: Machine<State, Command, Result>) {
+async function start<State, Command, Result>(
+  t: TestContext,
+  data: string,
+  machine: JsonMachine<State, Command, Result>,
+) {
   const node = new Node({ name: "n1", dataDir: path.join(directory, data) });
-  t.after(() => node.stop());
+  t.after(() => node.close());
   const replicated = node.replicate("machine", machine);
   await node.start();
   return { ...replicated, node };
 }
 
-const adding = (step: number): Machine<{ n: number }, null, number> => ({
+const adding = (step: number): JsonMachine<{ n: number }, null, number> => ({
   initial: { n: 0 },
   apply: (state) => (state.n += step),
 });
@@ -77,7 +81,7 @@ test("new code does not alter acknowledged commands, after a stop or a crash", a
   // Copy the files as a crash would leave them.
   const filter = (file: string): boolean => !/lock/i.test(path.basename(file));
   cpSync(path.join(directory, "stopped"), path.join(directory, "crashed"), { recursive: true, filter });
-  await old.node.stop();
+  await old.node.close();
   for (const data of ["stopped", "crashed"]) {
     const { read, execute } = await start(t, data, { ...adding(1), initial: { n: 500 } });
     assert.deepEqual([await read(), await execute(null)], [{ n: 20 }, 21]);
@@ -85,7 +89,7 @@ test("new code does not alter acknowledged commands, after a stop or a crash", a
 });
 
 test("a higher version migrates the state once, and a lower one cannot use it afterwards", async (t) => {
-  const second: Machine<{ cents: number }, null, number> = {
+  const second: JsonMachine<{ cents: number }, null, number> = {
     version: 2,
     initial: { cents: 0 },
     // This migration mutates its input. A read before the first command must not store that change.
@@ -94,18 +98,18 @@ test("a higher version migrates the state once, and a lower one cannot use it af
   };
   const first = await start(t, "versions", adding(10));
   await first.execute(null);
-  await first.node.stop();
+  await first.node.close();
   const upgraded = await start(t, "versions", second);
   assert.deepEqual(await upgraded.read(), { cents: 1000 });
   assert.deepEqual([await upgraded.execute(null), await upgraded.execute(null)], [1001, 1002]);
-  await upgraded.node.stop();
+  await upgraded.node.close();
   const old = await start(t, "versions", adding(10));
   await assert.rejects(old.execute(null), { code: "refused", message: /has version 2/ });
   await assert.rejects(old.read(), /has version 2/);
 });
 
 test("a higher version writes only what it changes, so the state may be larger than a command", () => {
-  const changesOf = (machine: Machine<{ n: number }, null, number>) => {
+  const changesOf = (machine: JsonMachine<{ n: number }, null, number>) => {
     const draft = createDraft({ version: 1, state: { n: 0, kept: "long" } });
     upgraded(draft.view as Root, checkedMachine({ ...machine, version: 2 }));
     return draft.edits();
@@ -162,7 +166,7 @@ test("calls fail when the node stops, with an honest outcome", async (t) => {
   const sent = assert.rejects(execute(null), { code: "closed", outcome: "unknown" });
   await new Promise((resolve) => process.nextTick(resolve));
   const queued = assert.rejects(execute(null), { code: "closed", outcome: "never" });
-  await node.stop(0);
+  await node.close({ timeoutMs: 0 });
   await Promise.all([sent, queued]);
   await assert.rejects(execute(null), { code: "closed", outcome: "never" });
   await assert.rejects(read(), { code: "closed", outcome: "never" });

@@ -39,10 +39,13 @@ class Instance {
       head: () => this.machine.head,
       propose: (json) => new Promise((resolve, reject) => propose({ json, by: this, resolve, reject })),
     });
-    this.caller = new Caller({
-      receipt: () => this.machine.head.receipts.get(name),
-      send: (request) => (send({ ...request, from: name, release: "" }), true),
-    });
+    this.caller = new Caller(
+      {
+        receipt: () => this.machine.head.receipts.get(name),
+        send: (request) => (send({ ...request, from: name, release: "" }), true),
+      },
+      10_000,
+    );
   }
 
   applyNext(log: readonly Entry[]): void {

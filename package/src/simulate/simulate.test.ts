@@ -174,7 +174,7 @@ test("a test can cut, isolate, delay and heal", () =>
     host("echo", (self) => self.onMessage((message) => message));
     for (const cut of [() => network.cut("test", "echo"), () => network.isolate("echo")]) {
       cut();
-      await assert.rejects(call("echo", 1), { name: "TimeoutError" });
+      await assert.rejects(call("echo", 1), { code: "unavailable", outcome: "unknown" });
       network.heal();
       assert.equal(await call("echo", 2), 2);
     }

@@ -58,7 +58,7 @@ async function start(t: TestContext, options: DocumentsOptions) {
   documents.mount(server);
   t.after(() =>
     documents
-      .stop(0)
+      .close({ timeoutMs: 0 })
       .catch(() => {})
       .finally(() => server.close()),
   );
@@ -101,7 +101,7 @@ test("after an unload, open and returning clients show only the new row", async 
   // The node remembers an unloaded document across a restart.
   await until(async () => (await first.documents.undelivered()).length === 0);
   await first.documents.unload("page");
-  await first.documents.stop();
+  await first.documents.close();
   table.set("page", "newer");
   const second = await start(t, options);
   const returned = await second.open("page", away.doc);
@@ -146,11 +146,11 @@ test("a cluster drops the documents that are closed on all nodes and delivered, 
     return table.hooks.change!(given);
   };
   const hosts = ["n1", "n2", "n3"].map((name) => [name, ownAddress()] as const);
-  const cluster = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7501`]));
+  const members = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7501`]));
   const nodes = await Promise.all(
-    hosts.map(([name, host]) => {
-      const flags = { host, documentsUnloadMs: 3000 };
-      return start(t, { ...table.hooks, change, name, cluster, dataDir: newDirectory(), flags });
+    hosts.map(([name]) => {
+      const flags = { documentsUnloadMs: 3000 };
+      return start(t, { ...table.hooks, change, name, members, dataDir: newDirectory(), flags });
     }),
   );
   for (const [at, { open }] of nodes.entries()) {
@@ -201,8 +201,8 @@ test("a graceful stop merges its edits with those that another instance has stor
   await old.content.text("page");
   await next.content.write("page", { text: "zero one" });
   await old.content.write("page", { text: "one two" });
-  await next.documents.stop();
-  await old.documents.stop();
+  await next.documents.close();
+  await old.documents.close();
   assert.equal(table.text("page"), "zero one two");
 });
 
@@ -210,7 +210,7 @@ test("a stop that cannot store an edit says so, and keeps it in a directory", as
   const table = new Table();
   const failing = await start(t, { ...table.hooks, change: () => Promise.reject(new Error("down")) });
   await failing.content.write("page", { text: "precious" });
-  const { message } = await failing.documents.stop(50).then(
+  const { message } = await failing.documents.close({ timeoutMs: 50 }).then(
     () => assert.fail("stop has resolved"),
     (error: Error) => error,
   );
@@ -218,7 +218,7 @@ test("a stop that cannot store an edit says so, and keeps it in a directory", as
   assert.ok(existsSync(dataDir));
   const rescue = await start(t, { ...table.hooks, dataDir });
   await until(() => table.text("page") === "precious");
-  await rescue.documents.stop();
+  await rescue.documents.close();
   rmSync(dataDir, { recursive: true });
 });
 
@@ -248,7 +248,7 @@ test("JSON that is written over HTTP keeps an editor's cursor, and is applied on
 test("options that would lose documents are refused", async () => {
   const { hooks } = new Table();
   await assert.rejects(Documents.start({}), /without a dataDir.*load and change/);
-  await assert.rejects(Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7501" } }), /cluster.*dataDir/);
+  await assert.rejects(Documents.start({ ...hooks, members: { n1: "127.0.0.1:7501" } }), /cluster.*dataDir/);
   const flags = { documentsUnloadMs: 1000 };
   await assert.rejects(Documents.start({ dataDir: newDirectory(), flags }), /needs the load and change hooks/);
 });

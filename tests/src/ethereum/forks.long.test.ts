@@ -36,7 +36,7 @@ async function start(t: TestContext, chain: string, nodes: number) {
   // The test of proof of authority counts empty blocks, so that chain must not slow down.
   const flags = { chain, ...(chain === "proof-of-authority" && { emptyBlockPeriod: 1 }) };
   const cluster = await Cluster.start({ nodes, services: ["ethereum"], flags });
-  t.after(() => cluster.stop());
+  t.after(() => cluster.close());
   return [cluster, clientOf(cluster, "n1"), clientOf(cluster, `n${nodes}`)] as const;
 }
 

@@ -35,13 +35,13 @@ const WAYS: Readonly<Record<string, (t: TestContext, dataDir: string) => Promise
   },
   "quorate/node": async (t, dataDir) => {
     const node = new Node({ name: "n1", dataDir, services, flags });
-    atEnd(t, () => node.stop(0));
+    atEnd(t, () => node.close({ timeoutMs: 0 }));
     await node.start();
     return (port) => node.address(port);
   },
   "quorate/testing": async (t) => {
     const cluster = await Cluster.start({ nodes: 1, services, flags });
-    atEnd(t, () => cluster.stop());
+    atEnd(t, () => cluster.close());
     return (port) => cluster.address("n1", port);
   },
 };
@@ -91,7 +91,7 @@ test("a misspelled setting is an error in programs, too", async (t) => {
 
 function copy(t: TestContext, options: NodeOptions) {
   const node = new Node({ ...options, flags: { ...options.flags, logLevel: "silent" } });
-  atEnd(t, () => node.stop(0));
+  atEnd(t, () => node.close({ timeoutMs: 0 }));
   const counter = node.replicate("counter", {
     initial: { sum: 0 },
     apply: (state, added: number) => (state.sum += added),
@@ -113,7 +113,7 @@ test("a node within a program joins a cluster, gets its machines' states, and re
   await started;
   assert.deepEqual(await until("n2 reads", () => joining.counter.read()), { sum: 5 });
 
-  await joining.node.stop();
+  await joining.node.close();
   const restarted = copy(t, second);
   await restarted.node.start();
   assert.deepEqual(await until("n2 reads again", () => restarted.counter.read()), { sum: 5 });

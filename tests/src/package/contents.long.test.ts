@@ -96,7 +96,7 @@ test("every way to get a client gives an instance of the exported class", async 
     await chubby.put("a", "1");
     console.log(Quorate.name, chubby instanceof Quorate, cluster.connect() instanceof Quorate);
     await chubby.close();
-    await cluster.stop();`,
+    await cluster.close();`,
   );
   assert.equal(await installed.succeeds("node class.mjs"), "Quorate true true\n");
 });
@@ -108,7 +108,7 @@ for (const [format, outfile] of [
   test(`a bundle with a node (${format}) says what to do, and that advice works`, async () => {
     const contents = `import { Node } from "quorate/node";
       const node = new Node({ name: "n1", dataDir: "${format}" });
-      node.start().then(() => node.stop());`;
+      node.start().then(() => node.close());`;
     const stdin = { contents, resolveDir: installed.directory };
     const options = { stdin, absWorkingDir: installed.directory, format, outfile, bundle: true };
     await build({ ...options, platform: "node" });

@@ -96,7 +96,7 @@ test("each class and function of the libraries has an @example that runs", async
     return all
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
       .flatMap(([name]) => {
-        const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
+        const code = examples.get({ raftDefaults: "leaderDefaults", array: "list" }[name] ?? name) ?? "";
         assert.ok(code.includes(name), `quorate/${library}: ${name} has no example`);
         // Skip this example, because it listens on a fixed port forever. The WebSocket transport's conformance tests
         // cover the relay instead.
@@ -131,16 +131,15 @@ test("types follow from the classes", async () => {
   installed.write("crdts.mts", `${crdtGuide()}\nlaptop.merge(phone.delta());`);
   installed.write(
     "typed.cts",
-    `import { execute, JsonStateMachine, Raft, raftDefaults, Replica } from "quorate/consensus";
+    `import { Raft, raftDefaults } from "quorate/consensus";
     import { counter, mapOf, Replica as Copy } from "quorate/crdt";
     import { type Context, defineProtocol, type Process, Simulation, type VocabularyOf } from "quorate/lab";
     ${ENTRY_POINTS.map((name, i) => `export * as all${i} from "${name}";`).join("")}
-    const sum = new JsonStateMachine({ total: 0 }, (state, amount: number) => (state.total += amount));
-    const create = () => new Replica(new Raft(raftDefaults({ voters: ["a"] })), sum);
+    const create = () => new Raft(raftDefaults({ voters: ["a"] }));
     const cluster = new Simulation({ seed: 1, nodes: ["a"], create });
-    cluster.request("a", execute(1), (response) => response.type === "executed" && response.result);
-    export const total: number | undefined = cluster.process("a")?.machine.state.total;
-    // @ts-expect-error A replica has no such request.
+    cluster.request("a", { type: "propose", data: Uint8Array.of(1) }, (response) => response.type === "committed" && response.index);
+    export const index: number | undefined = cluster.process("a")?.commitIndex;
+    // @ts-expect-error Raft has no such request.
     cluster.request("a", { type: "launch" });
     type V = VocabularyOf<{ Request: number; Response: number }>;
     class Echo implements Process<V> {
@@ -169,7 +168,7 @@ test("a browser project compiles without the types of Node, and the package has 
   installed.write(
     "browser.mts",
     `import { commitCodecs, TwoPhaseCommit } from "quorate/commit";
-    import { storageConformance } from "quorate/conformance";
+    import { storageConformance } from "quorate/process";
     import { indexedDbStorage, messagePortTransport, open, webSocketTransport } from "quorate/consensus";
     import { run } from "quorate/process";
     const transport = messagePortTransport({ b: new MessageChannel().port1, c: new Worker("c.js") });
@@ -226,7 +225,7 @@ for (const format of ["esm", "cjs"] as const) {
       import { work } from "./${file}";
       const cluster = await Cluster.start({ nodes: 1, services: ["etcd", "documents"] });
       await work(cluster.endpoints, "http://" + cluster.address("n1", "http"));
-      await cluster.stop();`,
+      await cluster.close();`,
     );
     assert.equal(await installed.succeeds("node service.mjs"), "1 function function\n");
   });

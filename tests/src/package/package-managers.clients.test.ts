@@ -46,11 +46,11 @@ const NODES = `
   }
   const cluster = await Cluster.start({ nodes: 1, services });
   await use(cluster.connect(), cluster.address("n1", "http"), os.tmpdir());
-  await cluster.stop();
+  await cluster.close();
   const node = new Node({ name: "n1", dataDir: "data", services, flags: { portBase: 0 } });
   await node.start();
   await use(node.connect(), node.address("http"), "data");
-  await node.stop();`;
+  await node.close();`;
 
 /** Loads every entry point and takes a lock, in a process that cannot load native code. */
 const CLIENT = `

@@ -123,7 +123,7 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
     for (let i = 0; i < 2; i++) {
       spawnSync(process.execPath, [${JSON.stringify(lock)}], { env, stdio: "inherit" });
     }
-    await cluster.stop();`;
+    await cluster.close();`;
   installed.write("service.mjs", program);
   const { status, stdout, stderr } = await installed.shell("node service.mjs");
   assert.deepEqual([status, stdout], [0, "invoice 1\ninvoice 2\n"], stderr);
@@ -220,7 +220,7 @@ test("types and values are the same for every kind of module", async () => {
       console.log(await q.get("a").catch((error) => error instanceof QuorateError));
       const cell = new Chubby({ endpoints: ["127.0.0.1:1"], patienceMs: 1 });
       console.log(await cell.list("/").catch((error) => error instanceof QuorateError));
-      await node.stop();
+      await node.close();
     });`,
   );
   const { stdout } = await installed.shell("node all.cjs");

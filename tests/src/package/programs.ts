@@ -13,7 +13,7 @@ export const TOUR: string = `
   await q.lock("l", async (lock: any) => lock.put("a", (await q.get("a")) + "2"));
   same(await q.get("a"), "12");
   await q.close();
-  await cluster.stop();
+  await cluster.close();
 
   const { Node } = await load("quorate/node");
   const dataDir = "data-" + process.pid;
@@ -24,7 +24,7 @@ export const TOUR: string = `
     await node.start();
     same(await seats.execute(guest), "Ada");
     await node.connect().put("guest", guest);
-    await node.stop();
+    await node.close();
   }`;
 
 /** Declares `storeDocument(endpoint)`, which resolves when the service has stored an edit. */

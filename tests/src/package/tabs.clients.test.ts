@@ -188,7 +188,7 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   t.after(() => sockets.close());
   await once(sockets, "listening");
   const contents = `
-    import { storageConformance, transportConformance } from "quorate/conformance";
+    import { storageConformance, transportConformance } from "quorate/process";
     import * as all from "quorate/process";
     const channels = {};
     const portsOf = (name, cluster) => Object.fromEntries(["a", "b", "c"].filter((peer) => peer !== name).map((peer) =>

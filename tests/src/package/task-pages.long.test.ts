@@ -57,7 +57,7 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
   for (const [index, [, code = "", output]] of examples.entries()) {
     test(`example ${index + 1} of ${page} runs`, async (t) => {
       const cluster = await Cluster.start({ nodes: 1 });
-      t.after(() => cluster.stop());
+      t.after(() => cluster.close());
       installed.write("example.mjs", programOf(page, code, output !== undefined));
       const endpoints = cluster.endpoints.join(",");
       // Without `NODE_TEST_CONTEXT`, an example that is itself a test reports its failure in its status.

@@ -56,7 +56,7 @@ beforeEach(() => exporter.reset());
 
 after(async () => {
   await q.close();
-  await cluster.stop();
+  await cluster.close();
 });
 
 /** Runs `work` in a span of the application. */

@@ -9,5 +9,5 @@ export { readAuthorities, readIdentity, readRevocationLists } from "./certificat
 export { servicesForOneNode } from "./node-settings.ts";
 export { checkTimes, readText, resolveSettings } from "./resolve.ts";
 export { type Setting, wholeNumber } from "@quorate/service/settings";
-export { helpOf, kebab, nodeTable, portSetting, portTable, sections, settingTable } from "./table.ts";
+export { helpOf, kebab, nodeTable, portSetting, portTable, sections, settingTable, variableOf } from "./table.ts";
 export type { NamedPort } from "@quorate/service";

@@ -4,6 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
+import { SETTING_VARIABLES } from "@quorate/calls/node";
 import { ServerError, type SettingTable } from "@quorate/service/settings";
 import { Authority } from "@quorate/testkit/authority";
 
@@ -13,7 +14,7 @@ import { HTTP, PEER } from "../ports.ts";
 import { openDoors } from "./exposure.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { resolveSettings, type Sources } from "./resolve.ts";
-import { kebab, type NodeSettings, nodeTable, variableOf } from "./table.ts";
+import { kebab, type NodeSettings, nodeTable, settingTable, variableOf } from "./table.ts";
 
 const CERTIFICATES = new Authority("authority").credentials("127.0.0.1", "n1", "n2", "n3", "n4");
 
@@ -283,4 +284,11 @@ test("--join-as needs --join, an address that others can use, and the node's pee
   assert.match(refusalOf({ joinAs: "a:7501" }), /--join-as also needs --join/);
   assert.match(refusalOf({ join: "b:7501", joinAs: "0.0.0.0:7501" }), /other members can connect/);
   assert.match(refusalOf({ join: "b:7501", joinAs: "a:7601" }), /peer port, which is 7501/);
+});
+
+test("the clients know the variable of every setting; npm run generate writes their list", () => {
+  const listed = SETTING_VARIABLES.trim()
+    .split(/\s+/)
+    .map((name) => `QUORATE_${name}`);
+  assert.deepEqual(listed, Object.keys(settingTable).map(variableOf).toSorted());
 });

@@ -68,7 +68,7 @@ type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
  */
 const PROPOSAL: RequestId = 0;
 
-/** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), new JsonStateMachine({}, () => 1)); */
+/** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), machine); */
 export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = StateMachine<R>>
   implements Process<ReplicaVocabulary<L, R>>, Embedding<ReplicaVocabulary<L, R>, L>
 {

@@ -55,7 +55,8 @@ export class Stateless {
    * @throws Error if the payload is not a string, or is too long.
    */
   broadcast(name: string, payload: string): void {
-    this.rooms.announce(name, v.parse(textSchema, payload));
+    if (payload.length > STATELESS_UNITS) throw new RangeError(TOO_LONG);
+    this.rooms.announce(name, payload);
   }
 }
 
