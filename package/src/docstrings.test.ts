@@ -77,17 +77,17 @@ function callsOfEntry(entry: string): readonly Call[] {
 }
 
 /** Returns the calls behind an exported name: the function itself, or a class's constructor and methods. */
-function callsOf(name: string, file: string): readonly Call[] {
+function callsOf(name: string, file: string, shownAs: string = name): readonly Call[] {
   const text = fs.readFileSync(file, "utf8");
   const link = linksIn(text).find((each) => each.name === name);
-  if (link !== undefined) return callsOf(link.original, declarationsOf(link.from, file));
+  if (link !== undefined) return callsOf(link.original, declarationsOf(link.from, file), shownAs);
   const head = String.raw`^export (?:declare )?(?:abstract )?(function|class|interface|type|const) ${name}\b`;
   const match = new RegExp(`${DOC}${head}`, "m").exec(text);
   const [whole, doc = "", kind] = match ?? assert.fail(`${file} does not declare ${name}`);
   const rest = text.slice(match!.index + whole.length);
   if (kind === "function") {
     const signature = rest.split(/\n(?![ }])/)[0]!;
-    return [{ name, signature, doc, isShown: shows(doc, name) }];
+    return [{ name, signature, doc, isShown: shows(doc, shownAs) }];
   }
   if (kind === "type" || kind === "const" || NOT_CALLED.test(name)) return [];
   const body = rest.split(/^\}/m)[0]!;

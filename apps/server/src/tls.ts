@@ -1,11 +1,9 @@
 /** Builds the TLS options for a node's own client ports, and for its requests to the other members' ports. */
 
-import { checkServerIdentity } from "node:tls";
-
 import type { ClientTls } from "@quorate/calls";
-import { givenName, type HostTls, type PeerTls } from "@quorate/host";
+import type { HostTls, PeerTls } from "@quorate/host";
 import type { Address, RenewableOptions, RevocationLists } from "@quorate/net";
-import type { Member, ServiceHost } from "@quorate/service";
+import type { ServiceHost } from "@quorate/service";
 
 import { type Listeners, sharesPeerPort } from "./listeners.ts";
 
@@ -49,11 +47,9 @@ export function clientCertificates(tls: ClientPortTls | undefined): ServiceHost[
  * Returns the TLS options for requests to other members. A node verifies the others' HTTP ports with the same CAs that
  * sign client certificates.
  */
-export function memberRequestTls(
-  certificates: Certificates & { readonly cluster?: readonly Member[] },
-): ClientTls | HostTls | undefined {
-  const { clientTls, hostTls, peerTls, peerListener, cluster = [] } = certificates;
-  if (peerListener !== undefined && peerTls !== undefined) return byMemberName(peerTls, cluster);
+export function memberRequestTls(certificates: Certificates): ClientTls | HostTls | undefined {
+  const { clientTls, hostTls, peerTls, peerListener } = certificates;
+  if (peerListener !== undefined && peerTls !== undefined) return anyMember(peerTls);
   if (hostTls !== undefined || sharesPeerPort(certificates)) return hostTls;
   if (clientTls === undefined) return undefined;
   const { cert, key, ca } = clientTls;
@@ -61,18 +57,9 @@ export function memberRequestTls(
 }
 
 /**
- * Returns the options for requests to peer ports, whose certificates name members instead of hosts. At a host that the
- * settings do not list, such as that of a member that was added later, any certificate of the members' CA is accepted.
+ * Returns the options for requests to peer ports. Their certificates name members instead of hosts, and a node that joins does
+ * not know those names yet. So any certificate from the members' CA is accepted.
  */
-function byMemberName({ cert, key, ca }: PeerTls, members: readonly Member[]): HostTls {
-  return {
-    cert,
-    key,
-    ca,
-    checkServerIdentity(host, certificate) {
-      const there = members.filter((member) => member.host === host);
-      const errors = there.map(({ name }) => checkServerIdentity(givenName(name), certificate));
-      return errors.includes(undefined) ? undefined : errors[0];
-    },
-  };
+function anyMember({ cert, key, ca }: PeerTls): HostTls {
+  return { cert, key, ca, checkServerIdentity: () => undefined };
 }

@@ -144,3 +144,16 @@ test("a key space can be moved to another consensus protocol", async (t) => {
   const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };
   assert.deepEqual(await response.json(), moved);
 });
+
+test("the wait for a leader ends at its timeout or signal, and a closed cluster refuses calls", async (t) => {
+  const { cluster } = await start(t, { nodes: 1 });
+  await cluster.crash("n1", { timeoutMs: Infinity });
+  await assert.rejects(cluster.leader({ timeoutMs: 10 }), { code: "unavailable" });
+  await assert.rejects(cluster.leader("etcd", { signal: AbortSignal.timeout(10) }), { code: "cancelled" });
+  await assert.rejects(cluster.cut("n1", { signal: AbortSignal.abort() }), { code: "cancelled", outcome: "never" });
+  const restarting = assert.rejects(cluster.restart("n1"), { code: "closed" });
+  await cluster.close();
+  await restarting;
+  await assert.rejects(cluster.heal(), { code: "closed" });
+  await assert.rejects(Cluster.start({ nodes: 1, timeoutMs: 1 }), { code: "unavailable" });
+});

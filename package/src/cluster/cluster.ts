@@ -159,6 +159,12 @@ export class Cluster {
    * const name = await cluster.leader();
    */
   leader(service?: string, options?: CallOptions): Promise<string>;
+  /**
+   * Waits for the leader of the first service with a replicated log.
+   * @throws QuorateError `unavailable` after the timeout, `cancelled` or `closed`.
+   * @example
+   * const name = await cluster.leader({ timeoutMs: 5000 });
+   */
   leader(options: CallOptions): Promise<string>;
   async leader(first?: string | CallOptions, second?: CallOptions): Promise<string> {
     const [service = this.firstReplicated(), options = {}] =

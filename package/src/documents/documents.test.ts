@@ -63,7 +63,7 @@ test("documents are served at a path of the application's server, with its hooks
 
   assert.throws(() => documents.accept({} as never, {} as never), /WebSocket of the ws package/);
   await assert.rejects(documents.revoke({ user: "ann", document: "letter" } as never), /not both/);
-  await assert.rejects(documents.revoke({ name: "letter" } as never), /non-empty string/);
+  await assert.rejects(documents.revoke({ name: "letter" } as never), /target.name is not an option/);
   assert.deepEqual(await documents.users("letter"), [{ user: "ann", access: "write", connections: 1 }]);
 
   users.clear();

@@ -167,7 +167,7 @@ test("a call with wrong arguments is rejected, and has no effect", async (t) => 
   await assert.rejects(replica.execute("x", { timeout: 5 } as never), /timeout is not an option/);
   await assert.rejects(
     replica.read(() => 1, { local: true } as never),
-    /are: timeoutMs, stale/,
+    /are: signal, timeoutMs, stale/,
   );
   assert.throws(() => replica.on("applied", undefined as never), /must be a function/);
   for (const address of [undefined, "127.0.0.1", "http://127.0.0.1:7000"])

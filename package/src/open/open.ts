@@ -1,4 +1,4 @@
-/** Runs one member of a replicated state machine inside the application. */
+/** Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md. */
 
 import { checkCall } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, REPLICA_DEFAULTS, type ReplicaConfig } from "@quorate/consensus";

@@ -73,14 +73,14 @@ test("a failure of the machine is logged once, and passed to onFatal", async () 
   assert.deepEqual(logger.lines, ["this member has stopped"]);
 });
 
-type Words = VocabularyOf<{ Message: null; Timer: number; Request: "soon" | "never"; Response: string }>;
+type Words = VocabularyOf<{ Message: null; Timer: string; Request: "soon" | "never"; Response: string }>;
 
 test("a request to a process obeys its signal and the member's timeout, and close waits for its reply", async () => {
   const process: Process<Words> = {
     onStart() {},
     onMessage() {},
-    onRequest: (ctx, id, request) => (request === "soon" ? ctx.setTimer(id, 20) : undefined),
-    onTimer: (ctx, id) => ctx.reply(id, "done"),
+    onRequest: (ctx, id, request) => (request === "soon" ? ctx.setTimer(String(id), 20) : undefined),
+    onTimer: (ctx, id) => ctx.reply(Number(id), "done"),
   };
   const member = await run<Words>({ ...alone(), process, codecs: { messages: json() }, timeoutMs: 1 });
   await assert.rejects(member.request("never"), { code: "unavailable", outcome: "unknown" });

@@ -1,8 +1,10 @@
 /**
- * Runs one state machine from `Node.replicate` on one instance of the application. It is a {@link EditMachine},
+ * Runs one state machine from `Node.replicate` on one instance of the application. It is an {@link EditMachine},
  * replicated in the same way as a machine passed to `open`. A command passes through these parts:
  *
  *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ EditMachine on every instance ──receipt──▶ Caller
+ *
+ * docs/internals/tours/open-and-replicate.md follows it step by step.
  */
 
 import { createHash } from "node:crypto";

@@ -52,7 +52,7 @@ test("a client explains that nobody answers, whether the members are down or out
     network.heal();
     for (const name of cluster.nodes) cluster.crash(name);
     await assert.rejects(cluster.connect().get("a"), /connection refused/);
-    await assert.rejects(cluster.leader(), /no leader within 30 s/);
+    await assert.rejects(cluster.leader(), /no leader within 30000 ms/);
   }));
 
 test("a watch leaves a silent member after unanswered PINGs, and misses nothing", () =>

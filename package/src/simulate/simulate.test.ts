@@ -347,7 +347,9 @@ test("invalid input gets an error that says what is allowed", async () => {
       simulate(options, () => {}),
       text,
     );
-  await rejects({ sedes: 1 }, /the options are: seeds/);
+  await rejects({ sedes: 1 }, /did you mean seeds/);
+  await rejects({ signal: AbortSignal.abort() }, /cancelled/);
+  await rejects({ seeds: 1e9, timeoutMs: 1 }, /seeds have run within 1 ms/);
   await rejects({ seeds: 0 }, /at least 1/);
   await rejects({ faults: ["fire"] }, /any of: delay/);
   const { error } = await failureOf(CALM, ({ send }) => send("nobody", 1));

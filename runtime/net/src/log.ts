@@ -25,9 +25,17 @@ export function checkLogger(logger: Log | undefined): void {
 }
 
 function printer(level: "warn" | "error"): Log["warn"] {
-  return (first: string | { readonly err?: unknown }, text?: string) => {
+  return (
+    first: string | { readonly err?: unknown; readonly peer?: string; readonly from?: string },
+    text?: string,
+  ) => {
     if (typeof first === "string") return console[level](`quorate: ${first}`);
-    // As in pino, `err` holds the error that the line is about. The text already mentions the other facts.
-    console[level](`quorate: ${text}`, ...(first.err === undefined ? [] : [first.err]));
+    // As in pino, `err` holds the error that the line is about. A warning about a member or a client
+    // may call it just "it", so its name comes first. The text already mentions the other facts.
+    const subject = first.peer ?? first.from;
+    console[level](
+      `quorate: ${subject === undefined ? "" : `${subject}: `}${text}`,
+      ...(first.err === undefined ? [] : [first.err]),
+    );
   };
 }

@@ -30,7 +30,7 @@ for (const [protection, optionsOf] of Object.entries(PROTECTIONS)) {
       const node = new Node({ name, dataDir: path.join(directory, name), logger, ...place, ...optionsOf(name) });
       atEnd(t, () => node.close({ timeoutMs: 0 }));
       const counter = node.replicate("counter", { initial: { n: 0 }, apply: (state) => ++state.n });
-      await node.start();
+      await node.start({ timeoutMs: 30_000 });
       return { node, counter };
     };
     const names = Object.keys(members);
@@ -48,7 +48,7 @@ for (const [protection, optionsOf] of Object.entries(PROTECTIONS)) {
       assert.equal(status, 0, stdout + stderr);
       return stdout;
     };
-    await until(async () => /3 of 3 members are up/.test(await operate("status")));
+    await until(async () => /^n1 .* ok .*^n2 .* ok .*^n3 .* ok /ms.test(await operate("status")));
     await operate("backup", path.join(directory, "backup"));
     if (protection !== "tls: false") await assert.rejects(fetch(`http://${members.n1}/status`));
 

@@ -65,17 +65,17 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
-  const [seed = ""] = endpoints;
-  // If we reached a node through its Unix socket, ask it to fetch the other members' status for us. Their ports may
-  // require credentials that only a member has.
-  const more = seed.startsWith("unix:")
-    ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS })
-    : await fetchAll(left, tls);
+  const relay = seeds.find(mustRelay)?.endpoint;
+  const more =
+    relay === undefined ? await fetchAll(left, tls) : await fetchMembers(relay, { timeoutMs: TIMEOUT_MS, tls });
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
     const report = answered.get(name) ?? (result?.type === "report" ? result.report : undefined);
-    if (report?.name === name) nodes.push({ name, endpoint: http, report });
+    // A peer port serves no operations, so keep the address at which the node has answered us.
+    const seed = seeds.find((each) => each.result.type === "report" && each.result.report.name === name);
+    if (report?.name === name)
+      nodes.push({ name, endpoint: relay === undefined ? http : (seed?.endpoint ?? http), report });
     else nodes.push({ name, endpoint: http, reason: reasonOf(result) });
   }
   // Endpoints from the command line are shown even if they do not answer.
@@ -85,6 +85,18 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   }
   const current = nodes.filter(({ name, report }) => report !== undefined || isMember(name, nodes));
   return { nodes: current, groups: groupsOf(current) };
+}
+
+/**
+ * Whether this node has to fetch the other members' status for us, because their ports may require credentials that only a
+ * member has. That is so if we reached it through its Unix socket, or if the members report on their peer ports.
+ */
+function mustRelay({ endpoint, result }: Asked): boolean {
+  if (result.type !== "report") return false;
+  return (
+    endpoint.startsWith("unix:") ||
+    result.report.members.some(({ http, peer }) => http === peer && !http.endsWith(":0"))
+  );
 }
 
 /** Number of committed entries in all groups of a node. */
