@@ -45,6 +45,7 @@ export class Documents {
   private server!: DocumentServer;
   /** The functions that undo each {@link mount}. */
   private readonly unmounts: (() => void)[] = [];
+  private hasStopped = false;
 
   /**
    * Starts a node that serves documents. Without `members`, it is a cluster of one.
@@ -65,7 +66,10 @@ export class Documents {
       const prepare = prepareWith(options, (server) => (documents.server = server));
       const { node, calls } = documents;
       const drain = (timeoutMs: number) => calls.drained(timeoutMs);
-      const afterStop = () => calls.rejectAll((outcome) => node.closedError(outcome));
+      const afterStop = (): void => {
+        documents.hasStopped = true;
+        calls.rejectAll((outcome) => node.closedError(outcome));
+      };
       await node.start({ ownServices: { documents: prepare }, drain, afterStop }, { signal: options.signal });
       return documents;
     } catch (error) {
@@ -154,7 +158,7 @@ export class Documents {
   content(user?: string, context?: unknown): DocumentContent {
     if (user !== undefined || context !== undefined) checkTexts({ user });
     return new DocumentContent(async (...request) => {
-      this.node.checkOpen();
+      this.checkRunning();
       return this.server.trusted(user, context)(...request);
     });
   }
@@ -222,7 +226,7 @@ export class Documents {
   broadcast(name: string, payload: string): void {
     checkTexts({ name });
     if (typeof payload !== "string") throw new TypeError("the payload must be a string");
-    this.node.checkOpen();
+    this.checkRunning();
     this.server.broadcast(name, payload);
   }
 
@@ -308,6 +312,11 @@ export class Documents {
     return this.close();
   }
 
+  /** Calls are refused only once the node has stopped, because `close` still runs the `change` hook, which may make some. */
+  private checkRunning(): void {
+    if (this.hasStopped) throw this.node.closedError("never");
+  }
+
   /**
    * Runs `work` within a call's timeout. It first waits for a majority, because a write that has not been sent can be given up
    * with the outcome `never`.
@@ -318,7 +327,7 @@ export class Documents {
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       checkCall(options);
-      this.node.checkOpen();
+      this.checkRunning();
       const call = this.calls.add("never", options, resolve, reject);
       const mayWrite = (): boolean => {
         call.outcome = "unknown";

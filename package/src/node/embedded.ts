@@ -142,11 +142,11 @@ export class Embedded {
    * Handles a fatal error: stops the node, so that clients go to other nodes, and tells the application. If the start has
    * failed, `start` reports the error instead.
    */
-  private async fail(error: Error): Promise<void> {
+  private async fail(failure: Error): Promise<void> {
     const [start] = await Promise.allSettled([this.starting]);
     if (start.status === "rejected" || this.failure !== undefined) return;
-    this.failure = error;
+    this.failure = failure;
     await Promise.allSettled([this.close(0)]);
-    this.report(error);
+    this.report(failure);
   }
 }

@@ -7,6 +7,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { recordingLog } from "../conventions.fixture.ts";
+import { Doc, SharedText } from "../entries/crdt.ts";
 import { Documents, hookHandler, Node, postgresHooks } from "../entries/node.ts";
 import { settingsOf } from "./options.ts";
 
@@ -81,4 +82,18 @@ test("a call of Documents that ends without a majority has the outcome never", a
   await waiting;
   await assert.rejects(documents.users("notes"), { code: "closed" });
   assert.throws(() => documents.broadcast("notes", ""), { code: "closed" });
+});
+
+test("the change hook may still call Documents while close delivers the last edits", async (t) => {
+  const stored: string[] = [];
+  const documents: Documents = await Documents.start({
+    dataDir: temporaryDirectory(t),
+    flags: { documentsChangeMs: 60_000 },
+    change: ({ document }) => (documents.broadcast(document, "saved"), stored.push(document)),
+  });
+  const doc = new Doc({ client: 1 });
+  doc.root("text", SharedText).insert(0, "last");
+  await documents.content().apply("notes", doc.encode());
+  await documents.close({ timeoutMs: Infinity });
+  assert.deepEqual(stored, ["notes"]);
 });

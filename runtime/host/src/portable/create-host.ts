@@ -99,7 +99,7 @@ function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersis
   check(typeof cluster === "string", "`cluster` must be a name for the cluster; list the members in `members`");
   const members = checkMember(options);
   check(options.founders === undefined || Array.isArray(options.founders), "`founders` must be a list of names");
-  const founders = [...new Set(options.founders ?? members.keys())].toSorted();
+  const founders = [...new Set<string>(options.founders ?? members.keys())].toSorted();
   check(founders.length > 0, "`founders` must name at least one member");
   if (transport !== undefined) {
     checkMethods("transport", transport, ["open", "send", "close"]);
