@@ -97,3 +97,11 @@ test("completion scripts contain every command and flag", async () => {
     for (const word of ["members", "serializable", "data-dir", "watch"]) assert.ok(out.includes(word));
   }
 });
+
+test("every command warns about a misspelled variable", async (t) => {
+  process.env["QUORATE_DATADIR"] = "data";
+  t.after(() => delete process.env["QUORATE_DATADIR"]);
+  const { status, stderr } = await ask("completion", "bash");
+  assert.equal(status, 0);
+  assert.match(stderr, /^quorate: .*QUORATE_DATADIR is unknown.*did you mean QUORATE_DATA_DIR/);
+});
