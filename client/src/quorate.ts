@@ -14,6 +14,7 @@ import {
   closeTimeout,
   Limit,
 } from "@quorate/calls";
+import { warnOfUnknownVariables } from "@quorate/calls/node";
 import type { Dial } from "@quorate/grpc/client";
 import { checkOptionNames, type OptionNames } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
@@ -113,6 +114,7 @@ export function connect(addresses?: string | readonly string[], options: Connect
   checkTimeout(timeoutMs);
   checkLogger(logger);
   const cluster = readAddresses(addresses);
+  warnOfUnknownVariables(logger);
   return new Quorate(serviceAt(cluster, { tls, user, password, timeoutMs }), timeoutMs, logger, cluster);
 }
 

@@ -4,21 +4,7 @@
  * @module quorate/consensus
  */
 
-export {
-  type Applied,
-  type InitialMembers,
-  type LeaderSettings,
-  type OrderedLog,
-  Replica,
-  REPLICA_DEFAULTS,
-  type ReplicaConfig,
-  type ReplicaRequest,
-  type ReplicaResponse,
-  type ReplicaVocabulary,
-  type SnapshotSink,
-  type SnapshotSource,
-  type StateMachine,
-} from "@quorate/consensus";
+export type { InitialMembers, LeaderSettings, OrderedLog } from "@quorate/consensus";
 export {
   MultiPaxos,
   type MultiPaxosConfig,
@@ -36,14 +22,15 @@ export {
   messagePortTransport,
   type Storage,
   type Transport,
+  type WebSocketOptions,
   webSocketRelay,
   webSocketTransport,
 } from "@quorate/host/portable";
 export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 
-export { QuorateError } from "@quorate/calls";
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 
 export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
 export { open, type OpenOptions } from "../open/open.ts";
-export type { CallOptions, MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";
-export { execute, type JsonResult, JsonStateMachine } from "../open/json-state-machine.ts";
+export type { MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";

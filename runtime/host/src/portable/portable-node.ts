@@ -288,7 +288,7 @@ export class PortableNode {
     const hosted = this.hosted.get(id);
     if (hosted !== undefined) return hosted.recover(record);
     const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
-    throw new HostError({ code: "configuration", reason });
+    throw new HostError({ code: "unusableData", reason });
   }
 
   private onDurable(position: number): void {
@@ -429,7 +429,6 @@ export class PortableNode {
     if (this.state === "stopped") return;
     this.failure = error;
     this.halt();
-    this.options.logger.error({ err: error }, error instanceof Error ? error.message : String(error));
     // If `start` is still running, it throws the error instead.
     if (this.wake === undefined) this.options.onFatal(error);
   }
