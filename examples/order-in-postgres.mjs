@@ -24,14 +24,14 @@ async function order(customer) {
 
 const results = await Promise.allSettled(["ada", "bob", "eve"].map(order));
 console.log(`refused: ${results.filter(({ status }) => status === "rejected").length}`);
-const { value } = await transactions.run(async (tx) => {
+const summary = await transactions.run(async (tx) => {
   const { rowCount } = await tx.postgres("orders").query("SELECT FROM example_orders");
   const { rows } = await tx.postgres("stock").query("SELECT lamps FROM example_stock");
   await tx.postgres("orders").query("DROP TABLE example_orders");
   await tx.postgres("stock").query("DROP TABLE example_stock");
   return `orders: ${rowCount}, lamps left: ${rows[0].lamps}`;
 });
-console.log(value);
+console.log(summary);
 await transactions.close();
 
 // Prints:

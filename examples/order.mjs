@@ -23,11 +23,11 @@ async function order(customer) {
 await transactions.run((tx) => tx.keyspace("stock").put("lamp", "2"));
 const results = await Promise.allSettled(["ada", "bob", "eve"].map(order));
 console.log(`refused: ${results.flatMap(({ reason }) => reason?.message ?? []).join()}`);
-const { value } = await transactions.run(async (tx) => {
+const summary = await transactions.run(async (tx) => {
   const orders = await tx.keyspace("orders").list("");
   return `orders: ${orders.size}, lamps left: ${Number(await tx.keyspace("stock").get("lamp"))}`;
 });
-console.log(value);
+console.log(summary);
 await transactions.close();
 await cluster.stop();
 

@@ -13,14 +13,19 @@ import { integer, pgTable, text } from "drizzle-orm/pg-core";
 import knex from "knex";
 import { mysqlPool } from "quorate/mysql2";
 import { pgPool } from "quorate/pg";
-import { Transactions } from "quorate/transactions";
+import { OutcomeUnknown, Transactions } from "quorate/transactions";
 
 const WORKERS = 4;
 const { participants, accountCount } = JSON.parse(process.argv[2]);
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 const transactions = new Transactions({
   participants,
-  onRecovery: ({ type, outcome }) => type === "settled" && print({ recovered: outcome }),
+  logger: {
+    debug() {},
+    info: ({ type, outcome }) => type === "settled" && print({ recovered: outcome }),
+    warn() {},
+    error: console.error,
+  },
 });
 
 const accounts = pgTable("accounts", { id: integer(), balance: integer() });
@@ -58,10 +63,11 @@ async function move() {
     for (const side of sides) await side();
   };
   try {
-    const { outcome, tx } = await transactions.run(work, { timeoutMs: 3000 });
-    print({ transfer, outcome, tx });
+    await transactions.run(work, { timeoutMs: 3000 });
+    print({ transfer, outcome: "committed" });
   } catch (error) {
-    print({ transfer, outcome: "aborted", reason: error.message });
+    if (error instanceof OutcomeUnknown) print({ transfer, outcome: "unknown", tx: error.tx });
+    else print({ transfer, outcome: "aborted", reason: error.message });
   }
 }
 

@@ -17,7 +17,7 @@ import path from "node:path";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { type RunOptions, type Transaction, Transactions } from "@quorate/transactions/client";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "@quorate/transactions/client";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
@@ -27,8 +27,8 @@ import { compare, repeat } from "./rates.ts";
 
 interface Load {
   readonly callers: number;
-  readonly work: (tx: Transaction, caller: number) => Promise<void>;
-  readonly options?: RunOptions;
+  readonly work: (tx: DistributedTransaction, caller: number) => Promise<void>;
+  readonly options?: TransactionRunOptions;
 }
 
 const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
@@ -37,7 +37,7 @@ const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const passwordFile = path.join(directory, "password");
 const addressOf = ({ url }: { readonly url: string }) => url.replace("@", `:${postgres.password}@`);
 
-async function update(tx: Transaction, id: number, isReversed = false): Promise<void> {
+async function update(tx: DistributedTransaction, id: number, isReversed = false): Promise<void> {
   const text = `UPDATE items SET amount = amount + 1 WHERE id = ${id}`;
   const works = [() => tx.postgres("orders").query(text), () => tx.mariadb("stock").query(text)];
   for (const work of isReversed ? works.toReversed() : works) await work();
@@ -82,7 +82,7 @@ async function measure(
 }
 
 async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
-  const sameRows = (tx: Transaction) => update(tx, 0);
+  const sameRows = (tx: DistributedTransaction) => update(tx, 0);
   // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
   // prepare step in that role.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};

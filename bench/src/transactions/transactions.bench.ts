@@ -20,7 +20,7 @@ import { operatorHeaders } from "@quorate/http";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { openParticipant } from "@quorate/transactions";
-import { type Transaction, Transactions } from "@quorate/transactions/client";
+import { type DistributedTransaction, Transactions } from "@quorate/transactions/client";
 
 import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
 import { putRequest } from "../etcd/etcd-requests.ts";
@@ -70,7 +70,7 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
     await Promise.all([orders.rows(table), stock.rows(table)]);
     // Write to both databases, because a read-only branch would skip the prepare step.
     const query = "INSERT INTO items VALUES (1)";
-    const work = async (tx: Transaction): Promise<void> => {
+    const work = async (tx: DistributedTransaction): Promise<void> => {
       await Promise.all([tx.postgres("orders").query(query), tx.mariadb("stock").query(query)]);
     };
     const byHand = async (decideAfter: (prepared: Promise<unknown>) => Promise<unknown>) => {
@@ -119,7 +119,7 @@ async function keyspaces(cluster: Cluster, peers: readonly Cluster[], clients: n
   const value = bytes.toString("base64");
   const transactions = new Transactions({ endpoints: endpointsOf(cluster) });
   let written = 0;
-  const putBoth = async (tx: Transaction): Promise<void> => {
+  const putBoth = async (tx: DistributedTransaction): Promise<void> => {
     const key = `key-${written++ % 1000}`;
     await tx.keyspace("left").put(key, bytes);
     await tx.keyspace("right").put(key, bytes);

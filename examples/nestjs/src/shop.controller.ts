@@ -11,7 +11,7 @@ import {
   Res,
   ServiceUnavailableException,
 } from "@nestjs/common";
-import { Transactions } from "quorate/transactions";
+import { OutcomeUnknown, Transactions } from "quorate/transactions";
 
 import { ShopService } from "./shop.service.js";
 
@@ -32,8 +32,11 @@ export class ShopController {
     // If the client goes away, cancel the transaction and free its locks.
     const gone = new AbortController();
     response.once("close", () => gone.abort());
-    const { outcome } = await this.shop.place({ id, item }, gone.signal);
-    if (outcome === "unknown") throw new ServiceUnavailableException("send the order again");
+    try {
+      await this.shop.place({ id, item }, gone.signal);
+    } catch (error) {
+      throw error instanceof OutcomeUnknown ? new ServiceUnavailableException("send the order again") : error;
+    }
     return { id, item };
   }
 

@@ -1,4 +1,4 @@
-import { Global, Logger, Module, type OnApplicationShutdown } from "@nestjs/common";
+import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { Transactions } from "quorate/transactions";
 
 /** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
@@ -8,10 +8,7 @@ import { Transactions } from "quorate/transactions";
     {
       provide: Transactions,
       useFactory: () =>
-        new Transactions({
-          participants: { orders: process.env.ORDERS_URL, stock: process.env.STOCK_URL },
-          onRecovery: (event) => Logger.warn(JSON.stringify(event), "Recovery"),
-        }),
+        new Transactions({ participants: { orders: process.env.ORDERS_URL, stock: process.env.STOCK_URL } }),
     },
   ],
   exports: [Transactions],

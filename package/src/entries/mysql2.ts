@@ -3,4 +3,5 @@
  * @module quorate/mysql2
  */
 
+export { QuorateError } from "@quorate/calls";
 export { type MysqlDriver, mysqlDriver, mysqlPool } from "@quorate/transactions/mysql2";

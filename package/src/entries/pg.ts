@@ -3,4 +3,5 @@
  * @module quorate/pg
  */
 
+export { QuorateError } from "@quorate/calls";
 export { type PgDriver, pgDriver, pgPool, type PrismaExtension, prismaExtension } from "@quorate/transactions/pg";

@@ -3,24 +3,23 @@
  * @module quorate/transactions
  */
 
+export { type CallOptions, type ClientTls, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 export {
-  type ClientTls,
   deferCommitHooks,
   type HttpWork,
   type KeyspaceWork,
   type MariaDbWork,
+  OutcomeUnknown,
   type ParticipantAddress,
   type ParticipantHealth,
   type PasswordFunction,
   type PostgresWork,
-  type PutOptions,
-  type RecoveryEvent,
-  type RunCounts,
-  type RunOptions,
-  type RunResult,
+  type KeyspacePutOptions,
+  type TransactionRunOptions,
   type SchemaOptions,
   schemaStatements,
-  type Transaction,
+  type DistributedTransaction,
   TransactionAborted,
   Transactions,
   type TransactionsOptions,

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
-import { type RunOptions, type RunResult, Transactions } from "./client/index.ts";
+import { type TransactionRunOptions, Transactions } from "./client/index.ts";
+import type { Committed } from "./client/run.ts";
 import { Account, type Manager, startManager } from "./services.fixture.ts";
 
 export interface Accounts {
@@ -31,8 +32,8 @@ export async function startAccounts(t: TestContext): Promise<Accounts> {
 }
 
 /** Moves 10 from `alice` to `bob`. */
-export function transfer(transactions: Transactions, options: RunOptions = {}): Promise<RunResult<void>> {
-  return transactions.run(async (tx) => {
+export function transfer(transactions: Transactions, options: TransactionRunOptions = {}): Promise<Committed<void>> {
+  return transactions.commit(async (tx) => {
     await tx.http("alice").add(-10);
     await tx.http("bob").add(10);
   }, options);

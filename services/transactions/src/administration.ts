@@ -49,7 +49,7 @@ export class Administration {
 
   /**
    * @param addresses - The participants' URLs, under the names that the application uses.
-   * @throws ParticipantError
+   * @throws TypeError for an invalid name or address
    */
   constructor(addresses: Readonly<Record<string, string>>) {
     this.directory = new Directory(candidatesOf(addresses));

@@ -18,7 +18,6 @@ import {
   PARTICIPANT_NAME,
   Recovery,
   RECOVERY_DEFAULTS,
-  type RecoveryEvent,
   type Registration,
   type TxView,
   viewOf,
@@ -41,6 +40,7 @@ import type { Keyspace } from "./participants/keyspace.ts";
 import type { Candidate } from "./participants/open.ts";
 import { ENABLE_PREPARED } from "./participants/participant.ts";
 import { isTemporary } from "./participants/temporary.ts";
+import { logRecovery } from "./recovery-log.ts";
 import { perform } from "./tasks.ts";
 
 export interface TransactionServerOptions {
@@ -108,7 +108,7 @@ export class TransactionServer {
       participants: this.participants,
       onEvent: (event) => {
         this.metrics.count(event);
-        logger[LEVELS[event.type]](event, TEXTS[event.type]);
+        logRecovery(logger, event);
       },
       intervalMs: recoveryMs,
       graceMs,
@@ -270,20 +270,3 @@ export class TransactionServer {
     return outcome.type === "refused" ? outcome.reason : "";
   }
 }
-
-const LEVELS = {
-  settled: "info",
-  heuristic: "error",
-  undecidable: "error",
-  unreachable: "warn",
-  reachable: "info",
-  ahead: "warn",
-} as const;
-const TEXTS: Readonly<Record<RecoveryEvent["type"], string>> = {
-  settled: "recovery has ended a branch",
-  heuristic: "a branch has a heuristic outcome, contrary to the decision",
-  undecidable: "a prepared branch keeps its locks, because its outcome cannot be found out",
-  unreachable: "a participant is unreachable",
-  reachable: "a participant is reachable again",
-  ahead: "the ledger's time is ahead of this node's clock: check the clocks of all nodes",
-};

@@ -10,6 +10,7 @@ import { Ledger, type Registration, txIdOf } from "@quorate/commit/ledger";
 import type { Node } from "@quorate/host";
 import { HttpPort, json, readJson, type Route, router } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
+import type { Log } from "@quorate/net/log";
 import { startService } from "@quorate/testkit/service";
 import { until } from "@quorate/testkit/wait";
 
@@ -176,4 +177,10 @@ export async function startManager(keyspaces: ReadonlyMap<string, Keyspace> = ne
     passwordFile: (name) => path.join(dataDir, name),
     stop,
   };
+}
+
+/** Returns a logger that collects the fields of its lines in `lines`. */
+export function collecting(lines: object[]): Log {
+  const add = (facts: object | string): void => void lines.push(typeof facts === "string" ? {} : facts);
+  return { debug: add, info: add, warn: add, error: add };
 }

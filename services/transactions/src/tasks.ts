@@ -1,5 +1,6 @@
 /** Runs the commit protocol's tasks on the real event loop and clocks. */
 
+import { startTimer } from "@quorate/calls";
 import { start, type Task, Timeout, type Timers } from "@quorate/commit/ledger";
 
 import { TimeLimit } from "./time.ts";
@@ -12,6 +13,52 @@ export const systemTimers: Timers = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Timers that do not keep the process alive. */
+export const backgroundTimers: Timers = {
+  ...systemTimers,
+  after(ms, task) {
+    const timer = setTimeout(task, ms).unref();
+    return () => clearTimeout(timer);
+  },
+};
+
+/**
+ * Timers that can end their tasks early. A task cannot be cancelled, but it gives up at its deadline, and then reports
+ * truthfully how far it has come.
+ */
+export class ExpiringTimers implements Timers {
+  private readonly pending = new Set<() => void>();
+  private isExpired = false;
+
+  now(): number {
+    return this.isExpired ? Infinity : performance.now();
+  }
+
+  wallMs(): number {
+    return Date.now();
+  }
+
+  after(ms: number, task: () => void): () => void {
+    const cancel = (): void => {
+      clearTimeout(timer);
+      this.pending.delete(fire);
+    };
+    const fire = (): void => {
+      cancel();
+      task();
+    };
+    const timer = startTimer(this.isExpired ? 0 : ms, fire);
+    this.pending.add(fire);
+    return cancel;
+  }
+
+  /** Makes all deadlines pass at once, including later ones. */
+  expire(): void {
+    this.isExpired = true;
+    for (const fire of Array.from(this.pending)) if (this.pending.has(fire)) fire();
+  }
+}
 
 /**
  * Runs a task and returns a promise of its result.

@@ -1,6 +1,6 @@
-/** The timeout error, and a helper that puts a deadline on a promise. */
+/** The timeout error, and helpers that limit the wait for a promise. */
 
-import { QuorateError } from "@quorate/calls";
+import { type CallOptions, type CallOutcome, QuorateError, startTimer, waitFor } from "@quorate/calls";
 
 export class TimeLimit extends QuorateError {
   override readonly name = "TimeLimit";
@@ -14,8 +14,23 @@ export class TimeLimit extends QuorateError {
 export function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const onTimeout = () => reject(new TimeLimit("the transaction has reached its time limit"));
-    const timer = setTimeout(onTimeout, deadlineMs - performance.now());
+    const timer = startTimer(deadlineMs - performance.now(), onTimeout);
     const stop = () => clearTimeout(timer);
     promise.then(resolve, reject).then(stop, stop);
   });
+}
+
+/** Like `waitFor`, but `work` gets a signal that aborts when the wait has ended, so that it stops retrying. */
+export async function waitAndStop<T>(
+  work: (signal: AbortSignal) => Promise<T>,
+  options: CallOptions,
+  what: string,
+  outcome?: CallOutcome,
+): Promise<T> {
+  const stop = new AbortController();
+  try {
+    return await waitFor(work(stop.signal), options, what, outcome);
+  } finally {
+    stop.abort();
+  }
 }

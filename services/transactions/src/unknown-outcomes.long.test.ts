@@ -9,7 +9,7 @@ import { formatAddress, parseAddress } from "@quorate/net";
 import { until } from "@quorate/testkit/wait";
 
 import { startAccounts, transfer } from "./accounts.fixture.ts";
-import { Transactions } from "./client/index.ts";
+import { OutcomeUnknown, Transactions } from "./client/index.ts";
 
 /**
  * Creates a client behind a TCP proxy. The proxy drops the first commit request or its response, and everything after
@@ -50,9 +50,9 @@ describe("the outcome is unknown", { concurrency: true }, () => {
   ] as const) {
     test(`after a lost ${lost}, and is reported as ${outcome} later`, async (t) => {
       const { manager, alice, bob, transactions } = await startAccounts(t);
-      const result = await transfer(await losing(t, manager.endpoint, lost));
-      assert.equal(result.outcome, "unknown");
-      assert.equal(await transactions.outcome(result.tx), outcome);
+      const error: unknown = await transfer(await losing(t, manager.endpoint, lost)).catch((each: unknown) => each);
+      assert.ok(error instanceof OutcomeUnknown);
+      assert.equal(await transactions.outcome(error.tx), outcome);
       await until("recovery has ended both", () => alice.prepared.size + bob.prepared.size === 0);
       assert.deepEqual([alice.balance, bob.balance], balances);
     });

@@ -38,7 +38,7 @@ async function afterPayment(
   const pay = async (): Promise<string> => {
     const transactions = new Transactions({ endpoints: [manager.endpoint] });
     t.after(() => transactions.close());
-    return (await transactions.run((tx) => tx.http("alice").add(1), { key: "invoice" })).tx;
+    return (await transactions.commit((tx) => tx.http("alice").add(1), { key: "invoice" })).tx;
   };
   const first = await pay();
   await until("the commit is confirmed", () => manager.ledger.unfinished.size === 0);
@@ -84,5 +84,5 @@ test("a client measures the age of a transaction by the clock of the nodes", asy
   const transactions = new Transactions({ endpoints: [endpoint] });
   t.after(() => transactions.close());
   const tx = txIdOf({ ledger: ledger.name, deadlineMs: ledger.timeMs - 2 * DAY_MS }, "1");
-  assert.equal(await transactions.outcome(branchId(tx, "orders"), 2000), "forgotten");
+  assert.equal(await transactions.outcome(branchId(tx, "orders"), { timeoutMs: 2000 }), "forgotten");
 });

@@ -177,7 +177,7 @@ async function compare(transactions, steps, { run, expected, refusal }) {
   };
   const outside = await outcomeWith((work) => work());
   assert.deepEqual(outside, expected);
-  const inside = outcomeWith(async (work) => (await transactions.run(work, { timeoutMs: 30_000 })).value);
+  const inside = outcomeWith((work) => transactions.run(work, { timeoutMs: 30_000 }));
   if (refusal === undefined) assert.deepEqual(await inside, outside);
   else await assert.rejects(inside, (error) => refusal.test(`${error.message} ${error.cause?.message}`));
 }

@@ -55,7 +55,7 @@ function atomicity({ orm, name, run, insert, transaction }) {
   };
 
   test("commits with another database", async () => {
-    assert.equal((await run(write)).outcome, "committed");
+    await run(write);
     assert.deepEqual([await ids(name), await ids(other)], [[1, 2], [3]]);
   });
 
@@ -73,7 +73,7 @@ function atomicity({ orm, name, run, insert, transaction }) {
       const branch = name === "stock" ? tx.mariadb(name) : tx.postgres(name);
       void branch.query("INSERT INTO items (id) VALUES (1)");
       return orm.all(orm.root());
-    }).then(({ value }) => assert.equal(value.length, 1));
+    }).then((value) => assert.equal(value.length, 1));
   });
 
   test("a query after the end of its run is refused", async () => {
@@ -104,7 +104,7 @@ function atomicity({ orm, name, run, insert, transaction }) {
         [3, at],
       ],
     );
-    assert.deepEqual((await run(() => orm.all(orm.root()))).value, items);
+    assert.deepEqual(await run(() => orm.all(orm.root())), items);
   });
 }
 

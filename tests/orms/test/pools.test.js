@@ -62,7 +62,7 @@ function routing(name, { pool, callbacks, connect }) {
   });
 
   test("a connection of a run refuses queries after its end, in any context", async () => {
-    const { value: connection } = await run(connect);
+    const connection = await run(connect);
     await assert.rejects(connection.query(insert(1)), /has ended/);
     await assert.rejects(
       run(() => connection.query(insert(1))),
@@ -141,9 +141,9 @@ test("the options and settings of a pool of pg hold in the branch, and end with 
   pool.on("connect", (client) => void client.query("SET TIME ZONE 'Asia/Tokyo'"));
   const sql = "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
   const expected = [{ tenant: "<7>", zone: "<Asia/Tokyo>" }];
-  assert.deepEqual((await run(() => pool.query(sql))).value.rows, expected);
+  assert.deepEqual((await run(() => pool.query(sql))).rows, expected);
   assert.deepEqual((await pool.query(sql)).rows, expected);
-  assert.notEqual((await run(() => orders.query(sql))).value.rows[0].zone, "Asia/Tokyo");
+  assert.notEqual((await run(() => orders.query(sql))).rows[0].zone, "Asia/Tokyo");
   await pool.end();
 });
 
@@ -152,7 +152,7 @@ test("the options and settings of a pool of mysql2 hold in the branch", async ()
   pool.on("connection", (connection) => connection.query("SET time_zone = ?", ["+09:00"]));
   const sql = "SELECT cast(:day AS date) AS day, @@time_zone AS zone";
   for (const method of ["query", "execute"]) {
-    const { value } = await run(() => pool.promise()[method](sql, { day: "2024-03-31" }));
+    const value = await run(() => pool.promise()[method](sql, { day: "2024-03-31" }));
     assert.deepEqual(value[0], [{ day: "2024-03-31", zone: "+09:00" }]);
   }
   await pool.promise().end();
@@ -180,7 +180,7 @@ test("streams read the rows of their run", async () => {
     await assert.rejects(stock.query("SELECT nothing").stream().toArray(), /nothing/);
     assert.deepEqual(await stock.query(sql).stream().toArray(), [{ id: 2 }]);
   });
-  assert.deepEqual((await run(() => stock.query(sql).stream().toArray())).value, []);
+  assert.deepEqual(await run(() => stock.query(sql).stream().toArray()), []);
 });
 
 test("a deadlock across databases ends if the older transaction waits in a stream", async () => {

@@ -56,18 +56,15 @@ describe("afterCommit", () => {
     assert.equal(calls, 1);
   });
 
-  test("a failed hook is reported, and stops neither the run nor later hooks", async () => {
+  test("a failed hook is reported, and stops neither the run nor later hooks", async (t) => {
     let calls = 0;
-    const {
-      outcome,
-      hookErrors,
-      value: tx,
-    } = await run(async (own) => {
+    const printed = t.mock.method(console, "error", () => {});
+    const tx = await run(async (own) => {
       own.afterCommit(fail);
       own.afterCommit(() => calls++);
       return own;
     });
-    assert.deepEqual([outcome, hookErrors, calls], ["committed", [FAILURE], 1]);
+    assert.deepEqual([printed.mock.calls.map((call) => call.arguments[1]), calls], [[FAILURE], 1]);
     assert.throws(() => tx.afterCommit(() => {}), /has ended/);
     await transactions.afterCommit(() => calls++);
     assert.equal(calls, 2);
@@ -121,8 +118,8 @@ describe("a nested run", () => {
       FAILURE,
     );
     assert.deepEqual(await ids("stock"), []);
-    const { value } = await run(() => inner());
-    assert.deepEqual([value.outcome, value.value, await ids("stock")], ["joined", 7, [1]]);
+    const value = await run(() => inner());
+    assert.deepEqual([value, await ids("stock")], [7, [1]]);
   });
 
   test("keeps the outer one from committing if it fails, even if its error is caught", async () => {
@@ -164,6 +161,7 @@ for (const name of NAMES) {
 }
 
 function cancellation(name, pool) {
+  const CANCELLED = { code: "cancelled", outcome: "never", cause: FAILURE };
   const lockAndSleep = async () => {
     await pool.query(insert(1));
     await pool.query(SLEEP[name]);
@@ -180,7 +178,7 @@ function cancellation(name, pool) {
     test(`so does the signal of ${isNested ? "a nested" : "a"} run`, async () => {
       const abort = new AbortController();
       const start = () => run(lockAndSleep, { signal: abort.signal });
-      const rejected = assert.rejects(isNested ? run(start) : start(), FAILURE);
+      const rejected = assert.rejects(isNested ? run(start) : start(), CANCELLED);
       const list = name === "orders" ? "SELECT query FROM pg_stat_activity WHERE state = 'active'" : "SHOW PROCESSLIST";
       while (!JSON.stringify(await rows(name, list)).includes(SLEEP[name]));
       abort.abort(FAILURE);
@@ -190,10 +188,10 @@ function cancellation(name, pool) {
   }
 
   test("an aborted signal keeps the work from starting, and a late one changes nothing", async () => {
-    await assert.rejects(run(assert.fail, { signal: AbortSignal.abort(FAILURE) }), FAILURE);
+    await assert.rejects(run(assert.fail, { signal: AbortSignal.abort(FAILURE) }), CANCELLED);
     const abort = new AbortController();
     const work = (tx) => (tx.afterCommit(() => abort.abort()), pool.query(insert(1)));
-    assert.equal((await run(work, { signal: abort.signal })).outcome, "committed");
+    await run(work, { signal: abort.signal });
   });
 
   test("a query's own timeout fails that query, and the run goes on", async (t) => {
@@ -242,7 +240,7 @@ function overlaps(name, pool) {
   if (name === "orders") {
     test("SET LOCAL ends with its transaction", async () => {
       const read = "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
-      const { value } = await run(async () => {
+      const value = await run(async () => {
         await transaction(async (own) => {
           await own.query("SET LOCAL TIME ZONE 'Asia/Tokyo'");
           await own.query("SELECT set_config('app.tenant', $1, true)", ["7"]);
@@ -337,7 +335,7 @@ function sessionState(name, pool) {
       own.release();
       return (await pool.query(read)).rows[0].tenant;
     };
-    assert.equal((await run(inTransaction(() => {}))).value, "");
+    assert.equal(await run(inTransaction(() => {})), "");
     await assert.rejects(run(inTransaction(() => pool.query(read))), /SET LOCAL/);
   });
 }
@@ -355,7 +353,7 @@ function replicas(name) {
   };
   const check = async (read) => {
     assert.equal(await read(), replica.pathname.slice(1));
-    assert.equal((await run(read)).value, primary.pathname.slice(1));
+    assert.equal(await run(read), primary.pathname.slice(1));
   };
 
   test("TypeORM reads from its replica outside a run, and from the branch inside", async (t) => {

@@ -58,13 +58,12 @@ async function checkLockService(endpoints: readonly string[]): Promise<void> {
 async function checkKeySpaces(endpoints: readonly string[]): Promise<void> {
   const transactions = new Transactions({ endpoints });
   try {
-    const { outcome } = await transactions.run(async (tx) => {
+    await transactions.run(async (tx) => {
       for (const keys of [tx.keyspace("left"), tx.keyspace("right")]) {
         for (const each of WRITTEN) assert.equal(String(await keys.get(each)), each);
         await keys.put("upgraded", "yes");
       }
     });
-    assert.equal(outcome, "committed");
   } finally {
     await transactions.close();
   }

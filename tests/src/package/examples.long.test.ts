@@ -68,7 +68,8 @@ test("the first example of the guide to transactions works in an empty folder", 
     const read = () => transactions.run((tx) => tx.postgres("orders").query("SELECT 1"));
     await read().catch((error) => console.log(error.message));
     for await (const _ of process.stdin);
-    console.log((await read()).outcome);
+    await read();
+    console.log("committed");
     await transactions.close();`,
   );
   await waiting.prints(/orders: its driver is missing: npm install pg\n/, COMMAND_MS);

@@ -164,7 +164,7 @@ test("an error is recorded, and reaches the caller unchanged", async () => {
 test("a transaction is a span with its phases and its outcome", async (t) => {
   const transactions = new Transactions({ endpoints: [cluster.address("n1", "http")] });
   t.after(() => transactions.close());
-  const result = await transactions.run(
+  await transactions.run(
     async (tx) => {
       await own();
       for (const name of ["left", "right"]) await tx.keyspace(name).put("secret-key", "secret-value");
@@ -173,11 +173,9 @@ test("a transaction is a span with its phases and its outcome", async (t) => {
   );
   const inner = ["own", "quorate.transaction.prepare", "quorate.transaction.commit"];
   assert.deepEqual(paths(), [...inner.map((name) => `quorate.transaction > ${name}`), "quorate.transaction"]);
-  assert.deepEqual(spanNamed("quorate.transaction").attributes, {
-    "quorate.transaction.id": result.tx,
-    "quorate.transaction.outcome": "committed",
-    "quorate.transaction.attempts": 1,
-  });
+  const { "quorate.transaction.id": id, ...others } = spanNamed("quorate.transaction").attributes;
+  assert.equal(await transactions.outcome(String(id)), "committed");
+  assert.deepEqual(others, { "quorate.transaction.outcome": "committed", "quorate.transaction.attempts": 1 });
   assertNoSecrets();
 
   exporter.reset();

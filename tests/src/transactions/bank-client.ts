@@ -5,7 +5,7 @@
 
 import { randomInt } from "node:crypto";
 
-import { type Transaction, Transactions } from "@quorate/transactions/client";
+import { type DistributedTransaction, OutcomeUnknown, Transactions } from "@quorate/transactions/client";
 
 export const ACCOUNTS = 50;
 const PLACES = ["orders", "stock", "etcd"] as const;
@@ -20,7 +20,7 @@ export interface ReportedTransfer {
 
 const WORKERS = 4;
 
-async function add(tx: Transaction, place: Store, account: number, amount: number): Promise<void> {
+async function add(tx: DistributedTransaction, place: Store, account: number, amount: number): Promise<void> {
   if (place === "etcd") {
     const keys = tx.keyspace(place);
     const balance = Number(await keys.get(`account/${account}`)) + amount;
@@ -34,6 +34,10 @@ async function add(tx: Transaction, place: Store, account: number, amount: numbe
   await tx.mariadb(place).query(text, [amount, account]);
 }
 
+function report(transfer: ReportedTransfer): void {
+  process.stdout.write(`${JSON.stringify(transfer)}\n`);
+}
+
 async function work(transactions: Transactions, isStopping: () => boolean): Promise<void> {
   while (!isStopping()) {
     // All transfers take their locks in the same order, which prevents deadlocks.
@@ -45,18 +49,18 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
     // For some transfers that involve only the SQL databases, let one of the databases record the commit decision.
     const decidedBy = places.includes("etcd") ? undefined : [undefined, ...places][randomInt(3)];
     try {
-      const { tx, outcome } = await transactions.run(
+      const { tx } = await transactions.commit(
         async (tx) => {
           await add(tx, first, randomInt(ACCOUNTS), -amount * others.length);
           for (const place of others) await add(tx, place, randomInt(ACCOUNTS), amount);
         },
         decidedBy === undefined ? {} : { decidedBy },
       );
-      if (outcome === "joined") throw new Error("a transfer is never nested");
-      process.stdout.write(`${JSON.stringify({ tx, outcome, places } satisfies ReportedTransfer)}\n`);
+      report({ tx, outcome: "committed", places });
     } catch (error) {
-      // If `run` rejects, the transaction has committed nothing.
-      process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+      // After any other error, the transaction has committed nothing.
+      if (error instanceof OutcomeUnknown) report({ tx: error.tx, outcome: "unknown", places });
+      else process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     }
   }
 }

@@ -125,11 +125,10 @@ export class Bank {
     const endpoints = NAMES.map((name) => this.cluster.http(name));
     const transactions = new Transactions({ endpoints });
     try {
-      const { outcome } = await transactions.run(async (tx) => {
+      await transactions.run(async (tx) => {
         const keys = tx.keyspace("etcd");
         for (const [key, balance] of await keys.list("account/")) await keys.put(key, balance);
       });
-      assert.equal(outcome, "committed");
     } finally {
       await transactions.close();
     }

@@ -23,14 +23,14 @@ test("a transaction that has listed keys runs again if one is added, and is refu
       return transactions.run((tx) => tx.keyspace("etcd").put(`seat/${name}`, name));
     };
     let runs = 0;
-    const { outcome } = await transactions.run(async (tx) => {
+    await transactions.run(async (tx) => {
       const seats = await tx.keyspace("etcd").list("seat/");
       if (runs++ === 0) await transactions.outside(() => add("ann"));
       await tx.keyspace("etcd").put("taken", [...seats.keys()].join());
     });
-    assert.deepEqual([outcome, runs], ["committed", 2]);
+    assert.equal(runs, 2);
     const read = await transactions.run(async (tx) => String(await tx.keyspace("etcd").get("taken")));
-    assert.equal("value" in read && read.value, "seat/ann");
+    assert.equal(read, "seat/ann");
     const unleased = transactions.run((tx) => tx.keyspace("etcd").put("a", "1", { lease: "7" }));
     await assert.rejects(unleased, /a given lease does not exist in etcd/);
     await transactions.close();

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 
-import { type Transaction, Transactions } from "@quorate/transactions/client";
+import { type DistributedTransaction, OutcomeUnknown, Transactions } from "@quorate/transactions/client";
 
 import { type Cluster, NAMES, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
@@ -39,7 +39,7 @@ function ledgerLeader(cluster: Cluster): Promise<NodeName> {
 }
 
 /** Moves 1 from `left` to `right`, and writes a receipt with the name of the transaction to both. */
-async function transfer(tx: Transaction): Promise<void> {
+async function transfer(tx: DistributedTransaction): Promise<void> {
   for (const space of SPACES) {
     const [keys, account] = [tx.keyspace(space), `account/${randomInt(ACCOUNTS)}`];
     const balance = Number((await keys.get(account)) ?? 0);
@@ -54,9 +54,12 @@ async function transferWithKills(cluster: Cluster, transactions: Transactions): 
   const state = { isStopping: false };
   const clients = Array.from({ length: CLIENTS }, async () => {
     while (!state.isStopping) {
-      // If `run` rejects, the transaction has committed nothing. The audit of the receipts verifies that.
-      const result = await transactions.run(transfer).catch(() => undefined);
-      if (result !== undefined && result.outcome !== "joined") reported[result.outcome].push(result.tx);
+      try {
+        reported.committed.push((await transactions.commit(transfer)).tx);
+      } catch (error) {
+        // After any other error, the transaction has committed nothing. The audit of the receipts verifies that.
+        if (error instanceof OutcomeUnknown) reported.unknown.push(error.tx);
+      }
     }
   });
   const progress = (): Promise<unknown> => {
@@ -84,7 +87,7 @@ async function transferWithKills(cluster: Cluster, transactions: Transactions): 
 /** Checks that exactly the `committed` transfers have changed each key space. */
 async function audit(transactions: Transactions, committed: readonly string[]): Promise<void> {
   const receipts = committed.map((tx) => `receipt/${tx}`).toSorted();
-  const { outcome } = await transactions.run(async (tx) => {
+  await transactions.run(async (tx) => {
     const sums: number[] = [];
     for (const keys of SPACES.map((space) => tx.keyspace(space))) {
       assert.deepEqual([...(await keys.list("receipt/")).keys()].toSorted(), receipts);
@@ -93,7 +96,6 @@ async function audit(transactions: Transactions, committed: readonly string[]): 
     }
     assert.deepEqual(sums, [-committed.length, committed.length]);
   });
-  assert.equal(outcome, "committed");
 }
 
 testOnEngines("transfers are atomic while the leader of the ledger is killed", async (engine, t) => {

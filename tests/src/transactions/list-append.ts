@@ -8,7 +8,7 @@ import { randomInt } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { judgeIsolation, type MicroOperation, type Transaction } from "@quorate/lab/judge";
-import { Transactions } from "@quorate/transactions/client";
+import { OutcomeUnknown, Transactions } from "@quorate/transactions/client";
 
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 
@@ -75,7 +75,7 @@ export class ListAppend {
     const writes = new Set(lists.filter(() => randomInt(2) > 0));
     let value: MicroOperation[] = [];
     try {
-      const { outcome } = await this.transactions.run(async (tx) => {
+      await this.transactions.run(async (tx) => {
         value = [];
         for (const list of lists) {
           const [space = "", number = ""] = list.split("/");
@@ -87,11 +87,10 @@ export class ListAppend {
           value.push(["append", list, element]);
         }
       });
-      const ret = now();
-      if (outcome === "committed") this.history.push({ type: "txn", value, call, ret });
-      else this.history.push({ type: "txn", value, call });
-    } catch {
-      // If `run` rejects, the transaction has committed nothing, so it is left out of the history.
+      this.history.push({ type: "txn", value, call, ret: now() });
+    } catch (error) {
+      // After any other error the transaction has committed nothing, so it is left out of the history.
+      if (error instanceof OutcomeUnknown) this.history.push({ type: "txn", value, call });
     }
   }
 

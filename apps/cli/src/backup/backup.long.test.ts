@@ -99,7 +99,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
     await q.put("saved", valueOf(index));
   }
   const order = ({ transactions }: typeof old) =>
-    transactions.run((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
+    transactions.commit((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
   const { tx } = await order(old);
   const notes = ["notes", "--text", "text"];
   await run(["documents", "import", ...notes, ...old.at], { input: "saved" });

@@ -62,12 +62,12 @@ const ADVICE: Readonly<Record<string, string>> = {
 
 /** Prints the SQL for Quorate's tables, or applies it. @throws CliError if the database refuses a statement. */
 export async function schema(url: string, flags: SchemaFlags, terminal: Terminal): Promise<ExitStatus> {
-  const statements = orUsage(() => schemaStatements(url, flags));
+  const statements = orUsage(() => schemaStatements(url, { grant: flags.grant }));
   if (flags.apply !== true) {
     terminal.write(statements.map((statement) => `${statement};\n`).join(""));
     return EXIT.fine;
   }
-  await applySchema({ url, secret: secretOf(flags) }, flags).catch((error: unknown) => {
+  await applySchema({ url, secret: secretOf(flags) }, { grant: flags.grant }).catch((error: unknown) => {
     throw new CliError({ code: "refused", endpoint: new URL(url).host, reason: messageOf(error) });
   });
   const user = flags.grant === undefined ? "" : `, and ${flags.grant} may use them`;

@@ -64,7 +64,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
   const participants = { billing: url, shop: "postgres://app:secret@127.0.0.1:1/shop" };
   const transactions = new Transactions({ endpoints: [endpoint], participants });
   t.after(() => transactions.close());
-  assert.equal((await transactions.run((each) => each.http("billing").add(1))).outcome, "committed");
+  await transactions.run((each) => each.http("billing").add(1));
   assert.match((await tx("participants")).stdout, new RegExp(`billing +http +${url}`));
   await assert.rejects(
     transactions.run((each) => each.postgres("shop").query("SELECT 1")),

@@ -1,7 +1,8 @@
-/** Errors for aborted transactions. Each message names the participant, states the outcome and suggests a remedy. */
+/** The errors of `Transactions.run`. Each message names the participant, states the outcome and suggests a remedy. */
 
 import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
+import { messageOf } from "@quorate/commit/ledger";
 
 import { ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
@@ -29,9 +30,12 @@ const REASONS: Readonly<Record<string, (by: string) => string>> = {
 };
 const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
+/** The error of a run that was rolled back at all participants. Its `code` is `aborted`. */
 export class TransactionAborted extends QuorateError {
   override readonly name = "TransactionAborted";
+  /** The name of the last attempt. */
   readonly tx: TxId;
+  /** Why it was aborted, such as `conflict` or `expired`. */
   readonly reason: string;
   /** Whether the same work may commit in another attempt. */
   readonly isTemporary: boolean;
@@ -46,6 +50,44 @@ export class TransactionAborted extends QuorateError {
     this.reason = reason;
     this.isTemporary = TEMPORARY.has(reason);
   }
+}
+
+/**
+ * The error of a run whose deciding database or cluster stopped answering during the commit. Either everything is
+ * committed or nothing is. Its `code` is `unavailable`, and its `outcome` is `unknown`.
+ * @example
+ * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
+ */
+export class OutcomeUnknown extends QuorateError {
+  override readonly name = "OutcomeUnknown";
+  /** The transaction's name, for `Transactions.outcome` and `quorate tx show`. */
+  readonly tx: TxId;
+
+  /** @internal */
+  constructor(tx: TxId) {
+    const remedy = "ask transactions.outcome(error.tx), or repeat the run with its key";
+    super("unavailable", `the commit of ${tx} got no answer: ${remedy}`, "unknown");
+    this.tx = tx;
+  }
+}
+
+/** Returns the error for a transaction that is used after its work has ended. */
+export function ended(): QuorateError {
+  return new QuorateError("refused", "the transaction has ended: await each call within run()");
+}
+
+/**
+ * Makes a QuorateError of a failure in our own steps, such as connecting or preparing. A database's lasting objection
+ * to the commit stays the driver's error, because it concerns the application's statements: a deferred constraint, for
+ * example, is checked only then.
+ */
+export function ownFailure(error: unknown, participant: string | undefined): unknown {
+  if (error instanceof QuorateError) return error;
+  const isObjection = error instanceof Error && ("severity" in error || "sqlState" in error) && !isTemporary(error);
+  if (participant === undefined) {
+    return new QuorateError("aborted", `${OUTCOME}: ${messageOf(error)}`, "never", { cause: error });
+  }
+  return isObjection ? error : new ParticipantError(participant, messageOf(error), error);
 }
 
 /**

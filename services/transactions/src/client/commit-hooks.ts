@@ -4,7 +4,7 @@
  * of them is a dependency.
  */
 
-import type { Transaction } from "./transaction.ts";
+import type { DistributedTransaction } from "./transaction.ts";
 import type { Transactions } from "./transactions.ts";
 
 interface SequelizeTransaction {
@@ -88,7 +88,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
     const runner = create(...options);
     const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster);
     /** The Quorate transaction in which this query runner's outermost TypeORM transaction began. */
-    let tx: Transaction | undefined;
+    let tx: DistributedTransaction | undefined;
     let isOpen = false;
     runner.broadcaster.broadcast = async (event, ...args) => {
       if (event === "AfterTransactionStart" && !isOpen) tx = transactions.current;
@@ -123,7 +123,7 @@ function inMikroOrm(transactions: Transactions, { em }: MikroOrm): void {
    * For each MikroORM transaction, the Quorate transaction in which it began. A nested one has that of its outermost
    * transaction.
    */
-  const runs = new WeakMap<object, Transaction | undefined>();
+  const runs = new WeakMap<object, DistributedTransaction | undefined>();
   connection.begin = async (options) => {
     const tx = options?.ctx === undefined ? transactions.current : runs.get(options.ctx);
     const ctx = await begin(options);

@@ -4,6 +4,8 @@
  * turns to retry.
  */
 
+import { waitFor } from "@quorate/calls";
+
 import { newTimestamp } from "../participants/labels.ts";
 import { within } from "../time.ts";
 
@@ -42,11 +44,7 @@ export class Contender {
   private endTurn: (() => void) | undefined;
   private turnTimer: NodeJS.Timeout | undefined;
 
-  /** @throws RangeError for an unknown `isolation` */
-  constructor(contention: Contention, isolation: string | undefined) {
-    if (isolation !== undefined && isolation !== "serializable") {
-      throw new RangeError(`isolation is ${isolation}, but must be "serializable" or left out`);
-    }
+  constructor(contention: Contention, isolation: "serializable" | undefined) {
     this.contention = contention;
     this.isSerializable = isolation !== undefined;
   }
@@ -56,12 +54,12 @@ export class Contender {
    * transactions retried at once, most would wait for the same locks and roll back again. The wait takes at most half
    * of the time until the deadline.
    */
-  async takeTurn(deadlineMs: number): Promise<void> {
+  async takeTurn(deadlineMs: number, signal: AbortSignal): Promise<void> {
     if (this.endTurn !== undefined) return;
     const { contention } = this;
     const previous = contention.lastTurn;
     contention.lastTurn = new Promise((resolve) => (this.endTurn = resolve));
-    await within((performance.now() + deadlineMs) / 2, previous).catch(() => {});
+    await within((performance.now() + deadlineMs) / 2, waitFor(previous, { signal }, "no turn")).catch(() => {});
     this.turnTimer = setTimeout(() => this.end(), TURN_MS);
   }
 

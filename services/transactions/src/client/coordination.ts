@@ -4,10 +4,11 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import type { CommitDriver } from "@quorate/commit/ledger";
+import { type CommitDriver, resolveOutcome } from "@quorate/commit/ledger";
 
 import type { Connections } from "../participants/directory.ts";
-import type { Transaction, TransactionOptions } from "./transaction.ts";
+import { ExpiringTimers, perform } from "../tasks.ts";
+import type { DistributedTransaction, AttemptOptions } from "./transaction.ts";
 
 /** The settings of one attempt. */
 export interface Plan {
@@ -16,6 +17,8 @@ export interface Plan {
   readonly decidedBy: string | undefined;
   /** The deadline for all attempts at the transaction together, by `performance.now`. */
   readonly deadlineMs: number;
+  /** Aborts when the run is cancelled or its client is closed. Its reason is the error that the run rejects with. */
+  readonly signal: AbortSignal;
 }
 
 export interface Coordination {
@@ -25,32 +28,51 @@ export interface Coordination {
    * Such an attempt needs no coordinator, so it should not fail with the cluster.
    */
   standIn?(plan: Plan): Promise<Coordination | undefined>;
-  /** Returns the transaction that has committed with this idempotency key, if any. */
-  committedWith(key: string, deadlineMs: number): Promise<TxId | undefined>;
+  /** Returns the transaction that has committed with the plan's idempotency key, if any. */
+  committedWith(plan: Plan): Promise<TxId | undefined>;
   /**
    * Starts an attempt. Returns two functions: one names the attempt's transaction, and the other reads from key spaces.
    */
-  begin(plan: Plan): Promise<Pick<TransactionOptions, "name" | "readKeys">>;
+  begin(plan: Plan): Promise<Pick<AttemptOptions, "name" | "readKeys">>;
   /** Runs after the application's work, while the branches still accept queries. */
-  afterWork(tx: Transaction, plan: Plan): Promise<void>;
+  afterWork(tx: DistributedTransaction, plan: Plan): Promise<void>;
   /** Calls `step`, which prepares the transaction's branches. */
   prepare(step: () => Promise<void>): Promise<void>;
   /**
    * Returns the functions through which the commit protocol records a decision in the ledger (the store of commit
    * decisions).
    */
-  ledgerFor(tx: Transaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
+  ledgerFor(tx: DistributedTransaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
   /**
    * Updates the list of participants after a failed attempt. Returns whether an outdated list caused the error.
    * @param participant - The participant that failed, if known.
    */
-  refresh(tx: Transaction, error: unknown, participant: string | undefined, plan: Plan): Promise<boolean>;
+  refresh(tx: DistributedTransaction, error: unknown, participant: string | undefined, plan: Plan): Promise<boolean>;
   /**
    * If `tx` failed because the wrong database was chosen to store its commit decision, returns the database to use for
    * the next attempt.
    */
-  betterDecider(tx: Transaction, error: unknown, plan: Plan): string | undefined;
-  /** Returns a transaction's outcome. A transaction that is still undecided is aborted first. */
-  outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten">;
-  close(): Promise<void>;
+  betterDecider(tx: DistributedTransaction, error: unknown, plan: Plan): string | undefined;
+  /** Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first. */
+  outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten">;
+}
+
+/** Asks the database that has decided `tx` for the outcome, until it answers or `signal` aborts. */
+export function askDecider(
+  participants: Connections,
+  tx: TxId,
+  nowMs: number,
+  signal: AbortSignal,
+): Promise<Outcome | "forgotten"> {
+  signal.throwIfAborted();
+  const timers = new ExpiringTimers();
+  signal.addEventListener("abort", () => timers.expire());
+  const get = async (name: string, ledger?: string) => {
+    signal.throwIfAborted();
+    const decider = await participants.get(name, ledger);
+    // The query aborts an undecided transaction, so it must not begin after the caller has given up.
+    signal.throwIfAborted();
+    return decider;
+  };
+  return perform(resolveOutcome({ participants: { get }, timers }, tx, nowMs, Number.MAX_SAFE_INTEGER));
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { branchId, Commit, nameAt } from "@quorate/commit/ledger";
+import { branchId, Commit, nameAt, type RecoveryEvent } from "@quorate/commit/ledger";
 import { until } from "@quorate/testkit/wait";
 
 import { Administration, applySchema } from "../administration.ts";
@@ -12,8 +12,9 @@ import { candidatesOf, Directory } from "../participants/directory.ts";
 import { type Branch, withPassword } from "../participants/participant.ts";
 import { mysqlPool } from "../pools/mysql2.ts";
 import { pgPool } from "../pools/pg.ts";
+import { collecting } from "../services.fixture.ts";
 import { perform, systemTimers } from "../tasks.ts";
-import { type RecoveryEvent, type Transaction, Transactions, type TransactionsOptions } from "./index.ts";
+import { type DistributedTransaction, Transactions, type TransactionsOptions } from "./index.ts";
 import { newTxId } from "./transaction.ts";
 
 const HOUR_MS = 3_600_000;
@@ -26,7 +27,7 @@ function open(t: TestContext, options: TransactionsOptions): Transactions {
   return transactions;
 }
 
-function insertInto(...names: readonly string[]): (tx: Transaction) => Promise<void> {
+function insertInto(...names: readonly string[]): (tx: DistributedTransaction) => Promise<void> {
   return async (tx) => {
     for (const name of names) await query(tx, name, `INSERT INTO items VALUES (${++lastId}, 1)`);
   };
@@ -76,7 +77,7 @@ test("a role that may not create tables is told the command, and works once that
     await applySchema(admin, { grant: "app" });
     await applySchema(admin, { grant: "app" });
   }
-  const run = () => transactions.run(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
+  const run = () => transactions.commit(insertInto("a", "m"), { key: "order 1", isolation: "serializable" });
   assert.equal((await run()).tx, (await run()).tx);
   // A migration tool that drops every table that it does not know finds none of ours in the application's schema.
   const tables = "SELECT table_name AS name FROM information_schema.tables WHERE table_schema IN ('public', 'shop')";
@@ -112,7 +113,7 @@ for (const [decider, follower] of [
   test(`recovery spares a slow client, and frees a dead one's locks before the deadline (${decider} decides)`, async (t) => {
     const events: RecoveryEvent[] = [];
     const [slow, dead] = [await prepare(t, decider), await prepare(t, decider)];
-    const transactions = open(t, { participants: { a, m }, onRecovery: (event) => events.push(event) });
+    const transactions = open(t, { participants: { a, m }, logger: collecting(events) });
     await until("both are in doubt", () => transactions.stats().participants[follower]!.inDoubt === 2);
     assert.ok(transactions.stats().oldestInDoubtMs > 0);
     await dead.kill();
@@ -140,7 +141,7 @@ test("the next run finds none of the settings and session locks that a SELECT ha
   ]) {
     await rows(sql);
     const result = await rows(left);
-    assert.deepEqual(result.outcome === "committed" && result.value, [], sql);
+    assert.deepEqual(result, [], sql);
   }
 });
 
@@ -160,7 +161,7 @@ test("the counters tell commits, aborts and retries apart", async (t) => {
 test("while the cluster is down, a run that writes to one database commits, and one that writes to two does not", async (t) => {
   const transactions = open(t, { participants: { a, m }, endpoints: ["127.0.0.1:1"] });
   for (const name of ["a", "m"]) {
-    const { tx } = await transactions.run(async (each) => {
+    const { tx } = await transactions.commit(async (each) => {
       await Promise.all([query(each, "a", "SELECT 1"), query(each, "m", "SELECT 1")]);
       await insertInto(name)(each);
     });
@@ -176,12 +177,9 @@ test("a branch whose deciding database has lost our tables is reported, and stay
   const { tx, kill } = await prepare(t, "a");
   await kill();
   await administer("postgres", "a", "DROP SCHEMA quorate_tx CASCADE");
-  const [events, warnings]: [RecoveryEvent[], string[]] = [[], []];
-  const onWarning = ({ message }: Error) => void warnings.push(message);
-  process.on("warning", onWarning);
-  t.after(() => process.off("warning", onWarning));
-  const transactions = open(t, { participants: { a, m }, onRecovery: (event) => events.push(event) });
-  await until("the process warns", () => warnings.some((text) => text.includes(`${tx} keeps its locks`)));
+  const events: RecoveryEvent[] = [];
+  const transactions = open(t, { participants: { a, m }, logger: collecting(events) });
+  await until("the branch is logged", () => events.some(({ type }) => type === "undecidable"));
   assert.deepEqual(
     events.flatMap((each) => (each.type === "undecidable" ? [each.tx] : [])),
     [tx],

@@ -1,12 +1,11 @@
-export { TransactionAborted } from "./aborted.ts";
+export { OutcomeUnknown, TransactionAborted } from "./aborted.ts";
 export { deferCommitHooks } from "./commit-hooks.ts";
-export type { KeyspaceWork, PutOptions } from "./keyspace-work.ts";
+export type { KeyspaceWork, KeyspacePutOptions } from "./keyspace-work.ts";
 export type { ParticipantAddress } from "../participants/directory.ts";
-export type { ParticipantHealth, RecoveryEvent } from "@quorate/commit/ledger";
-export type { RunOptions, RunResult } from "./run.ts";
+export type { ParticipantHealth } from "@quorate/commit/ledger";
+export type { TransactionRunOptions } from "./run.ts";
 export { type SchemaOptions, schemaStatements } from "../participants/schema.ts";
 export type { PasswordFunction } from "../participants/passwords.ts";
-export type { RunCounts, TransactionStats } from "./stats.ts";
-export type { ClientTls } from "@quorate/calls";
-export type { HttpWork, MariaDbWork, PostgresWork, Transaction } from "./transaction.ts";
+export type { TransactionStats } from "./stats.ts";
+export type { HttpWork, MariaDbWork, PostgresWork, DistributedTransaction } from "./transaction.ts";
 export { Transactions, type TransactionsOptions } from "./transactions.ts";

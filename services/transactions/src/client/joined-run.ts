@@ -3,11 +3,11 @@
  * JTA and Spring, so that two atomic functions make up an atomic one.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { cancelled, QuorateError } from "@quorate/calls";
 
 import { within } from "../time.ts";
-import { checkRunOptions, type RunOptions, type RunResult } from "./run.ts";
-import type { Transaction } from "./transaction.ts";
+import { type TransactionRunOptions } from "./run.ts";
+import type { DistributedTransaction } from "./transaction.ts";
 
 const SEPARATE = "for a separate transaction, use transactions.outside()";
 
@@ -16,21 +16,18 @@ const SEPARATE = "for a separate transaction, use transactions.outside()";
  * @throws the error of `work`, or QuorateError `refused` if an option cannot take effect in `tx`
  */
 export async function joinRun<T>(
-  tx: Transaction,
-  work: (tx: Transaction) => Promise<T>,
-  options: RunOptions,
-): Promise<RunResult<T>> {
-  checkRunOptions(options);
+  tx: DistributedTransaction,
+  work: (tx: DistributedTransaction) => Promise<T>,
+  options: TransactionRunOptions,
+): Promise<T> {
   const { timeoutMs, signal } = options;
   const obstacle = obstacleTo(tx, options);
   if (obstacle !== undefined) throw new QuorateError("refused", `${obstacle}; ${SEPARATE}`);
-  signal?.throwIfAborted();
-  const stopListening = tx.interruptOn(signal);
+  const stopListening = tx.interruptOn(signal, cancelled);
   tx.joinedRuns++;
   try {
     const result = Promise.race([work(tx), tx.interrupted]);
-    const value = await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
-    return { outcome: "joined", tx: tx.id, value, pending: [] };
+    return await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
   } catch (error) {
     tx.failJoinedRun(error);
     throw error;
@@ -40,7 +37,7 @@ export async function joinRun<T>(
   }
 }
 
-function obstacleTo(tx: Transaction, options: RunOptions): string | undefined {
+function obstacleTo(tx: DistributedTransaction, options: TransactionRunOptions): string | undefined {
   const { key = "", decidedBy, isolation } = options;
   if (!tx.isWorking) return "the run around this one has ended: await the inner run";
   const joins = "this run joins the one around it, so";

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import type { TxId } from "@quorate/commit";
 
 import type { Connections } from "../participants/directory.ts";
-import type { Transaction } from "./transaction.ts";
+import type { DistributedTransaction } from "./transaction.ts";
 
 /** Number of expired keys that one statement deletes. */
 const SWEPT = 1000;
@@ -50,7 +50,7 @@ export class KeyTable {
    * @param result - The transaction name to report when the application later repeats the call with this key.
    * @throws the driver's error if the other transaction has committed
    */
-  async insert(tx: Transaction, key: string, result: TxId): Promise<void> {
+  async insert(tx: DistributedTransaction, key: string, result: TxId): Promise<void> {
     const { type, schema } = await this.database();
     const text = `INSERT INTO ${schema}.keys (digest, tx) VALUES ('${digestOf(key)}', '${result}')`;
     await (type === "postgres" ? tx.postgres(this.name).query(text) : tx.mariadb(this.name).query(text));

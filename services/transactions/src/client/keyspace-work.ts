@@ -3,11 +3,18 @@
  * revisions, and writes are buffered until the commit, which fails if a key that was read has changed.
  */
 
+import { isUint8Array } from "node:util/types";
+
+import { type CallOptions, checkCall } from "@quorate/calls";
+import { checkOptionNames, shownValue } from "@quorate/kernel";
+
 import type { KeyRange } from "../participants/keyspace.ts";
+import { waitAndStop } from "../time.ts";
+import { ended } from "./aborted.ts";
 import type { KeyAnswer, KeyWorkRequest } from "./ledger-client.ts";
 
-/** Reads keys of a key space. */
-export type ReadKeys = (keyspace: string, range: KeyRange) => Promise<KeyAnswer>;
+/** Reads keys of a key space. The signal stops the retries. */
+export type ReadKeys = (keyspace: string, range: KeyRange, signal?: AbortSignal) => Promise<KeyAnswer>;
 
 interface Read {
   readonly range: KeyRange;
@@ -21,45 +28,51 @@ interface Write {
   readonly lease: string;
 }
 
-export interface PutOptions {
+export interface KeyspacePutOptions {
   /** The key is deleted when this lease expires or is revoked. Use the id that `etcdctl lease grant` prints. */
   readonly lease?: string;
 }
 
 export class KeyspaceWork {
-  private readonly readRange: (range: KeyRange) => Promise<KeyAnswer>;
+  private readonly readRange: (range: KeyRange, signal?: AbortSignal) => Promise<KeyAnswer>;
   /** The reads so far, indexed by their key or prefix. */
   private readonly reads = { keys: new Map<string, Read>(), prefixes: new Map<string, Read>() };
   private readonly writes = new Map<string, Write>();
   private isClosed = false;
 
   /** @internal */
-  constructor(readRange: (range: KeyRange) => Promise<KeyAnswer>) {
+  constructor(readRange: (range: KeyRange, signal?: AbortSignal) => Promise<KeyAnswer>) {
     this.readRange = readRange;
   }
 
   /**
    * Reads a key, or `undefined` if it does not exist. The transaction sees its own writes.
-   * @throws QuorateError `refused` if the key space rejects the read, or another error if no node answers in time. Nothing is
-   *   written before the commit.
+   * @param options - They can end the wait before the run's own `timeoutMs` and `signal` do.
+   * @throws QuorateError `refused` if the key space rejects the read, `unavailable` if no node answers in time, or
+   *   `cancelled`. Nothing is written before the commit.
    * @example
    * const item = (await keys.get("orders/7"))?.toString();
    */
-  async get(key: string): Promise<Buffer | undefined> {
+  async get(key: string, options: CallOptions = {}): Promise<Buffer | undefined> {
+    checkKey(key);
+    checkCall(options);
     const write = this.writes.get(key);
     if (write !== undefined) return write.value;
-    return (await this.read(this.reads.keys, { key, isPrefix: false })).values.get(key);
+    return (await this.read(this.reads.keys, { key, isPrefix: false }, options)).values.get(key);
   }
 
   /**
    * Reads all keys that begin with `prefix`, sorted by key. The transaction sees its own writes.
-   * @throws QuorateError `refused` if the key space rejects the read, or another error if no node answers in time. Nothing is
-   *   written before the commit.
+   * @param options - They can end the wait before the run's own `timeoutMs` and `signal` do.
+   * @throws QuorateError `refused` if the key space rejects the read, `unavailable` if no node answers in time, or
+   *   `cancelled`. Nothing is written before the commit.
    * @example
    * for (const [key, value] of await keys.list("orders/")) console.log(key, value.toString());
    */
-  async list(prefix: string): Promise<ReadonlyMap<string, Buffer>> {
-    const { values } = await this.read(this.reads.prefixes, { key: prefix, isPrefix: true });
+  async list(prefix: string, options: CallOptions = {}): Promise<ReadonlyMap<string, Buffer>> {
+    checkKey(prefix);
+    checkCall(options);
+    const { values } = await this.read(this.reads.prefixes, { key: prefix, isPrefix: true }, options);
     const all = new Map(values);
     for (const [key, { value }] of this.writes) {
       if (!key.startsWith(prefix)) continue;
@@ -71,22 +84,28 @@ export class KeyspaceWork {
 
   /**
    * Sets a key when the transaction commits.
-   * @throws Error if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
+   * @throws QuorateError `refused` if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
    * @example
    * await keys.put("orders/7", "lamp");
    */
-  put(key: string, value: string | Uint8Array, { lease = "" }: PutOptions = {}): Promise<void> {
-    return this.write(key, { value: Buffer.from(value), lease });
+  async put(key: string, value: string | Uint8Array, options: KeyspacePutOptions = {}): Promise<void> {
+    checkOptionNames(options, { lease: true });
+    const { lease = "" } = options;
+    if (typeof lease !== "string") throw new TypeError(`lease is ${shownValue(lease)}, but must be a string`);
+    if (typeof value !== "string" && !isUint8Array(value)) {
+      throw new TypeError(`the value is ${shownValue(value)}, but must be a string or a Uint8Array`);
+    }
+    this.write(key, { value: Buffer.from(value), lease });
   }
 
   /**
    * Deletes a key when the transaction commits.
-   * @throws Error if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
+   * @throws QuorateError `refused` if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
    * @example
    * await keys.delete("orders/7");
    */
-  delete(key: string): Promise<void> {
-    return this.write(key, { value: undefined, lease: "" });
+  async delete(key: string): Promise<void> {
+    this.write(key, { value: undefined, lease: "" });
   }
 
   /**
@@ -97,11 +116,15 @@ export class KeyspaceWork {
     this.isClosed = true;
   }
 
+  /** @internal */
   get isEmpty(): boolean {
     return this.writes.size + this.reads.keys.size + this.reads.prefixes.size === 0;
   }
 
-  /** The recorded reads and buffered writes, in the form that the commit request carries. */
+  /**
+   * The recorded reads and buffered writes, in the form that the commit request carries.
+   * @internal
+   */
   get request(): KeyWorkRequest {
     const reads = [...this.reads.keys.values(), ...this.reads.prefixes.values()];
     return {
@@ -112,17 +135,20 @@ export class KeyspaceWork {
     };
   }
 
-  private write(key: string, write: Write): Promise<void> {
-    if (this.isClosed) return Promise.reject(new Error("the transaction has ended"));
+  private write(key: string, write: Write): void {
+    checkKey(key);
+    if (this.isClosed) throw ended();
     this.writes.set(key, write);
-    return Promise.resolve();
   }
 
   /** Reads each range once and returns the same result afterwards. */
-  private async read(known: Map<string, Read>, range: KeyRange): Promise<Read> {
+  private async read(known: Map<string, Read>, range: KeyRange, options: CallOptions): Promise<Read> {
     const before = known.get(range.key);
     if (before !== undefined) return before;
-    const { revision, kvs } = await this.readRange(range);
+    const hasLimit = options.signal !== undefined || options.timeoutMs !== undefined;
+    const { revision, kvs } = await (hasLimit
+      ? waitAndStop((signal) => this.readRange(range, signal), options, "the key space did not answer")
+      : this.readRange(range));
     // A concurrent read of the same range may have finished first. Keep its result, because the commit validates only
     // one revision for each range.
     const first = known.get(range.key);
@@ -132,4 +158,8 @@ export class KeyspaceWork {
     known.set(range.key, read);
     return read;
   }
+}
+
+function checkKey(key: unknown): void {
+  if (typeof key !== "string") throw new TypeError(`the key is ${shownValue(key)}, but must be a string`);
 }

@@ -3,7 +3,7 @@
  * (the cluster's record of decisions), so that a node of another cluster rejects it.
  */
 
-import { type ClientTls, Failover, NodeFailure, QuorateError } from "@quorate/calls";
+import { type ClientTls, closed, Failover, NodeFailure, QuorateError } from "@quorate/calls";
 import { JsonClient } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
 import { type DecidedAnswer, messageOf, parseTxId, PARTICIPANT_TYPES, type Registration } from "@quorate/commit/ledger";
@@ -38,6 +38,15 @@ export interface CommitRequest {
   readonly key: string;
   readonly participants: readonly string[];
   readonly keyspaces: Readonly<Record<string, KeyWorkRequest>>;
+}
+
+interface AskOptions {
+  /** The only ledger that can answer, if the request is about a transaction. */
+  readonly ledger?: string;
+  /** Receives the first error of each endpoint that fails. */
+  readonly failures?: Map<string, unknown>;
+  /** Stops the retries. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const clusterSchema = v.object({
@@ -130,8 +139,8 @@ export class LedgerClient {
     this.http = new JsonClient(tls);
   }
 
-  async describe(deadlineMs: number): Promise<ClusterView> {
-    const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs);
+  async describe(deadlineMs: number, signal?: AbortSignal): Promise<ClusterView> {
+    const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs, { signal });
     this.ledger = view.ledger;
     if (!view.isLeader) void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
     return view;
@@ -141,8 +150,8 @@ export class LedgerClient {
    * Describes the cluster, including every participant that was registered before this call. Unlike {@link describe},
    * it needs a quorum.
    */
-  describeLatest(deadlineMs: number): Promise<ClusterView> {
-    return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs);
+  describeLatest(deadlineMs: number, signal?: AbortSignal): Promise<ClusterView> {
+    return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs, { signal });
   }
 
   /**
@@ -198,33 +207,27 @@ export class LedgerClient {
    * Aborts a transaction unless it is decided, and resolves to its outcome.
    * @throws OtherCluster, or Error without an answer in time
    */
-  abort(tx: TxId, deadlineMs: number): Promise<DecidedAnswer> {
-    return this.outcome("/transactions/abort", { tx }, deadlineMs);
+  abort(tx: TxId, deadlineMs: number, signal?: AbortSignal): Promise<DecidedAnswer> {
+    return this.outcome("/transactions/abort", { tx }, deadlineMs, signal);
   }
 
   /**
    * Registers a participant with the cluster. This needs operator rights.
    * @throws BadRequest, or Error if no answer arrives in time
    */
-  async register(candidate: Omit<Registration, "identity">, deadlineMs: number): Promise<void> {
-    await this.ask(REGISTER, candidate, v.unknown(), deadlineMs);
+  async register(candidate: Omit<Registration, "identity">, deadlineMs: number, signal?: AbortSignal): Promise<void> {
+    await this.ask(REGISTER, candidate, v.unknown(), deadlineMs, { signal });
   }
 
-  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+  async committedWith(key: string, deadlineMs: number, signal?: AbortSignal): Promise<TxId | undefined> {
     const path = "/transactions/committed";
-    return (await this.ask(path, { key }, committedSchema, deadlineMs)).tx ?? undefined;
+    return (await this.ask(path, { key }, committedSchema, deadlineMs, { signal })).tx ?? undefined;
   }
 
-  /** @param failures - Receives the first error of each endpoint that fails. */
-  async read(
-    keyspace: string,
-    range: KeyRange,
-    deadlineMs: number,
-    failures?: Map<string, unknown>,
-  ): Promise<KeyAnswer> {
+  async read(keyspace: string, range: KeyRange, deadlineMs: number, options?: AskOptions): Promise<KeyAnswer> {
     const body = { keyspace, ...range };
     const path = "/transactions/read";
-    const answer = await this.ask(path, body, valuesSchema, deadlineMs, this.onlyLedger, failures);
+    const answer = await this.ask(path, body, valuesSchema, deadlineMs, options);
     if ("refused" in answer) throw new QuorateError("refused", `${keyspace}: ${answer.refused}`);
     return answer;
   }
@@ -265,20 +268,30 @@ export class LedgerClient {
     return (await this.ask(path, { keyspace, ledger }, branchesSchema, deadlineMs)).txs;
   }
 
+  /** Closes the connections. Running requests are retried on new ones. */
   close(): void {
     this.http.close();
   }
 
+  /** Closes the connections, and makes running and later requests fail. */
+  destroy(): void {
+    this.failover.close();
+    this.close();
+  }
+
   /** Repeats a request until a node returns the outcome. */
-  private async outcome(path: string, body: { readonly tx: TxId }, deadlineMs: number): Promise<DecidedAnswer> {
+  private async outcome(
+    path: string,
+    body: { readonly tx: TxId },
+    deadlineMs: number,
+    signal?: AbortSignal,
+  ): Promise<DecidedAnswer> {
     const { ledger } = parseTxId(body.tx)!;
-    return this.ask(path, body, decidedSchema, deadlineMs, ledger);
+    return this.ask(path, body, decidedSchema, deadlineMs, { ledger, signal });
   }
 
   /**
    * Sends a request to one node after the other until one answers. The request must be idempotent.
-   *
-   * @param ledger - The only ledger that can answer, if the request is about a transaction.
    * @throws OtherCluster if no endpoint has that ledger
    */
   private async ask<T>(
@@ -286,8 +299,7 @@ export class LedgerClient {
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
     deadlineMs: number,
-    ledger: string | undefined = this.onlyLedger,
-    failures?: Map<string, unknown>,
+    { ledger = this.onlyLedger, failures, signal }: AskOptions = {},
   ): Promise<T> {
     const others = new Set<string>();
     const attempt = async (endpoint: string): Promise<T> => {
@@ -308,7 +320,7 @@ export class LedgerClient {
       }
     };
     const effect = CHANGES.test(path) ? "idempotent" : "none";
-    return this.failover.run(attempt, { effect, deadline: deadlineMs });
+    return this.failover.run(attempt, { effect, deadline: deadlineMs, signal });
   }
 
   private async exchange(
@@ -318,6 +330,7 @@ export class LedgerClient {
     deadlineMs: number,
     ledger: string | undefined = this.ledger,
   ): Promise<unknown> {
+    if (this.failover.isClosed) throw closed();
     const headers = {
       ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
       // Send the operator token, but only to our own cluster. A node includes the participants' addresses in its answer

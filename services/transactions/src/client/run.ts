@@ -3,83 +3,95 @@
  * `Commit`. After a conflict or a lost connection there is another attempt.
  */
 
-import { markFailed, pause, type Span, traced } from "@quorate/calls";
+import { checkCall, hasCode, pause, type Span, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf } from "@quorate/commit/ledger";
+import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf, type Timers } from "@quorate/commit/ledger";
+import { type OptionNames, shownValue } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
 import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import type { Needs } from "../pools/savepoints.ts";
-import { perform, systemTimers } from "../tasks.ts";
+import { perform } from "../tasks.ts";
 import { within } from "../time.ts";
-import { explained, TransactionAborted } from "./aborted.ts";
+import { explained, OutcomeUnknown, ownFailure, TransactionAborted } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
-import { checkOptions } from "./options.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
-import { Transaction } from "./transaction.ts";
+import { DistributedTransaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
 
-export interface RunOptions {
+/** The options of `Transactions.run`. */
+export interface TransactionRunOptions {
   /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
-   * Aborts the transaction and cancels its running statements; `run` then rejects with the signal's reason. The signal has
-   * no effect once the work has returned and the commit has begun.
+   * Rolls the transaction back and cancels its running statements; `run` then rejects with QuorateError `cancelled`. Once
+   * the decision has been requested, the signal has no effect, and `run` reports the real outcome.
    */
   readonly signal?: AbortSignal | undefined;
   /**
    * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
    * database in `participants` stores the keys.
    */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /**
    * The database that stores the commit decision, and so needs no prepared transactions. If it is in `participants`,
    * the run needs no cluster. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
    * Default: the cluster, or else a suitable database.
    */
-  readonly decidedBy?: string;
+  readonly decidedBy?: string | undefined;
   /**
    * Runs with `serializable` are serializable across databases, phantoms included. They take turns in each PostgreSQL
    * database, and lock all that they read in MariaDB and MySQL. Default: each database isolates only its own branch.
    */
-  readonly isolation?: "serializable";
+  readonly isolation?: "serializable" | undefined;
 }
 
-export type RunResult<T> =
-  | {
-      readonly outcome: "committed";
-      readonly tx: TxId;
-      /** The result of `work`; undefined if an earlier run with the same key has committed. */
-      readonly value: T | undefined;
-      /** Participants that have not yet confirmed the commit. Recovery will commit their branches. */
-      readonly pending: readonly string[];
-      /** The errors of `afterCommit` hooks, if there were any. Each is also emitted as a process warning. */
-      readonly hookErrors?: readonly unknown[];
-    }
-  /** The call was nested in another `run`. Its work has succeeded, and commits if the outer run does. */
-  | { readonly outcome: "joined"; readonly tx: TxId; readonly value: T; readonly pending: readonly [] }
-  /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
-  | { readonly outcome: "unknown"; readonly tx: TxId };
+/** A run that has committed. */
+export interface Committed<T> {
+  readonly tx: TxId;
+  /** The result of `work`, or undefined if an earlier run with the same key has committed. */
+  readonly value: T | undefined;
+  /** Participants that have not yet confirmed the commit. Recovery will commit their branches. */
+  readonly pending: readonly string[];
+}
+
+/** What all runs of one client share. */
+export interface RunContext {
+  readonly contention: Contention;
+  readonly counts: RunCounts;
+  readonly logger: Log;
+  readonly timers: Timers;
+}
 
 /** How far an attempt has come. */
 interface Progress {
-  tx?: Transaction;
+  tx?: DistributedTransaction;
   commit?: Commit;
   /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
+  /** The error of the application's function, which must reach the caller as it is. */
+  thrown?: unknown;
 }
 
 export const TIMEOUT_MS = 10_000;
 /** Timeout of the query for an idempotency key after a failed attempt. */
 const KEY_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
+const RUN_OPTIONS: OptionNames<TransactionRunOptions> = {
+  timeoutMs: true,
+  signal: true,
+  key: true,
+  decidedBy: true,
+  isolation: true,
+};
 
 export class Run<T> {
-  private readonly work: (tx: Transaction) => Promise<T>;
+  private readonly work: (tx: DistributedTransaction) => Promise<T>;
   private readonly configured: Coordination;
   /**
    * Coordinates the current attempt. It differs from `configured` if the cluster did not answer, and the attempt
@@ -88,7 +100,7 @@ export class Run<T> {
   private coordination: Coordination;
   /** Whether an attempt has shown that the work cannot do without the cluster. */
   private needsCluster = false;
-  private readonly counts: RunCounts;
+  private readonly context: RunContext;
   private readonly contender: Contender;
   /**
    * What the pools for ORMs found out in earlier attempts at this transaction, such as the isolation level that the
@@ -98,124 +110,139 @@ export class Run<T> {
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
-  private readonly signal: AbortSignal | undefined;
   /** The `afterCommit` hooks of the attempt that has committed. */
   private hooks: readonly (() => unknown)[] = [];
   /** The OpenTelemetry span of all attempts together, if the application traces. */
   private span: Span | undefined;
   private attempts = 0;
 
-  /** @throws Error for invalid options */
+  /** @param options - Checked options. The signal's reason is the error to reject with. */
   constructor(
-    work: (tx: Transaction) => Promise<T>,
-    options: RunOptions,
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options: TransactionRunOptions & Pick<Plan, "signal">,
     coordination: Coordination,
-    contention: Contention,
-    counts: RunCounts,
+    context: RunContext,
   ) {
-    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    checkRunOptions(options);
-    this.signal = options.signal;
+    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation, signal } = options;
     this.work = work;
     this.coordination = this.configured = coordination;
-    this.counts = counts;
-    this.contender = new Contender(contention, isolation);
-    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs };
+    this.context = context;
+    this.contender = new Contender(context.contention, isolation);
+    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, signal };
   }
 
   /**
    * Makes attempts until one has an outcome.
-   * @throws the last attempt's error
+   * @throws the last attempt's error, or OutcomeUnknown
    */
-  result(): Promise<RunResult<T>> {
+  result(): Promise<Committed<T>> {
     return traced("quorate.transaction", {}, (span) => {
       this.span = span;
       return this.resultAfterHooks();
     });
   }
 
-  private async resultAfterHooks(): Promise<RunResult<T>> {
+  private async resultAfterHooks(): Promise<Committed<T>> {
     const result = await this.countedResult();
-    if (this.hooks.length === 0 || result.outcome !== "committed") return result;
-    const hookErrors = await callHooks(this.hooks);
-    return hookErrors.length === 0 ? result : { ...result, hookErrors };
+    const { tx, pending } = result;
+    if (pending.length > 0) {
+      const text = `${tx} has committed, but its changes at ${pending.join(", ")} appear only after recovery has reached them`;
+      this.log("warn", { tx, pending }, text);
+    }
+    for (const hook of this.hooks) {
+      try {
+        await hook();
+      } catch (err) {
+        this.log("error", { tx, err }, `${tx} has committed, but its afterCommit hook has failed: ${messageOf(err)}`);
+      }
+    }
+    return result;
   }
 
-  private async countedResult(): Promise<RunResult<T>> {
+  /** Logs a problem after the commit. Even a logger that throws must not make `run` reject then. */
+  private log(level: "warn" | "error", facts: object, text: string): void {
+    queueMicrotask(() => this.context.logger[level](facts, text));
+  }
+
+  private async countedResult(): Promise<Committed<T>> {
     let outcome: Exclude<keyof RunCounts, "retries"> = "aborted";
     try {
       const result = await this.retry();
-      outcome = result.outcome === "unknown" ? "unknown" : "committed";
+      outcome = result instanceof OutcomeUnknown ? "unknown" : "committed";
       this.span?.setAttributes({ "quorate.transaction.id": result.tx });
-      if (this.span && outcome === "unknown") markFailed(this.span, "unavailable");
+      if (result instanceof OutcomeUnknown) throw result;
       return result;
     } finally {
       this.span?.setAttributes({
         "quorate.transaction.outcome": outcome,
         "quorate.transaction.attempts": this.attempts,
       });
-      this.counts[outcome]++;
+      this.context.counts[outcome]++;
       this.contender.end();
     }
   }
 
-  private async retry(): Promise<RunResult<T>> {
-    const { deadlineMs } = this.plan;
+  /** An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back. */
+  private async retry(): Promise<Committed<T> | OutcomeUnknown> {
+    const { deadlineMs, signal } = this.plan;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
       this.attempts++;
       try {
-        this.signal?.throwIfAborted();
+        signal.throwIfAborted();
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
-        this.signal?.throwIfAborted();
+        signal.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
         // this error. If so, return that call's result.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
         if (other !== undefined) return other;
-        const mayRetry = await this.mayRetry(error, progress);
+        const mayRetry = await waitFor(this.mayRetry(error, progress), { signal }, "no answer").finally(() =>
+          signal.throwIfAborted(),
+        );
         const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
         if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw this.finalError(error, progress);
-        this.counts.retries++;
-        await pause(waitMs);
-        if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs);
+        this.context.counts.retries++;
+        await pause(waitMs, { signal });
+        if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs, signal);
       }
     }
   }
 
   /** Returns the result of an earlier transaction that committed with the same idempotency key, if there is one. */
-  private async earlierResult(deadlineMs: number): Promise<RunResult<T> | undefined> {
-    const { key } = this.plan;
-    const tx = key === "" ? undefined : await this.coordination.committedWith(key, deadlineMs);
-    return tx === undefined ? undefined : { outcome: "committed", tx, value: undefined, pending: [] };
+  private async earlierResult(deadlineMs: number): Promise<Committed<T> | undefined> {
+    const { key, signal } = this.plan;
+    if (key === "") return undefined;
+    const tx = await waitFor(this.coordination.committedWith({ ...this.plan, deadlineMs }), { signal }, "no answer");
+    return tx === undefined ? undefined : { tx, value: undefined, pending: [] };
   }
 
-  private async attempt(progress: Progress): Promise<RunResult<T>> {
-    const { configured, contender, needs, plan } = this;
-    const standIn = this.needsCluster ? undefined : await configured.standIn?.(plan);
-    const coordination = (this.coordination = standIn ?? configured);
-    const { deadlineMs } = plan;
+  private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
+    const { contender, needs, plan } = this;
+    const { deadlineMs, signal } = plan;
+    const { coordination, begun } = await waitFor(this.begin(), { signal }, "no answer");
     const { participants } = coordination;
-    const begun = await coordination.begin(plan);
     const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     const level = contender.isSerializable && { level: "SERIALIZABLE" };
     const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
     const waits = new Waits(contender);
-    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
+    const tx = (progress.tx = new DistributedTransaction({ ...begun, participants, limits, needs, waits }));
     let value: T;
     let readOnly: readonly Branch[] = [];
-    const stopListening = tx.interruptOn(this.signal);
+    const stopListening = tx.interruptOn(signal, ({ reason }) => reason);
     try {
-      this.signal?.throwIfAborted();
-      const work = Promise.race([this.allWork(tx), waits.yielded, tx.interrupted]);
+      signal.throwIfAborted();
+      const work = Promise.race([this.allWork(tx, progress), waits.yielded, tx.interrupted]);
       value = await within(deadlineMs, work);
-      this.signal?.throwIfAborted();
+      signal.throwIfAborted();
       tx.endWork();
       readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
-      if (standIn !== undefined) await this.checkSingleDatabase(tx);
+      if (coordination !== this.configured) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx)).prepare();
       await inPhase("prepare", tx, () => coordination.prepare(() => perform(preparing)));
+      // This is the last moment at which the client may roll back by itself.
+      signal.throwIfAborted();
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
@@ -240,9 +267,23 @@ export class Run<T> {
     }
   }
 
-  private async allWork(tx: Transaction): Promise<T> {
+  /** Chooses the coordinator of the next attempt, and starts the attempt there. */
+  private async begin() {
+    const { configured, plan } = this;
+    const standIn = this.needsCluster ? undefined : await configured.standIn?.(plan);
+    plan.signal.throwIfAborted();
+    const coordination = (this.coordination = standIn ?? configured);
+    return { coordination, begun: await coordination.begin(plan) };
+  }
+
+  private async allWork(tx: DistributedTransaction, progress: Progress): Promise<T> {
     for (const name of this.contender.inAdvance) await tx.branch(name);
-    const value = await this.work(tx);
+    let value: T;
+    try {
+      value = await this.work(tx);
+    } catch (error) {
+      throw (progress.thrown = error);
+    }
     await this.coordination.afterWork(tx, this.plan);
     return value;
   }
@@ -252,21 +293,21 @@ export class Run<T> {
    * places would still be atomic, but the cluster could not recover it after a crash, and that recovery is why the
    * application uses a cluster.
    */
-  private async checkSingleDatabase(tx: Transaction): Promise<void> {
+  private async checkSingleDatabase(tx: DistributedTransaction): Promise<void> {
     const branches = await Promise.all(tx.branches.values());
     if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
     this.needsCluster = true;
     throw new TransactionAborted(tx.id, "unavailable", "");
   }
 
-  private newCommit(tx: Transaction): Commit {
+  private newCommit(tx: DistributedTransaction): Commit {
     const { coordination, plan } = this;
     const { id, decider: decidedBy, branches, hasKeys } = tx;
     return new Commit(
       { ...plan, id, decidedBy, branches, hasKeys },
       {
         ...coordination.ledgerFor(tx, plan),
-        timers: systemTimers,
+        timers: this.context.timers,
         participants: coordination.participants,
         begin: (name) => tx.begin(name),
       },
@@ -280,6 +321,8 @@ export class Run<T> {
   private async mayRetry(error: unknown, progress: Progress): Promise<boolean> {
     const { coordination, plan } = this;
     const { tx } = progress;
+    // The signal of a nested run has aborted. Its reason may look like a lost connection, but is no cause to retry.
+    if (hasCode(error, "cancelled")) return false;
     const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
     // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
     // cluster knows. Retry with the cluster.
@@ -305,47 +348,36 @@ export class Run<T> {
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }
-    return explained(error, failedAt(error, progress), progress.awaited ?? this.coordination.participants.names);
+    if (hasCode(error, "cancelled")) return error;
+    const participant = failedAt(error, progress);
+    // A TypeError before the work reports an option that does not fit the participants.
+    const isCallers = error === progress.thrown || (progress.tx === undefined && error instanceof TypeError);
+    const reported = isCallers ? error : ownFailure(error, participant);
+    return explained(reported, participant, progress.awaited ?? this.coordination.participants.names);
   }
 }
 
 /** Runs one phase of the two-phase commit in its own span. */
-function inPhase<T>(phase: "prepare" | "commit", tx: Transaction, step: () => Promise<T>): Promise<T> {
+function inPhase<T>(phase: "prepare" | "commit", tx: DistributedTransaction, step: () => Promise<T>): Promise<T> {
   return traced(`quorate.transaction.${phase}`, { isRequest: true }, (span) => {
     span?.setAttributes({ "quorate.transaction.participants": tx.names.join(",") });
     return step();
   });
 }
 
-/** @throws TypeError or RangeError for an invalid option */
-export function checkRunOptions(options: RunOptions): void {
-  const { timeoutMs = TIMEOUT_MS, key = "", signal } = options;
-  checkOptions(options, ["timeoutMs", "signal", "key", "decidedBy", "isolation"]);
-  if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+/** @throws TypeError or RangeError for an invalid argument, or QuorateError `cancelled` */
+export function checkRun(work: unknown, options: TransactionRunOptions): void {
+  if (typeof work !== "function") throw new TypeError(`run needs a function, but got ${shownValue(work)}`);
+  checkCall(options, RUN_OPTIONS);
+  const { timeoutMs = TIMEOUT_MS, key = "", decidedBy = "", isolation } = options;
+  if (timeoutMs > MAX_TIMEOUT_MS) {
     throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`);
   }
   if (typeof key !== "string") throw new TypeError("key must be a string");
-  if (signal !== undefined && typeof signal.throwIfAborted !== "function") {
-    throw new TypeError("signal must be an AbortSignal");
+  if (typeof decidedBy !== "string") throw new TypeError("decidedBy must be the name of a database");
+  if (isolation !== undefined && isolation !== "serializable") {
+    throw new RangeError(`isolation is ${shownValue(isolation)}, but must be "serializable" or left out`);
   }
-}
-
-/**
- * Calls the hooks in order, and resolves to their errors. It does not reject, because a caller must be able to conclude
- * from a rejected `run` that nothing was committed.
- */
-async function callHooks(hooks: readonly (() => unknown)[]): Promise<readonly unknown[]> {
-  const errors: unknown[] = [];
-  for (const hook of hooks) {
-    try {
-      await hook();
-    } catch (cause) {
-      errors.push(cause);
-      const message = `a transaction has committed, but its afterCommit hook has failed: ${messageOf(cause)}`;
-      process.emitWarning(Object.assign(new Error(message, { cause }), { name: "Quorate" }));
-    }
-  }
-  return errors;
 }
 
 /** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */
@@ -358,11 +390,11 @@ function failedAt(error: unknown, { tx, commit }: Progress): string | undefined 
  * Converts the end of the commit protocol into the result of `run`.
  * @throws TransactionAborted
  */
-function resultOf<T>(ending: Ending, value: T): RunResult<T> {
+function resultOf<T>(ending: Ending, value: T): Committed<T> | OutcomeUnknown {
   const { type, tx } = ending;
-  if (type === "committed") return { outcome: type, tx, value, pending: ending.pending };
-  if (type === "repeated") return { outcome: "committed", tx, value: undefined, pending: [] };
-  if (type === "unknown") return { outcome: type, tx };
+  if (type === "committed") return { tx, value, pending: ending.pending };
+  if (type === "repeated") return { tx, value: undefined, pending: [] };
+  if (type === "unknown") return new OutcomeUnknown(tx);
   const { reason, by, cause } = ending;
   throw new TransactionAborted(tx, cause instanceof BadRequest ? cause.message : reason, by);
 }

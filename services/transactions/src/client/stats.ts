@@ -6,9 +6,9 @@ import type { ParticipantHealth } from "@quorate/commit/ledger";
 export interface RunCounts {
   /** Runs that have committed. */
   committed: number;
-  /** Runs that have rejected, for example because their function threw. */
+  /** Runs that have rejected and committed nothing, for example because their function threw. */
   aborted: number;
-  /** Runs that have ended with the outcome `unknown`. */
+  /** Runs that have rejected with `OutcomeUnknown`. */
   unknown: number;
   /** Attempts after the first of each run, for example after a conflict or a lost connection. */
   retries: number;

@@ -8,18 +8,19 @@ import { mock } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
-import { pause } from "@quorate/calls";
+import { pause, type QuorateError } from "@quorate/calls";
 import { JsonClient } from "@quorate/calls/node";
 
 import { Participants } from "../participants/participants.ts";
-import { type RunOptions, type Transaction, Transactions } from "./index.ts";
+import { collecting } from "../services.fixture.ts";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "./index.ts";
 
 export const TIMEOUT_MS = 10_000;
 const STEP_MS = 50;
 
 /** Times are counted from the start of `run`. Requests without a time are never answered. */
 export interface Scenario {
-  readonly options: RunOptions;
+  readonly options: TransactionRunOptions;
   /** When the ledger or the deciding database answers a query for the outcome with "committed". */
   readonly outcomeMs?: number;
   /** When the branches confirm their commit. */
@@ -69,13 +70,16 @@ async function run(scenario: Scenario): Promise<Ending> {
   };
   mock.method(JsonClient.prototype, "send", send);
 
-  const transactions = new Transactions({ endpoints: ["node:1"] });
-  const work = (tx: Transaction) => Promise.all(["a", "b"].map((name) => tx.postgres(name).query("")));
-  for (let count = 0; count < ahead; count++) void transactions.run(work, { timeoutMs: 60_000 });
-  const running = transactions.run(work, { ...options, timeoutMs: TIMEOUT_MS });
+  const transactions = new Transactions({ endpoints: ["node:1"], logger: collecting([]) });
+  const work = (tx: DistributedTransaction) => Promise.all(["a", "b"].map((name) => tx.postgres(name).query("")));
+  for (let count = 0; count < ahead; count++) transactions.run(work, { timeoutMs: 60_000 }).catch(() => {});
+  const running = transactions.commit(work, { ...options, timeoutMs: TIMEOUT_MS }).then(
+    ({ pending }) => ({ outcome: "committed", pending }),
+    ({ outcome }: QuorateError) => ({ outcome, pending: [] }),
+  );
   const ended = running.then(() => true);
   while (!(await Promise.race([ended, turn(false)]))) mock.timers.tick(STEP_MS);
-  return { pending: [], ...(await running), lateMs: Date.now() - TIMEOUT_MS };
+  return { ...(await running), lateMs: Date.now() - TIMEOUT_MS };
 }
 
 // The cast is safe because `simulate` passes a scenario as `workerData`.

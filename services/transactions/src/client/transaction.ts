@@ -17,6 +17,7 @@ import { isTemporary } from "../participants/temporary.ts";
 import { type Needs, type PooledDatabase, Restart, Savepoints } from "../pools/savepoints.ts";
 import type { DatabaseType } from "../pools/statements.ts";
 import { TimeLimit } from "../time.ts";
+import { ended } from "./aborted.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
@@ -32,7 +33,7 @@ export type MariaDbWork = Pick<MariaDbBranch, "query">;
 export interface HttpWork {
   /**
    * Adds a JSON value that the service applies if the transaction commits. The value is sent with the prepare request.
-   * @throws QuorateError `participant` if no HTTP participant has this name, or Error if the transaction has ended. The service
+   * @throws QuorateError `participant` if no HTTP participant has this name, or `refused` if the transaction has ended. The service
    *   has received nothing then.
    * @example
    * await tx.http("billing").add({ invoice: 7 });
@@ -46,7 +47,7 @@ interface Naming {
   readonly decider: string | undefined;
 }
 
-export interface TransactionOptions {
+export interface AttemptOptions {
   /**
    * Chooses the transaction's name and its deciding database. It is called once, with the participant of the first
    * branch.
@@ -65,14 +66,18 @@ export interface TransactionOptions {
  */
 const CANCEL_PAUSES_MS = [100, 400, 1500];
 
-export class Transaction {
-  private readonly name: TransactionOptions["name"];
+/** What the function of `Transactions.run` receives. It reaches the participants within the transaction. */
+export class DistributedTransaction {
+  private readonly name: AttemptOptions["name"];
   private naming: Naming | undefined;
   private readonly participants: Connections;
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
   private readonly waits: Waits;
-  /** The transaction's branches by participant name. For use by the client, not by applications. */
+  /**
+   * The transaction's branches by participant name.
+   * @internal
+   */
   readonly branches: Map<string, Promise<Branch>> = new Map();
   /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
   private readonly spaces = new Map<string, KeyspaceWork>();
@@ -113,7 +118,7 @@ export class Transaction {
   private interrupt!: (reason: unknown) => void;
 
   /** @internal */
-  constructor({ name, participants, limits, readKeys, needs, waits }: TransactionOptions) {
+  constructor({ name, participants, limits, readKeys, needs, waits }: AttemptOptions) {
     this.name = name;
     this.participants = participants;
     this.limits = limits;
@@ -125,7 +130,8 @@ export class Transaction {
   }
 
   /**
-   * The name of this attempt. Each retry gets a new name, so use the one in the result of `run` to ask for the outcome.
+   * The name of this attempt. The name of the commit may differ, because it also says which database has decided.
+   * @internal
    */
   get id(): TxId {
     return (this.naming ??= this.name(undefined)).id;
@@ -180,7 +186,7 @@ export class Transaction {
   keyspace(name: string): KeyspaceWork {
     const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;
-    const work = new KeyspaceWork((range) => this.readKeys(name, range));
+    const work = new KeyspaceWork((range, signal) => this.readKeys(name, range, signal));
     if (this.isClosed) work.close();
     (this.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
     return work;
@@ -189,7 +195,7 @@ export class Transaction {
   /**
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
-   * error does not make `run` reject; see `hookErrors` in the result.
+   * error does not make `run` reject; it goes to the `logger`.
    * @throws QuorateError `refused` if the transaction's work has ended
    * @example
    * tx.afterCommit(() => cache.delete("orders"));
@@ -202,7 +208,10 @@ export class Transaction {
     this.hooks.push(hook);
   }
 
-  /** Names of the participants in which this transaction has a branch. */
+  /**
+   * Names of the participants in which this transaction has a branch.
+   * @internal
+   */
   get names(): readonly string[] {
     return [...this.branches.keys()];
   }
@@ -215,7 +224,10 @@ export class Transaction {
     return this.queries.size > 0 ? [...this.queries.keys()] : this.names;
   }
 
-  /** Whether the transaction has read or written any key in a key space. */
+  /**
+   * Whether the transaction has read or written any key in a key space.
+   * @internal
+   */
   get hasKeys(): boolean {
     return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
   }
@@ -228,7 +240,10 @@ export class Transaction {
     return this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name));
   }
 
-  /** Whether a name that was unknown when the work used it has been registered since. */
+  /**
+   * Whether a name that was unknown when the work used it has been registered since.
+   * @internal
+   */
   get isOutdated(): boolean {
     const { missing, participants, spaces } = this;
     return (
@@ -270,7 +285,7 @@ export class Transaction {
    * awaited. So the `await` must happen here, where the query still belongs to this transaction.
    * @internal
    */
-  async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+  async perform<T>(work: (tx: DistributedTransaction) => Promise<T>): Promise<T> {
     let value: T;
     try {
       value = await work(this);
@@ -308,11 +323,11 @@ export class Transaction {
   }
 
   /**
-   * Interrupts the work when `signal` aborts. Returns a function that stops listening.
+   * Interrupts the work with `errorOf(signal)` when `signal` aborts. Returns a function that stops listening.
    * @internal
    */
-  interruptOn(signal: AbortSignal | undefined): () => void {
-    const interrupt = (): void => this.interrupt(signal?.reason);
+  interruptOn(signal: AbortSignal | undefined, errorOf: (signal: AbortSignal) => unknown): () => void {
+    const interrupt = (): void => this.interrupt(errorOf(signal!));
     signal?.addEventListener("abort", interrupt);
     return () => signal?.removeEventListener("abort", interrupt);
   }
@@ -377,7 +392,7 @@ export class Transaction {
 
   /**
    * Ends the work phase, and begins the branches in remote key spaces.
-   * @throws Error if a query is still running, because the commit would not notice its failure
+   * @throws QuorateError `aborted` if a query is still running, because the commit would not notice its failure
    * @internal
    */
   endWork(): void {
@@ -387,7 +402,7 @@ export class Transaction {
     }
     const [name] = this.queries.keys();
     if (name === undefined) return;
-    throw new Error(`the work has returned before its query to ${name} has ended: await each query`);
+    throw new QuorateError("aborted", `the work has returned before its query to ${name} has ended: await each query`);
   }
 
   /**
@@ -447,7 +462,7 @@ export class Transaction {
    * @internal
    */
   branch<T extends OpenParticipant["type"]>(name: string, type?: T): Promise<BranchOf<T>> {
-    if (this.isClosed) return Promise.reject(new Error("the transaction has ended"));
+    if (this.isClosed) return Promise.reject(ended());
     const known = this.branches.get(name) ?? this.begin(name, type);
     this.branches.set(name, known);
     // The cast is safe, because `begin` has checked the participant's type.

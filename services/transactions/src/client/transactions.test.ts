@@ -5,8 +5,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { branchId, txIdOf } from "@quorate/commit/ledger";
 import { until } from "@quorate/testkit/wait";
 
-import { Account, type Manager, startManager } from "../services.fixture.ts";
-import { type Transaction, TransactionAborted, Transactions } from "./index.ts";
+import { Account, collecting, type Manager, startManager } from "../services.fixture.ts";
+import { type DistributedTransaction, TransactionAborted, Transactions } from "./index.ts";
 
 let manager: Manager;
 let transactions: Transactions;
@@ -19,7 +19,7 @@ before(async () => {
     const registration = { name, type: "http", url: account.url, secret: "" } as const;
     assert.deepEqual(await manager.server.register(registration), { warnings: [] });
   }
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  transactions = new Transactions({ endpoints: [manager.endpoint], logger: collecting([]) });
 });
 
 beforeEach(() => {
@@ -37,7 +37,7 @@ after(async () => {
 });
 
 function transfer(amount: number, options = {}) {
-  return transactions.run(async (tx) => {
+  return transactions.commit(async (tx) => {
     await tx.http("alice").add(-amount);
     await tx.http("bob").add(amount);
     return amount;
@@ -53,10 +53,7 @@ async function settled(): Promise<void> {
 
 test("a transaction commits at all participants", async () => {
   const result = await transfer(10);
-  assert.deepEqual(
-    [result.outcome, "value" in result && result.value, "pending" in result && result.pending],
-    ["committed", 10, []],
-  );
+  assert.deepEqual([result.value, result.pending], [10, []]);
   assert.deepEqual([alice.balance, bob.balance], [90, 110]);
   await settled();
   assert.equal(await transactions.outcome(result.tx), "committed");
@@ -97,12 +94,12 @@ test("of all runs with the same key one commits", async () => {
 
 test("recovery commits at a participant that was unreachable", async () => {
   const address = bob.url;
-  const result = await transactions.run(async (tx) => {
+  const result = await transactions.commit(async (tx) => {
     await tx.http("alice").add(-10);
     await tx.http("bob").add(10);
     bob.fault = "unreachable";
   });
-  assert.deepEqual("pending" in result && result.pending, ["bob"]);
+  assert.deepEqual(result.pending, ["bob"]);
   assert.equal(bob.url, address);
   await settled();
   assert.deepEqual([alice.balance, bob.balance], [90, 110]);
@@ -170,7 +167,7 @@ test("a commit after the deadline is refused", async () => {
 });
 
 test("writes through a transaction that has ended are rejected", async () => {
-  let kept: Transaction | undefined;
+  let kept: DistributedTransaction | undefined;
   await transactions.run(async (tx) => {
     kept = tx;
     tx.keyspace("used");
@@ -188,7 +185,7 @@ test("a time limit beyond an hour is refused at once", async () => {
 
 test("a misspelled option, or one of another type, is refused before the work", async () => {
   await assert.rejects(transfer(1, { idempotencyKey: "a" }), /idempotencyKey is not an option/);
-  await assert.rejects(transfer(1, { timeoutMs: "5000" }), /must be a number/);
+  await assert.rejects(transfer(1, { timeoutMs: "5000" }), /must be a positive number/);
   await assert.rejects(transfer(1, { key: 7 }), /key must be a string/);
   const options = { endpoints: [manager.endpoint], participant: {} };
   assert.throws(() => new Transactions(options), /participant is not an option/);
@@ -219,8 +216,8 @@ test("only operators can read the addresses of participants; other clients must 
   const work = unaware.run((tx) => tx.http("alice").add(1));
   await assert.rejects(work, /alice: only operators may read its address from the cluster/);
   const aware = new Transactions({ endpoints, participants: { alice: { url: alice.url } } });
-  const { outcome } = await aware.run((tx) => tx.http("alice").add(1));
-  assert.deepEqual([outcome, alice.balance], ["committed", 101]);
+  await aware.run((tx) => tx.http("alice").add(1));
+  assert.equal(alice.balance, 101);
   await Promise.all([unaware.close(), aware.close()]);
 });
 

@@ -5,19 +5,31 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
-import { type ClientTls, closed } from "@quorate/calls";
+import {
+  atMost,
+  type CallOptions,
+  cancelled,
+  checkCall,
+  type ClientTls,
+  closed,
+  type CloseOptions,
+  closeTimeout,
+} from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
-import { DATABASE_LEDGERS, isOfLedger, parseTxId, type RecoveryEvent } from "@quorate/commit/ledger";
+import { DATABASE_LEDGERS, isOfLedger, parseTxId } from "@quorate/commit/ledger";
+import { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "@quorate/kernel";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
+import { ExpiringTimers } from "../tasks.ts";
+import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
 import { joinRun } from "./joined-run.ts";
-import { checkOptions } from "./options.ts";
-import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
-import { prometheusText, type RunCounts, type TransactionStats } from "./stats.ts";
-import type { Transaction } from "./transaction.ts";
+import { checkRun, type Committed, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
+import { prometheusText, type TransactionStats } from "./stats.ts";
+import type { DistributedTransaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
@@ -28,14 +40,26 @@ export interface TransactionsOptions {
    */
   readonly participants?: Readonly<Record<string, string | ParticipantAddress | undefined>>;
   /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
-  readonly endpoints?: readonly string[];
-  /** Certificates, if the nodes use TLS. */
-  readonly tls?: ClientTls;
+  readonly endpoints?: readonly string[] | undefined;
+  /** Certificates, if the nodes at `endpoints` use TLS. A database's TLS settings belong in its URL. */
+  readonly tls?: ClientTls | undefined;
   /** Maximum number of connections to each database, not counting two for recovery. Default 20. */
-  readonly connections?: number;
-  /** Receives the events of recovery in this process, for a log: a branch was ended or cannot be decided, or a participant has failed. */
-  readonly onRecovery?: (event: RecoveryEvent) => void;
+  readonly connections?: number | undefined;
+  /**
+   * Receives what recovery does and what goes wrong after a commit, such as the error of an `afterCommit` hook. By
+   * default, warnings and errors go to the console.
+   */
+  readonly logger?: Log | undefined;
 }
+
+const OPTIONS: OptionNames<TransactionsOptions> = {
+  participants: true,
+  endpoints: true,
+  tls: true,
+  connections: true,
+  logger: true,
+};
+const TLS_OPTIONS: OptionNames<ClientTls> = { ca: true, cert: true, key: true };
 
 /** Runs transactions that commit in all of their participants or in none. */
 export class Transactions {
@@ -46,32 +70,34 @@ export class Transactions {
    * recovers earlier transactions that ran without the cluster.
    */
   private readonly withoutCluster: WithoutCluster;
-  private readonly running = new AsyncLocalStorage<Transaction | undefined>();
-  /** The calls in progress, which `close` waits for. */
-  private readonly calls = new Set<Promise<unknown>>();
-  private readonly contention = new Contention();
-  private readonly counts: RunCounts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
-  private isClosed = false;
+  private readonly running = new AsyncLocalStorage<DistributedTransaction | undefined>();
+  /** The calls in progress, which `close` waits for, each with the controller that stops it. */
+  private readonly calls = new Map<Promise<unknown>, AbortController>();
+  private readonly timers = new ExpiringTimers();
+  private readonly context: RunContext;
+  private closing: Promise<void> | undefined;
 
   /**
    * Starts recovery at the `participants`, which runs until {@link close}.
    *
-   * @throws Error for an invalid option, name or address, or with neither a database nor `endpoints`
+   * @throws TypeError or RangeError for an invalid option, name or address, or with neither a database nor `endpoints`
    * @example
    * const transactions = new Transactions({
    *   participants: { shop: "postgres://app:secret@db1/shop", stock: "mysql://app:secret@db2/stock" },
    * });
    */
   constructor(options: TransactionsOptions) {
-    const { participants = {}, endpoints, tls, connections = 20, onRecovery = () => {} } = options;
-    checkOptions(options, ["participants", "endpoints", "tls", "connections", "onRecovery"]);
+    checkOptions(options);
+    const { participants = {}, endpoints, tls, connections = 20, logger = consoleLog } = options;
     const own = candidatesOf(participants);
     if (endpoints === undefined && !own.some(({ type }) => type === "postgres" || type === "mariadb")) {
       throw new TypeError("without endpoints, participants must include a database, which stores the commit decisions");
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));
     this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
-    this.withoutCluster = new WithoutCluster(own, connections, onRecovery);
+    this.withoutCluster = new WithoutCluster(own, connections, logger);
+    const counts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
+    this.context = { contention: new Contention(), counts, logger, timers: this.timers };
   }
 
   /**
@@ -80,7 +106,7 @@ export class Transactions {
    * @example
    * await transactions.current?.postgres("shop").query("INSERT INTO audit VALUES ('order')");
    */
-  get current(): Transaction | undefined {
+  get current(): DistributedTransaction | undefined {
     return this.running.getStore();
   }
 
@@ -117,45 +143,88 @@ export class Transactions {
 
   /**
    * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
-   * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction, and
-   * resolves to `outcome: "joined"`. If it fails, the outer run cannot commit either.
+   * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction,
+   * and commits with it. If it fails, the outer run cannot commit either.
    *
-   * @returns `outcome: "committed"` with the `value` of `work`, or `outcome: "unknown"` if the deciding database or cluster
-   *   stopped answering during the commit. Then the transaction may have committed: ask {@link outcome} before you repeat it,
-   *   or use the `key` option.
-   * @throws the error of `work` or of a participant, `TransactionAborted`, the reason of `signal`, or QuorateError `unavailable` after `timeoutMs`.
-   *   Whenever `run` throws, nothing was committed at any participant.
+   * @returns The result of `work`, once the transaction has committed.
+   * @throws `OutcomeUnknown` if the deciding database or cluster stopped answering during the commit. Then the transaction may
+   *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing was
+   *   committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`, or
+   *   `unavailable` after `timeoutMs`.
    * @example
-   * const result = await transactions.run(async (tx) => {
+   * await transactions.run(async (tx) => {
    *   await tx.postgres("shop").query("INSERT INTO orders VALUES ($1)", ["lamp"]);
    *   await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
    * });
    */
-  run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
+  run<T>(
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options?: TransactionRunOptions & { readonly key?: undefined },
+  ): Promise<T>;
+  /**
+   * Runs `work` with an idempotency key.
+   * @returns The result of `work`, or undefined if an earlier run with the same `key` has committed.
+   * @throws the same errors as without a key. After `OutcomeUnknown` it is safe to repeat the call.
+   * @example
+   * await transactions.run(() => placeOrder(order), { key: `order ${order.id}` });
+   */
+  run<T>(work: (tx: DistributedTransaction) => Promise<T>, options?: TransactionRunOptions): Promise<T | undefined>;
+  async run<T>(
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options: TransactionRunOptions = {},
+  ): Promise<T | undefined> {
     const outer = this.current;
+    if (outer === undefined) return (await this.commit(work, options)).value;
     // A nested call is accepted even during `close`, which waits for the outer run.
-    if (outer !== undefined) return joinRun(outer, work, options);
-    const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
-    return this.whileOpen(() =>
-      new Run(asCurrent, options, this.coordinationFor(options), this.contention, this.counts).result(),
+    checkRun(work, options);
+    return joinRun(outer, work, options);
+  }
+
+  /**
+   * Performs an outermost {@link run}, and resolves to all that is known about its commit.
+   * @internal
+   */
+  async commit<T>(
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options: TransactionRunOptions = {},
+  ): Promise<Committed<T>> {
+    checkRun(work, options);
+    const coordination = this.coordinationFor(options);
+    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
+    return this.whileOpen(options.signal, (signal) =>
+      new Run(asCurrent, { ...options, signal }, coordination, this.context).result(),
     );
   }
 
   /**
-   * Finds out what became of a transaction whose outcome was `unknown`. If it is still undecided, this call aborts it. Outcomes
-   * are forgotten after a day.
-   * @param timeoutMs - How long to wait for the deciding database or cluster. Default 10 s.
-   * @throws Error if the deciding database or cluster does not answer, or is not one that this client uses. The call may have
-   *   aborted the transaction all the same, and is safe to repeat.
+   * Finds out what became of a transaction whose `run` rejected with `OutcomeUnknown`. If it is still undecided, this call
+   * aborts it. Outcomes are forgotten after a day.
+   * @param tx - The error's `tx`.
+   * @param options - `timeoutMs` is 10 s by default.
+   * @throws QuorateError `unavailable` if the deciding database or cluster does not answer, `refused` if it is not one that this
+   *   client uses, `cancelled` or `closed`. The call may have aborted the transaction all the same, and is safe to repeat.
    * @example
-   * if (result.outcome === "unknown") console.log(await transactions.outcome(result.tx));
+   * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
    */
-  outcome(tx: TxId, timeoutMs: number = TIMEOUT_MS): Promise<Outcome | "forgotten"> {
-    const deadlineMs = performance.now() + timeoutMs;
-    return this.whileOpen(async () => {
-      if (parseTxId(tx) === undefined) throw new Error(`${tx} is not the name of a transaction`);
-      const cluster = isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster;
-      return (cluster ?? this.withoutCluster).outcome(tx, deadlineMs);
+  async outcome(tx: TxId, options: CallOptions = {}): Promise<Outcome | "forgotten"> {
+    if (typeof tx !== "string" || parseTxId(tx) === undefined)
+      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
+    checkCall(options);
+    const { signal, timeoutMs = TIMEOUT_MS } = options;
+    const coordination = (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
+    const what = `the database or cluster that decides ${tx} did not answer`;
+    return this.whileOpen(signal, async (stop) => {
+      try {
+        return await waitAndStop(
+          (ended) => coordination.outcome(tx, ended),
+          { signal: stop, timeoutMs },
+          what,
+          "unknown",
+        );
+      } catch (error) {
+        if (!stop.aborted) throw error;
+        throw signal?.aborted === true ? cancelled(signal, "unknown") : closed("unknown");
+      }
     });
   }
 
@@ -165,7 +234,7 @@ export class Transactions {
    * if (transactions.stats().oldestInDoubtMs > 60_000) console.error("a branch has held its locks for a minute");
    */
   stats(): TransactionStats {
-    return { ...this.counts, ...this.withoutCluster.recoveryStats() };
+    return { ...this.context.counts, ...this.withoutCluster.recoveryStats() };
   }
 
   /**
@@ -179,31 +248,70 @@ export class Transactions {
 
   /**
    * Refuses further calls, waits for the running ones, stops recovery and closes the connections.
-   * @throws the driver's error if a connection cannot be closed. That changes the outcome of no transaction.
+   * @param options - After `timeoutMs`, the remaining runs are rolled back and reject with QuorateError `closed`, or with
+   *   `OutcomeUnknown` if their commit has been requested. Closing the connections may take another second. By default, `close`
+   *   waits until each run has ended, which its own `timeoutMs` ensures.
+   * @throws TypeError or RangeError for an invalid option
    * @example
-   * await transactions.close();
+   * await transactions.close({ timeoutMs: 5000 });
    */
-  async close(): Promise<void> {
-    this.isClosed = true;
-    await Promise.allSettled(this.calls);
-    await Promise.all([this.withCluster?.close(), this.withoutCluster.close()]);
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, Infinity);
+    await (this.closing ??= this.shutDown(timeoutMs));
   }
 
-  private async whileOpen<T>(start: () => Promise<T>): Promise<T> {
-    if (this.isClosed) throw closed();
-    const call = start();
-    this.calls.add(call);
+  /** Calls {@link close} at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private async shutDown(timeoutMs: number): Promise<void> {
+    const deadlineMs = performance.now() + timeoutMs;
+    await atMost(timeoutMs, Promise.allSettled(this.calls.keys()));
+    for (const stop of this.calls.values()) stop.abort(closed());
+    await Promise.all([this.withCluster?.close(), this.withoutCluster.close(deadlineMs)]);
+    // A commit that is still waiting for an answer will get none now.
+    this.timers.expire();
+  }
+
+  /** Makes a call. It gets a signal that aborts with the error to reject with, after the caller's signal or `close`. */
+  private async whileOpen<T>(signal: AbortSignal | undefined, start: (stop: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.closing !== undefined) throw closed();
+    const stop = new AbortController();
+    const onAbort = (): void => stop.abort(cancelled(signal!));
+    signal?.addEventListener("abort", onAbort);
+    const call = start(stop.signal);
+    this.calls.set(call, stop);
     try {
       return await call;
     } finally {
       this.calls.delete(call);
+      signal?.removeEventListener("abort", onAbort);
     }
   }
 
-  private coordinationFor({ key = "", decidedBy }: RunOptions): Coordination {
+  private coordinationFor({ key = "", decidedBy }: TransactionRunOptions): Coordination {
     const { withCluster, withoutCluster } = this;
     if (withCluster === undefined || decidedBy === undefined) return withCluster ?? withoutCluster;
-    if (key !== "") throw new Error("key cannot be combined with decidedBy: the cluster stores the keys");
+    if (key !== "") throw new TypeError("key cannot be combined with decidedBy: the cluster stores the keys");
     return this.addresses.has(decidedBy) ? withoutCluster : withCluster;
   }
+}
+
+/** @throws TypeError or RangeError */
+function checkOptions(options: TransactionsOptions): void {
+  checkOptionNames(options, OPTIONS);
+  const { participants = {}, endpoints, tls, connections, logger } = options;
+  if (typeof participants !== "object" || participants === null || Array.isArray(participants)) {
+    throw new TypeError('participants must be an object, such as { shop: "postgres://app@db1/shop" }');
+  }
+  if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((each) => typeof each === "string"))) {
+    throw new TypeError('endpoints must be a list of addresses, such as ["10.0.0.1:7500"]');
+  }
+  if (tls !== undefined) checkOptionNames(tls, TLS_OPTIONS, "tls");
+  if (tls !== undefined && endpoints === undefined) {
+    throw new TypeError("tls is for the nodes at endpoints; a database's TLS settings belong in its URL");
+  }
+  checkWholeNumber("connections", connections, 1);
+  checkLogger(logger);
 }

@@ -5,18 +5,17 @@
 
 import { type ClientTls, QuorateError } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
-import { type DecidedAnswer, messageOf, parseTxId, type Registration, resolveOutcome } from "@quorate/commit/ledger";
+import { type DecidedAnswer, messageOf, parseTxId, type Registration } from "@quorate/commit/ledger";
 
 import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
-import { perform, systemTimers } from "../tasks.ts";
 import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
-import type { Coordination, Plan } from "./coordination.ts";
+import { askDecider, type Coordination, type Plan } from "./coordination.ts";
 import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
-import { newTxId, type Transaction } from "./transaction.ts";
+import { newTxId, type DistributedTransaction } from "./transaction.ts";
 
 /** The list of registered participants is requested again after this time. */
 const VIEW_MS = 30_000;
@@ -76,22 +75,23 @@ export class WithCluster implements Coordination {
     return isKnown() ? undefined : this.local();
   }
 
-  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
-    await this.cluster(deadlineMs);
-    return this.ledger.committedWith(key, deadlineMs);
+  async committedWith({ key, deadlineMs, signal }: Plan): Promise<TxId | undefined> {
+    await this.cluster(deadlineMs, signal);
+    return this.ledger.committedWith(key, deadlineMs, signal);
   }
 
-  async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
-    const { view, atMs } = await this.cluster(deadlineMs);
+  async begin({ deadlineMs, decidedBy, signal }: Plan): ReturnType<Coordination["begin"]> {
+    const { view, atMs } = await this.cluster(deadlineMs, signal);
     // A transaction's name contains its deadline. Convert that deadline from our clock to the nodes' clock.
     const id = newTxId(view.ledger, view.timeMs + deadlineMs - atMs);
     const { participants } = this;
     return {
       name: () => ({ id, decider: decidedBy }),
-      readKeys: async (name, range) => {
+      readKeys: async (name, range, ofRead) => {
+        const either = ofRead === undefined ? signal : AbortSignal.any([signal, ofRead]);
         const remote = participants.isKeyspace(name) ? await participants.get(name) : undefined;
-        if (remote?.type === "keyspace") return remote.read(range, deadlineMs);
-        return this.ledger.read(name, range, deadlineMs);
+        if (remote?.type === "keyspace") return remote.read(range, deadlineMs, either);
+        return this.ledger.read(name, range, deadlineMs, { signal: either });
       },
     };
   }
@@ -104,7 +104,7 @@ export class WithCluster implements Coordination {
     return this.requests.prepare(step);
   }
 
-  ledgerFor(tx: Transaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
+  ledgerFor(tx: DistributedTransaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
     return { commit: () => this.requestCommit(tx, plan), abort: (endMs) => this.ledger.abort(tx.id, endMs) };
   }
 
@@ -112,39 +112,43 @@ export class WithCluster implements Coordination {
    * Fetches the current list of participants. If the attempt used a participant that only the application knows,
    * registers it with the cluster.
    */
-  async refresh(tx: Transaction, error: unknown, _: unknown, { deadlineMs }: Plan): Promise<boolean> {
+  async refresh(
+    tx: DistributedTransaction,
+    error: unknown,
+    _: unknown,
+    { deadlineMs, signal }: Plan,
+  ): Promise<boolean> {
     if (error instanceof TransactionAborted && error.reason !== "lost") this.known = undefined;
     if (!tx.hasUnknownName(this.keyspaces)) return false;
     const update = async (): Promise<void> => {
-      const view = await this.ledger.describeLatest(deadlineMs).catch(() => undefined);
+      const view = await this.ledger.describeLatest(deadlineMs, signal).catch(() => undefined);
       if (view !== undefined) this.adopt(view);
     };
     await update();
     const missed = tx.names.flatMap((name) => (this.registered.has(name) ? [] : (this.own.get(name) ?? [])));
-    for (const candidate of missed) await this.register(candidate, deadlineMs);
+    for (const candidate of missed) await this.register(candidate, deadlineMs, signal);
     if (missed.length > 0) await update();
     return tx.isOutdated;
   }
 
-  betterDecider(tx: Transaction, error: unknown, { key }: Plan): string | undefined {
+  betterDecider(tx: DistributedTransaction, error: unknown, { key }: Plan): string | undefined {
     return error instanceof CannotPrepare && key === "" && !tx.hasKeys ? error.participant : undefined;
   }
 
-  async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
+  async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
     const { ledger, decider } = parseTxId(tx)!;
-    if (decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
+    if (decider === undefined) return (await this.ledger.abort(tx, Infinity, signal)).outcome;
     // Drop the cached description of the cluster, because we need the nodes' current time to compute the transaction's
     // age.
     this.known = undefined;
-    const { view } = await this.cluster(deadlineMs);
+    const { view } = await this.cluster(Infinity, signal);
     // Refuse another cluster's transaction, because a participant of the same name may be a different database there.
     if (view.ledger !== ledger) throw new OtherCluster(this.endpoints, ledger);
-    const driver = { participants: this.participants, timers: systemTimers };
-    return perform(resolveOutcome(driver, tx, view.timeMs, deadlineMs));
+    return askDecider(this.participants, tx, view.timeMs, signal);
   }
 
   async close(): Promise<void> {
-    this.ledger.close();
+    this.ledger.destroy();
     await this.participants.close();
   }
 
@@ -155,11 +159,11 @@ export class WithCluster implements Coordination {
   }
 
   /** The ledger's name and the registered participants. */
-  private async cluster(deadlineMs: number): Promise<Known> {
+  private async cluster(deadlineMs: number, signal?: AbortSignal): Promise<Known> {
     const { fresh } = this;
     if (fresh !== undefined) return fresh;
     try {
-      return this.adopt(await this.ledger.describe(deadlineMs));
+      return this.adopt(await this.ledger.describe(deadlineMs, signal));
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code !== "unavailable") throw error;
       const remedy = "start a node with the service transactions, or leave out endpoints";
@@ -190,11 +194,12 @@ export class WithCluster implements Coordination {
    * no passwords.
    * @throws ParticipantError
    */
-  private async register(candidate: Candidate, deadlineMs: number): Promise<void> {
+  private async register(candidate: Candidate, deadlineMs: number, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
     const { name } = candidate;
     const url = candidate.url.replace(/^(\w+:\/\/[^:/@]*):[^/]*@/, "$1@");
     try {
-      await this.ledger.register({ ...candidate, url }, deadlineMs);
+      await this.ledger.register({ ...candidate, url }, deadlineMs, signal);
     } catch (error) {
       const remedy = `quorate tx add ${name} ${url.split("?")[0]} --password-file FILE`;
       const reason = `it is not registered, and this client could not register it: run ${remedy} (${messageOf(error)})`;
@@ -202,7 +207,7 @@ export class WithCluster implements Coordination {
     }
   }
 
-  private async requestCommit(tx: Transaction, { key, deadlineMs }: Plan): Promise<DecidedAnswer> {
+  private async requestCommit(tx: DistributedTransaction, { key, deadlineMs }: Plan): Promise<DecidedAnswer> {
     const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
     const { lostAnswers } = this.ledger;
     try {

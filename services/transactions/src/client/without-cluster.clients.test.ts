@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test, type TestContext } from "node:test";
 
-import { branchId, DATABASE_LEDGERS, nameAt, parseTxId } from "@quorate/commit/ledger";
+import { branchId, DATABASE_LEDGERS, nameAt, parseTxId, type RecoveryEvent } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
@@ -12,7 +12,8 @@ import { Administration } from "../administration.ts";
 import { addresses, administer, manager, query, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
 import { withPassword } from "../participants/participant.ts";
-import { type RecoveryEvent, type Transaction, Transactions, type TransactionsOptions } from "./index.ts";
+import { collecting } from "../services.fixture.ts";
+import { type DistributedTransaction, Transactions, type TransactionsOptions } from "./index.ts";
 import { newTxId } from "./transaction.ts";
 
 const OFF = ["max_prepared_transactions=0"];
@@ -46,8 +47,8 @@ function open(t: TestContext, participants: Record<string, string>, options: Tra
 let lastId = 0;
 
 /** Work that inserts a row into each database, and counts its runs. */
-function insertInto(...names: readonly string[]): ((tx: Transaction) => Promise<void>) & { runs: number } {
-  const work = async (tx: Transaction): Promise<void> => {
+function insertInto(...names: readonly string[]): ((tx: DistributedTransaction) => Promise<void>) & { runs: number } {
+  const work = async (tx: DistributedTransaction): Promise<void> => {
     work.runs++;
     for (const name of names) await query(tx, name, `INSERT INTO items VALUES (${++lastId}, 1)`);
   };
@@ -93,7 +94,7 @@ beforeEach(async () => {
 test("copies that start at once write atomically to MariaDB and a PostgreSQL with default settings", async (t) => {
   const work = insertInto("m", "plain");
   const copies = Array.from({ length: 4 }, () => open(t, { m, plain }));
-  const results = await Promise.all(copies.map((copy) => copy.run(work)));
+  const results = await Promise.all(copies.map((copy) => copy.commit(work)));
   assert.deepEqual(await counts(m, plain), [4, 4]);
   assert.equal(await copies[1]!.outcome(results[0]!.tx), "committed");
   const failing = copies[0]!.run(async (tx) => {
@@ -112,7 +113,7 @@ test("the deciding database is one that cannot prepare, else PostgreSQL, else th
     for (const name of Object.keys(participants).filter((each) => each !== "absent")) {
       await transactions.run((tx) => query(tx, name, "SELECT 1"));
     }
-    const { tx } = await transactions.run(work);
+    const { tx } = await transactions.commit(work);
     assert.equal(await transactions.outcome(tx), "committed");
     return [parseTxId(tx)!.decider, work.runs];
   };
@@ -130,7 +131,7 @@ test("a database with NOTIFY decides, with or without a cluster", async (t) => {
   for (const options of [{}, { endpoints: [manager.endpoint] }]) {
     const transactions = open(t, addresses, options);
     const notifyAt = (...names: readonly string[]) =>
-      transactions.run(async (tx) => {
+      transactions.commit(async (tx) => {
         await insertInto("a", "b", "m")(tx);
         for (const name of names) await query(tx, name, "NOTIFY jobs");
       });
@@ -142,7 +143,7 @@ test("a database with NOTIFY decides, with or without a cluster", async (t) => {
 
 test("a new copy and a running one end the branches that a killed copy has left", async (t) => {
   const events: RecoveryEvent[] = [];
-  const start = () => open(t, addresses, { onRecovery: (event) => events.push(event) });
+  const start = () => open(t, addresses, { logger: collecting(events) });
   const ends = (tx: string) =>
     new Set(
       events.flatMap((each) =>
@@ -198,7 +199,7 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
   ] as const) {
     const keys = first === m ? "quorate_m.keys" : "quorate_tx.keys";
     const [before = 0] = await counts(m);
-    const run = () => open(t, participants).run(insertInto("m", "plain"), { key: "invoice 7" });
+    const run = () => open(t, participants).commit(insertInto("m", "plain"), { key: "invoice 7" });
     const results = [...(await Promise.all([run(), run(), run()])), await run()];
     assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
     assert.deepEqual(await counts(m, plain), [before + 1, before + 1]);
@@ -211,7 +212,7 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
 test("a cluster registers a PostgreSQL with default settings, and lets it decide", async (t) => {
   const warning = await manager.register({ name: "plain", type: "postgres", url: server.url }, server.password);
   assert.match(warning, /prepared transactions are off.*ALTER SYSTEM SET/);
-  const { tx } = await open(t, {}, { endpoints: [manager.endpoint] }).run(insertInto("m", "plain"));
+  const { tx } = await open(t, {}, { endpoints: [manager.endpoint] }).commit(insertInto("m", "plain"));
   assert.deepEqual([parseTxId(tx)!.decider, await counts(m, plain)], ["plain", [1, 1]]);
   await until(async () => (await manager.server.unregister("plain")) === "");
 });
@@ -239,7 +240,7 @@ test("a client goes on after the tables or the whole database were dropped", asy
 test("a held lock and an early abort are reported with their participant", async (t) => {
   const transactions = open(t, { a, m });
   await transactions.run(insertInto("a", "m"));
-  const update = (tx: Transaction) => query(tx, "a", "UPDATE items SET amount = amount + 1");
+  const update = (tx: DistributedTransaction) => query(tx, "a", "UPDATE items SET amount = amount + 1");
   await transactions.run(
     async (holder) => {
       await update(holder);
@@ -251,7 +252,7 @@ test("a held lock and an early abort are reported with their participant", async
     { timeoutMs: 60_000 },
   );
   for (const decidedBy of ["a", "m"]) {
-    const work = async (tx: Transaction): Promise<void> => {
+    const work = async (tx: DistributedTransaction): Promise<void> => {
       await insertInto("a", "m")(tx);
       await transactions.outcome(`${tx.id}.${decidedBy}`);
     };
@@ -272,7 +273,7 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
     ["b", "m"],
     ["m", "b"],
   ] as const) {
-    const { tx } = await transactions.run(insertInto(decidedBy, follower), { decidedBy });
+    const { tx } = await transactions.commit(insertInto(decidedBy, follower), { decidedBy });
     const database = (await participants.get(follower))!;
     assert.ok((await database.markers(DATABASE_LEDGERS, -5000)).includes(tx));
   }

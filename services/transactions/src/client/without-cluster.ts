@@ -8,27 +8,22 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  branchId,
-  DatabaseRecovery,
-  parseTxId,
-  RECOVERY_DEFAULTS,
-  type RecoveryEvent,
-  resolveOutcome,
-} from "@quorate/commit/ledger";
-import { pause, QuorateError } from "@quorate/calls";
+import { branchId, DatabaseRecovery, parseTxId, RECOVERY_DEFAULTS } from "@quorate/commit/ledger";
+import { pause, QuorateError, waitFor } from "@quorate/calls";
+import type { Log } from "@quorate/net/log";
 
 import { type Connections, Directory } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
-import { perform, systemTimers } from "../tasks.ts";
+import { logRecovery } from "../recovery-log.ts";
+import { backgroundTimers } from "../tasks.ts";
 import { within } from "../time.ts";
 import { TransactionAborted } from "./aborted.ts";
-import type { Coordination, Plan } from "./coordination.ts";
+import { askDecider, type Coordination, type Plan } from "./coordination.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
-import { newTxId, type Transaction } from "./transaction.ts";
+import { newTxId, type DistributedTransaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
@@ -61,10 +56,11 @@ export class WithoutCluster implements Coordination {
   private readonly keys: KeyTable;
   private readonly ticker: NodeJS.Timeout;
   private recovered = 0;
+  private isClosed = false;
   private started: Promise<unknown> | undefined;
 
-  constructor(own: readonly Candidate[], connections: number, onEvent: (event: RecoveryEvent) => void) {
-    const directory = new Directory(own);
+  constructor(own: readonly Candidate[], connections: number, logger: Log) {
+    const directory = new Directory(own, logger);
     this.directory = directory;
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
@@ -72,19 +68,16 @@ export class WithoutCluster implements Coordination {
     this.recovery = new DatabaseRecovery({
       ...RECOVERY_DEFAULTS,
       sweepMs: SWEEP_MS,
-      timers: systemTimers,
+      timers: backgroundTimers,
       participants: this.forRecovery,
       isTemporary,
       isUsed: (name) => directory.known(name) !== undefined,
       onEvent: (event) => {
         if (event.type === "settled") this.recovered++;
-        // Warn even if the application has no listener, because the branch keeps its locks until an operator acts.
-        if (event.type === "undecidable") {
-          const text = `${event.participant}: the branch of ${event.tx} keeps its locks, because ${event.reason}`;
-          process.emitWarning(text, "Quorate", "QUORATE_UNDECIDABLE");
-        }
-        // Call the application's listener later, so that an exception in it does not count as a failure of the poll.
-        queueMicrotask(() => onEvent(event));
+        // Closing the connections makes the running polls fail, which is no news.
+        if (this.isClosed) return;
+        // Log later, so that an exception in the application's logger does not count as a failure of the poll.
+        queueMicrotask(() => logRecovery(logger, event));
       },
       onFailure: (error, name) => directory.forgetAfter(error, name),
     });
@@ -102,23 +95,23 @@ export class WithoutCluster implements Coordination {
     };
   }
 
-  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+  async committedWith({ key, deadlineMs, signal }: Plan): Promise<TxId | undefined> {
     try {
-      return await within(deadlineMs, this.keys.committedWith(key));
+      return await within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
     } catch (error) {
       if (!this.directory.forgetAfter(error, this.keys.name)) throw error;
-      return within(deadlineMs, this.keys.committedWith(key));
+      return within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
     }
   }
 
-  async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
+  async begin({ deadlineMs, decidedBy, signal }: Plan): ReturnType<Coordination["begin"]> {
     const { directory } = this;
     const names = decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
     if (decidedBy !== undefined && !this.isDatabase(decidedBy)) {
-      throw new ParticipantError(decidedBy, "it cannot decide: decidedBy must name a database in participants");
+      throw new TypeError(`${decidedBy} cannot decide: decidedBy must name a database in participants`);
     }
     if (names.some((name) => directory.known(name) === undefined)) {
-      await within(deadlineMs, this.checkSome(names));
+      await within(deadlineMs, waitFor(this.checkSome(names), { signal }, "no answer"));
     }
     const dueMs = Date.now() + deadlineMs - performance.now();
     return {
@@ -130,7 +123,7 @@ export class WithoutCluster implements Coordination {
     };
   }
 
-  async afterWork(tx: Transaction, { key }: Plan): Promise<void> {
+  async afterWork(tx: DistributedTransaction, { key }: Plan): Promise<void> {
     if (tx.hasKeys) throw needsCluster("a key space");
     if (key !== "") await this.keys.insert(tx, key, branchId(tx.id, tx.decider!));
     const { id, decider = "" } = tx;
@@ -145,29 +138,29 @@ export class WithoutCluster implements Coordination {
     return step();
   }
 
-  ledgerFor(tx: Transaction): ReturnType<Coordination["ledgerFor"]> {
+  ledgerFor(tx: DistributedTransaction): ReturnType<Coordination["ledgerFor"]> {
     const ledgers = new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
     // Without a cluster, a database decides every transaction that has a branch, so there is no ledger to call.
     const refuse = () => Promise.reject(needsCluster("the ledger"));
     return { commit: refuse, abort: refuse, ledgerOf: (name) => ledgers.get(name) };
   }
 
-  refresh(_: Transaction, error: unknown, participant: string | undefined): Promise<boolean> {
+  refresh(_: DistributedTransaction, error: unknown, participant: string | undefined): Promise<boolean> {
     return Promise.resolve(participant !== undefined && this.directory.forgetAfter(error, participant));
   }
 
-  betterDecider(tx: Transaction, error: unknown): string | undefined {
+  betterDecider(tx: DistributedTransaction, error: unknown): string | undefined {
     if (error instanceof CannotPrepare) return error.participant;
     const isIdle = error instanceof ParticipantError && !tx.branches.has(error.participant);
     // If the deciding database failed and the work does not use it, choose a database that the work does use.
     return isIdle && error.participant === tx.decider ? tx.names.find((name) => this.isDatabase(name)) : undefined;
   }
 
-  async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
+  async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
     // Check that our participant of this name is the database that decided the transaction, and refuse only if it
-    // definitely is not. If it does not answer yet, go on, because the code below keeps asking until the deadline.
-    const found = within(deadlineMs, this.participants.get(decider, ledger));
+    // definitely is not. If it does not answer yet, go on, because the code below keeps asking.
+    const found = this.participants.get(decider, ledger);
     if (
       await found.then(
         (database) => database === undefined,
@@ -179,16 +172,17 @@ export class WithoutCluster implements Coordination {
         `none of these databases has decided ${tx}: use a client with the same participants or endpoints as its run`,
       );
     }
-    const driver = { participants: this.participants, timers: systemTimers };
-    return perform(resolveOutcome(driver, tx, Date.now(), deadlineMs));
+    return askDecider(this.participants, tx, Date.now(), signal);
   }
 
-  async close(): Promise<void> {
+  /** @param deadlineMs - The latest end of the wait for recovery, by `performance.now`. */
+  async close(deadlineMs: number): Promise<void> {
     clearInterval(this.ticker);
     // Wait briefly for recovery's first polls, so that even a short-lived program recovers in-doubt branches.
-    const endMs = performance.now() + START_MS;
+    const endMs = Math.min(deadlineMs, performance.now() + START_MS);
     while (!this.recovery.hasPolled && performance.now() < endMs) await pause(POLLED_MS);
-    await Promise.all([this.participants.close(), this.forRecovery.close()]);
+    this.isClosed = true;
+    await Promise.all([this.participants.close(), this.forRecovery.close(), this.directory.close()]);
   }
 
   /**

@@ -34,7 +34,7 @@ function connect(t: TestContext, ...managers: readonly Manager[]): Transactions 
 }
 
 function transfer(transactions: Transactions) {
-  return transactions.run(async (tx) => {
+  return transactions.commit(async (tx) => {
     await tx.http("alice").add(-1);
     await tx.http("bob").add(1);
   });
@@ -65,7 +65,7 @@ test("a cluster reports no outcome for a transaction of another cluster", async 
   const wrong = connect(t, other);
   await assert.rejects(wrong.outcome(tx), /belong to another cluster/);
   await assert.rejects(wrong.outcome(branchId(tx, "alice")), /belong to another cluster/);
-  await assert.rejects(wrong.outcome("invoice 7"), /invoice 7 is not the name of a transaction/);
+  await assert.rejects(wrong.outcome("invoice 7"), /"invoice 7" is not the name of a transaction/);
   assert.equal(await connect(t, other, own).outcome(tx), "committed");
 });
 
@@ -82,15 +82,15 @@ test("a request without the name of a ledger gets no outcome from another cluste
 test("after a lost answer, a node of another cluster does not cause a second commit", async (t) => {
   const transactions = connect(t, own, other);
   loseAnswer(t);
-  const { outcome, tx } = await transfer(transactions);
-  assert.deepEqual([outcome, own.ledger.state(tx)], ["committed", "committed"]);
+  const { tx } = await transfer(transactions);
+  assert.equal(own.ledger.state(tx), "committed");
   assert.deepEqual(await balances(), [-1, 1]);
 });
 
 test("the outcome is unknown if the address leads to another cluster after a lost answer", async (t) => {
   const transactions = connect(t, own);
   loseAnswer(t, other);
-  assert.equal((await transfer(transactions)).outcome, "unknown");
+  await assert.rejects(transfer(transactions), { name: "OutcomeUnknown", outcome: "unknown" });
   assert.deepEqual(await balances(), [-1, 1]);
 });
 

@@ -1,5 +1,7 @@
 /** The check of a participant before its first use. */
 
+import { waitFor } from "@quorate/calls";
+
 import { type Candidate, openParticipant } from "./open.ts";
 import { answerOf, hasCause, type Participant, shutDown } from "./participant.ts";
 
@@ -19,8 +21,12 @@ const CHECK_MS = 10_000;
 const CREATED: readonly string[] = ["23505", "42P07", "42710"];
 const ATTEMPTS = 10;
 
-/** Checks a participant and creates its tables. @throws ParticipantError */
-export async function checkParticipant(candidate: Candidate, ledger: string): Promise<Checked> {
+/**
+ * Checks a participant and creates its tables.
+ * @param signal - Ends the check, and closes its connection.
+ * @throws ParticipantError
+ */
+export async function checkParticipant(candidate: Candidate, ledger: string, signal?: AbortSignal): Promise<Checked> {
   const participant: Participant = await openParticipant(candidate, 1);
   const check = async (attempt: number): Promise<Checked> => {
     try {
@@ -33,7 +39,7 @@ export async function checkParticipant(candidate: Candidate, ledger: string): Pr
     }
   };
   try {
-    return await answerOf(candidate.name, check(1), CHECK_MS);
+    return await answerOf(candidate.name, waitFor(check(1), { signal }, "no answer"), CHECK_MS);
   } finally {
     await shutDown(participant);
   }

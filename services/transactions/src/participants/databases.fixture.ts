@@ -8,7 +8,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
 
-import { type Transaction, Transactions } from "../client/index.ts";
+import { type DistributedTransaction, Transactions } from "../client/index.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
 import { withPassword } from "./participant.ts";
 
@@ -83,7 +83,11 @@ export async function administer(
 }
 
 /** Runs a statement in a branch, and resolves to its rows. */
-export async function query(tx: Transaction, name: string, text: string): Promise<readonly Record<string, unknown>[]> {
+export async function query(
+  tx: DistributedTransaction,
+  name: string,
+  text: string,
+): Promise<readonly Record<string, unknown>[]> {
   if (name === "m") return (await tx.mariadb(name).query<RowDataPacket[]>(text))[0];
   return (await tx.postgres(name).query(text)).rows;
 }

@@ -4,13 +4,17 @@
  */
 
 import { createHash } from "node:crypto";
+import { setMaxListeners } from "node:events";
 
+import { closed } from "@quorate/calls";
 import { DATABASE_LEDGERS, messageOf, PARTICIPANT_NAME } from "@quorate/commit/ledger";
+import { checkOptionNames } from "@quorate/kernel";
+import { consoleLog, type Log } from "@quorate/net/log";
 
 import { type Checked, checkParticipant } from "./check.ts";
 import { OtherIdentity } from "./identity.ts";
 import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./open.ts";
-import { hasCause, NO_TABLE, ParticipantError } from "./participant.ts";
+import { hasCause, NO_TABLE } from "./participant.ts";
 import { Participants } from "./participants.ts";
 import { checkedPassword, type PasswordFunction } from "./passwords.ts";
 
@@ -39,23 +43,24 @@ export interface Connections extends Pick<Participants, "names" | "has" | "isKey
 
 /**
  * Converts the `participants` option into a list of participants that have yet to be checked.
- * @throws ParticipantError for an invalid name or address
+ * @throws TypeError for an invalid name or address
  */
 export function candidatesOf(
   addresses: Readonly<Record<string, string | ParticipantAddress | undefined>>,
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
+    if (typeof address === "object") checkOptionNames(address, { url: true, secret: true }, `participants.${name}`);
     // The address is undefined if it comes from an environment variable that is not set.
     const { url = "", secret = "" } = typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
-      throw new ParticipantError(name, "a name must have at most 32 lower-case letters, digits, - and _");
+      throw new TypeError(`${name}: a name must have at most 32 lower-case letters, digits, - and _`);
     }
     const type = typeOf(name, url);
     if (typeof secret === "function" && (type === "postgres" || type === "mariadb")) {
       return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };
     }
     if (typeof secret !== "string" || !/^(|env:\w+|file:.+)$/.test(secret)) {
-      throw new ParticipantError(name, "its secret must be env:NAME or file:PATH, or for a database a function");
+      throw new TypeError(`${name}: its secret must be env:NAME or file:PATH, or for a database a function`);
     }
     return { name, type, url, secret };
   });
@@ -69,8 +74,13 @@ export class Directory {
   private readonly openable: Map<string, Openable>;
   private readonly checked = new Map<string, Known>();
   private readonly checks = new Map<string, Promise<Known>>();
+  private readonly logger: Log;
+  private readonly closing = new AbortController();
 
-  constructor(candidates: readonly Candidate[]) {
+  constructor(candidates: readonly Candidate[], logger: Log = consoleLog) {
+    this.logger = logger;
+    // Each running check listens to the signal, and Node would warn of a leak above ten.
+    setMaxListeners(0, this.closing.signal);
     const usable = candidates.filter(({ type }) => type !== "keyspace");
     this.databases = usable.filter(({ type }) => type !== "http");
     this.candidates = new Map(usable.map((each) => [each.name, each]));
@@ -84,6 +94,7 @@ export class Directory {
 
   /** Checks a participant and creates its tables, unless that was done. @throws ParticipantError */
   check(name: string): Promise<Known> {
+    if (this.closing.signal.aborted) return Promise.reject(closed());
     const running = this.checks.get(name) ?? this.checkNow(this.candidates.get(name)!);
     this.checks.set(name, running);
     return running;
@@ -125,12 +136,18 @@ export class Directory {
     };
   }
 
+  /** Ends the running checks, which have connections of their own. */
+  async close(): Promise<void> {
+    this.closing.abort();
+    await Promise.allSettled(this.checks.values());
+  }
+
   private async checkNow(candidate: Candidate): Promise<Known> {
     const { name } = candidate;
     try {
-      const checked = await checkParticipant(candidate, DATABASE_LEDGERS);
+      const checked = await checkParticipant(candidate, DATABASE_LEDGERS, this.closing.signal);
       const known = { ...checked, ledger: ledgerOf(checked.identity) };
-      for (const warning of checked.warnings) process.emitWarning(`${name}: ${warning}`, "Quorate");
+      for (const warning of checked.warnings) this.logger.warn({ participant: name }, `${name}: ${warning}`);
       this.openable.set(name, { ...candidate, identity: checked.identity });
       this.checked.set(name, known);
       return known;

@@ -8,7 +8,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
-import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
@@ -39,8 +39,8 @@ after(async () => {
 });
 
 /** Commits at both participants, and waits until recovery has confirmed it. */
-async function order(options: RunOptions = {}): Promise<string> {
-  const { tx } = await transactions.run(async (tx) => {
+async function order(options: TransactionRunOptions = {}): Promise<string> {
+  const { tx } = await transactions.commit(async (tx) => {
     await tx.http("alice").add(-1);
     // Requesting a transaction id makes the branch count as having written.
     await tx.postgres("orders").query("SELECT txid_current()");
@@ -185,7 +185,7 @@ test("a query without an answer frees its place in the pool", async (t) => {
 test("the server limits the silence of a branch's link by TCP", async () => {
   const names = ["tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_user_timeout"];
   const text = "SELECT current_setting(name)::int AS value FROM unnest($1::text[]) AS name";
-  const limited = async (tx: Transaction): Promise<void> => {
+  const limited = async (tx: DistributedTransaction): Promise<void> => {
     const { rows } = await tx.postgres("orders").query<{ value: number }>(text, [names]);
     const [idle = 0, interval, userTimeoutMs = 0] = rows.map(({ value }) => value);
     assert.ok(userTimeoutMs > 0 && userTimeoutMs <= 60_000);

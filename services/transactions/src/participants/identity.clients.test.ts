@@ -21,12 +21,12 @@ for (const [name, type] of [
     const client = new Transactions({ endpoints: [manager.endpoint], participants: { [name]: { url } } });
     let hasWritten = false;
     try {
-      const { outcome } = await client.run(async (tx) => {
+      await client.run(async (tx) => {
         await query(tx, name, "DELETE FROM items");
         hasWritten = true;
         await query(tx, "b", "DELETE FROM items");
       });
-      return outcome;
+      return "committed";
     } catch (error) {
       assert.equal(hasWritten, false);
       return String(error);

@@ -8,7 +8,7 @@ import { beforeEach, test, type TestContext } from "node:test";
 
 import { judgeIsolation } from "@quorate/lab/judge";
 
-import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "../client/index.ts";
 import { addresses, query, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
 import { appendToLists, createLists } from "./lists.fixture.ts";
 import { codeOf } from "./participant.ts";
@@ -43,7 +43,7 @@ beforeEach(async () => {
  * Sums the amounts in the databases. Unless the test uses the `isolation` option, MariaDB is read with locks, as its
  * SERIALIZABLE level would do.
  */
-async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Promise<number> {
+async function sum(tx: DistributedTransaction, mode: Mode, ...names: readonly string[]): Promise<number> {
   let total = 0;
   for (const name of names) {
     const isLocking = name === "m" && mode !== OPTION;
@@ -55,10 +55,10 @@ async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Pr
 }
 
 /** Runs the second transaction. It gives up if it has to wait for a lock in the database `name`. */
-async function interfere(name: string, work: (tx: Transaction) => Promise<unknown>): Promise<void> {
+async function interfere(name: string, work: (tx: DistributedTransaction) => Promise<unknown>): Promise<void> {
   const blocked = new Error("blocked");
   let isBlocked = false;
-  const second = async (tx: Transaction): Promise<void> => {
+  const second = async (tx: DistributedTransaction): Promise<void> => {
     if (isBlocked) throw blocked;
     await query(tx, name, name === "m" ? "SET innodb_lock_wait_timeout = 1" : "SET LOCAL lock_timeout = 200");
     await work(tx).catch((error: unknown) => {
@@ -70,10 +70,11 @@ async function interfere(name: string, work: (tx: Transaction) => Promise<unknow
   await run.catch((error: unknown) => assert.equal(error, blocked));
 }
 
-async function resultOf<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = PATIENT): Promise<T> {
-  const result = await transactions.run(work, options);
-  assert.ok(result.outcome === "committed");
-  return result.value!;
+async function resultOf<T>(
+  work: (tx: DistributedTransaction) => Promise<T>,
+  options: TransactionRunOptions = PATIENT,
+): Promise<T> {
+  return (await transactions.run(work, options))!;
 }
 
 for (const [mode, other, write, isSerializable] of [

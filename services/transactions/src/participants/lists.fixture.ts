@@ -1,11 +1,10 @@
 /** The list-append workload for the isolation checker. Each element is a new row, so each missed append is a phantom. */
 
-import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 
 import type { MicroOperation, Transaction as Recorded } from "@quorate/lab/judge";
 
-import type { RunOptions, Transaction, Transactions } from "../client/index.ts";
+import type { TransactionRunOptions, DistributedTransaction, Transactions } from "../client/index.ts";
 import { administer, query } from "./databases.fixture.ts";
 import { codeOf } from "./participant.ts";
 
@@ -33,7 +32,7 @@ export async function createLists(): Promise<void> {
 export async function appendToLists(
   clients: readonly Transactions[],
   stores: readonly string[],
-  options: RunOptions,
+  options: TransactionRunOptions,
 ): Promise<readonly Recorded[]> {
   const history: Recorded[] = [];
   let elements = 0;
@@ -57,8 +56,7 @@ export async function appendToLists(
       }
       return operations;
     }, options);
-    assert.ok(result.outcome === "committed");
-    history.push({ type: "txn", value: result.value!, call, ret: now() });
+    history.push({ type: "txn", value: result!, call, ret: now() });
   };
   const callers = Array.from({ length: CALLERS }, async (_, caller) => {
     for (let run = 0; run < RUNS; run++) {
@@ -71,7 +69,7 @@ export async function appendToLists(
   return history;
 }
 
-async function read(tx: Transaction, store: string, list: number): Promise<readonly number[]> {
+async function read(tx: DistributedTransaction, store: string, list: number): Promise<readonly number[]> {
   if (store === "etcd") {
     return Array.from((await tx.keyspace(store).list(`${list}/`)).values(), (value) => Number(String(value)));
   }
@@ -79,7 +77,13 @@ async function read(tx: Transaction, store: string, list: number): Promise<reado
   return rows.map((row) => Number(row["element"]));
 }
 
-function append(tx: Transaction, store: string, list: number, place: number, element: number): Promise<unknown> {
+function append(
+  tx: DistributedTransaction,
+  store: string,
+  list: number,
+  place: number,
+  element: number,
+): Promise<unknown> {
   return store === "etcd"
     ? tx.keyspace(store).put(`${list}/${String(place).padStart(9, "0")}`, String(element))
     : query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);

@@ -8,7 +8,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
-import { type Transaction, Transactions } from "../client/index.ts";
+import { type DistributedTransaction, Transactions } from "../client/index.ts";
 import {
   admin,
   alice,
@@ -133,16 +133,17 @@ test("recovery finds a branch that an administrator rolled back against the deci
 });
 
 test("a transaction with no other participant commits in one phase, and its marker row is the decision", async () => {
-  const { outcome, tx } = await transactions.run(async (tx) => {
+  const { tx } = await transactions.commit(async (tx) => {
     await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual([outcome, await countItems(), manager.ledger.decision(tx)], ["committed", 1, undefined]);
+  assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
 test("the database that decides records the other participants", async () => {
-  const work = (tx: Transaction) => Promise.all([tx.http("alice").add(-1), tx.mariadb("stock").query("SELECT 1")]);
-  const { tx } = await transactions.run(work, { decidedBy: "stock" });
+  const work = (tx: DistributedTransaction) =>
+    Promise.all([tx.http("alice").add(-1), tx.mariadb("stock").query("SELECT 1")]);
+  const { tx } = await transactions.commit(work, { decidedBy: "stock" });
   alice.done.delete(tx);
   const lost = { participant: "alice", state: "contrary" };
   assert.deepEqual((await manager.server.show(tx))?.branches.at(-1), lost);
@@ -165,13 +166,13 @@ test("a query for the outcome of a one-phase commit aborts it unless it has comm
 test("a database that is killed while it commits in one phase commits once", async () => {
   await admin.end();
   let restarted: Promise<void> | undefined;
-  const { outcome } = await transactions.run(async (tx) => {
+  await transactions.run(async (tx) => {
     await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
     restarted ??= server.kill().then(() => server.start());
   });
   await restarted;
   await connectAdmin();
-  assert.deepEqual([outcome, await countItems()], ["committed", 1]);
+  assert.equal(await countItems(), 1);
 });
 
 test("outcomes and recovery do not depend on the server's default for autocommit", async (t) => {
@@ -269,7 +270,7 @@ test("close() waits for running transactions, and later ones are refused", async
   t.after(() => closing.close());
   let closed: Promise<void> | undefined;
   let attempts = 0;
-  const { outcome } = await closing.run(async (tx) => {
+  await closing.run(async (tx) => {
     attempts++;
     await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
     closed ??= closing.close();
@@ -278,7 +279,7 @@ test("close() waits for running transactions, and later ones are refused", async
   await closed;
   const late = closing.run((tx) => tx.mariadb("stock").query("SELECT 1"));
   await assert.rejects(late, /the client is closed/);
-  assert.deepEqual([outcome, attempts, await countItems(), alice.balance], ["committed", 1, 1, 99]);
+  assert.deepEqual([attempts, await countItems(), alice.balance], [1, 1, 99]);
 });
 
 test("a connection to a read-only server is not reused, since the address may lead to a new primary", async (t) => {
@@ -296,7 +297,7 @@ test("a connection to a read-only server is not reused, since the address may le
 });
 
 test("recovery reports no lost commits on a replica, and does not stay connected to it", async (t) => {
-  const { tx } = await transactions.run(async (work) => {
+  const { tx } = await transactions.commit(async (work) => {
     await work.http("alice").add(-1);
     await work.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
   });

@@ -59,12 +59,12 @@ const SCHEMES = new Map<string, ParticipantType>([
 /** How long a password from a file or an environment variable is cached before it is read again. */
 const SECRET_MS = 1000;
 
-/** The type of the participant at an address. @throws ParticipantError */
+/** The type of the participant at an address. @throws TypeError */
 export function typeOf(name: string, url: string): ParticipantType {
   const type = SCHEMES.get(/^([a-z]+):/.exec(url)?.[1] ?? "");
   if (type !== undefined) return type;
   const schemes = "postgres:, mysql:, http:, https:, quorate: or quorates:";
-  throw new ParticipantError(name, `its address must begin with ${schemes}`);
+  throw new TypeError(`${name}: its address must begin with ${schemes}`);
 }
 
 /** @throws ParticipantError if the driver is not installed, or the address or password is missing. */

@@ -10,7 +10,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
-import { type Transaction, Transactions } from "../client/index.ts";
+import { type DistributedTransaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
@@ -197,10 +197,10 @@ test("a database that restarts between prepare and commit commits", async () => 
 });
 
 test("a transaction with no other participant commits in one phase, and its marker row is the decision", async () => {
-  const { outcome, tx } = await transactions.run(async (tx) => {
+  const { tx } = await transactions.commit(async (tx) => {
     await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
   });
-  assert.deepEqual([outcome, await countItems(), manager.ledger.decision(tx)], ["committed", 1, undefined]);
+  assert.deepEqual([await countItems(), manager.ledger.decision(tx)], [1, undefined]);
   assert.equal(await transactions.outcome(tx), "committed");
 });
 
@@ -221,24 +221,21 @@ test("a query for the outcome of a one-phase commit aborts it unless it has comm
 
 test("a database that is killed while it commits in one phase commits once", async () => {
   let restarted: Promise<void> | undefined;
-  const { outcome } = await transactions.run(async (tx) => {
+  await transactions.run(async (tx) => {
     await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
     restarted ??= server.kill().then(() => server.start());
   });
   await restarted;
-  assert.deepEqual([outcome, await countItems()], ["committed", 1]);
+  assert.equal(await countItems(), 1);
 });
 
 test("a database decides for the other participants if the application requests it", async () => {
-  const work = async (tx: Transaction): Promise<void> => {
+  const work = async (tx: DistributedTransaction): Promise<void> => {
     await tx.http("alice").add(-10);
     await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
   };
-  const result = await transactions.run(work, { decidedBy: "orders" });
-  assert.deepEqual(
-    [result.outcome, "pending" in result && result.pending, await countItems(), alice.balance],
-    ["committed", [], 1, 90],
-  );
+  const result = await transactions.commit(work, { decidedBy: "orders" });
+  assert.deepEqual([result.pending, await countItems(), alice.balance], [[], 1, 90]);
   assert.equal(await transactions.outcome(result.tx), "committed");
   // The run fails with a duplicate key, because the item already exists.
   await assert.rejects(transactions.run(work, { decidedBy: "orders" }), { code: "23505" });
@@ -262,7 +259,7 @@ test("recovery gets the outcome of a failed client's transaction from the databa
 test("a decision survives a crash of a database with synchronous_commit=off", async () => {
   await server.stop();
   await server.start(["synchronous_commit=off", "wal_writer_delay=10s"]);
-  const work = async (tx: Transaction): Promise<void> => {
+  const work = async (tx: DistributedTransaction): Promise<void> => {
     await tx.http("alice").add(-10);
     await tx.postgres("orders").query("INSERT INTO items VALUES ('lamp', 1)");
   };
@@ -365,16 +362,16 @@ test("a query that is queued behind a ROLLBACK does not commit alone", async () 
 });
 
 test("a run that fails on the rows of another run with its key returns that commit", async () => {
-  const work = (tx: Transaction) => tx.postgres("orders").query("INSERT INTO items VALUES ('a', 1)");
+  const work = (tx: DistributedTransaction) => tx.postgres("orders").query("INSERT INTO items VALUES ('a', 1)");
   let other: string | undefined;
-  const { outcome, tx } = await transactions.run(
+  const { tx } = await transactions.commit(
     async (tx) => {
-      other = (await transactions.outside(() => transactions.run(work, { key: "a" }))).tx;
+      other = (await transactions.outside(() => transactions.commit(work, { key: "a" }))).tx;
       await work(tx);
     },
     { key: "a" },
   );
-  assert.deepEqual([outcome, tx, await countItems()], ["committed", other, 1]);
+  assert.deepEqual([tx, await countItems()], [other, 1]);
 });
 
 test("a reused connection has no temporary table or cursor of an earlier branch", async (t) => {

@@ -80,14 +80,14 @@ export class RemoteKeyspace implements Participant {
    * Reads keys from the other cluster.
    * @throws ParticipantError
    */
-  async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
+  async read(range: KeyRange, deadlineMs: number, signal?: AbortSignal): Promise<KeyAnswer> {
     const endMs = deadlineMs - EARLY_MS;
     // Let the HTTP requests time out a little before this method does. The client can then record the unresponsive node
     // first, so that the next transaction starts with another node.
     const requestsMs = endMs - EARLY_MS;
     const failures = new Map<string, unknown>();
     try {
-      return await within(endMs, this.cluster.read(this.address.keyspace, range, requestsMs, failures));
+      return await within(endMs, this.cluster.read(this.address.keyspace, range, requestsMs, { failures, signal }));
     } catch (error) {
       if (performance.now() < requestsMs) throw this.explain(error);
       // Give the error no `cause` on purpose. A timeout as the cause would make the transaction retry with almost no
@@ -139,6 +139,10 @@ export class RemoteKeyspace implements Participant {
   close(): Promise<void> {
     this.cluster.close();
     return Promise.resolve();
+  }
+
+  destroy(): void {
+    this.cluster.destroy();
   }
 
   /**

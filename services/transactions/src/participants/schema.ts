@@ -12,6 +12,7 @@
  */
 
 import { messageOf } from "@quorate/commit/ledger";
+import { checkOptionNames } from "@quorate/kernel";
 
 import { ParticipantError } from "./participant.ts";
 
@@ -33,25 +34,28 @@ export interface SchemaOptions {
  * Returns the SQL statements that create Quorate's tables in a database, for use in a migration. They are the ones that
  * `quorate tx schema` prints, and are safe to repeat.
  * @param url - The database's address. Only its scheme and the database's name matter.
- * @throws ParticipantError unless `url` is the address of a database
+ * @throws TypeError unless `url` is the address of a database
  * @example
  * for (const sql of schemaStatements("postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
  */
-export function schemaStatements(url: string, { grant }: SchemaOptions = {}): readonly string[] {
+export function schemaStatements(url: string, options: SchemaOptions = {}): readonly string[] {
+  checkOptionNames(options, { grant: true });
+  const { grant } = options;
+  if (grant !== undefined && typeof grant !== "string") throw new TypeError("grant must be the name of a role");
   if (/^postgres(ql)?:/.test(url)) return postgresStatements(grant);
   if (/^(mysql|mariadb):/.test(url)) return mariaDbStatements(mariaDbSchema("schema", url), grant);
-  throw new ParticipantError("schema", "only a postgres: or mysql: database has Quorate's tables");
+  throw new TypeError("only a postgres: or mysql: database has Quorate's tables");
 }
 
 /**
  * Returns the quoted name of our schema in MariaDB or MySQL. A schema is a database there, so `shop` gets the neighbour
  * `quorate_shop`.
- * @throws ParticipantError if the address names no database
+ * @throws TypeError if the address names no database
  */
 export function mariaDbSchema(participant: string, url: string): string {
   const database = decodeURIComponent(new URL(url).pathname.slice(1));
   if (database !== "") return quoted("`", `quorate_${database}`);
-  throw new ParticipantError(participant, "its address must name a database, as in mysql://db2/shop");
+  throw new TypeError(`${participant}: its address must name a database, as in mysql://db2/shop`);
 }
 
 /** Builds the error for a role that can neither use our tables nor create them. It names the command that helps. */

@@ -3,20 +3,20 @@
  * own, so they do not count towards the pool's size.
  */
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 
 export class Checkouts<Connection> {
-  private readonly idle = new WeakMap<Transaction, Connection[]>();
+  private readonly idle = new WeakMap<DistributedTransaction, Connection[]>();
 
   /**
    * Returns a connection that the same transaction has released, if any. Its settings still hold, and the pool's hooks
    * need not run again.
    */
-  take(tx: Transaction): Connection | undefined {
+  take(tx: DistributedTransaction): Connection | undefined {
     return this.idle.get(tx)?.pop();
   }
 
-  release(tx: Transaction, connection: Connection): void {
+  release(tx: DistributedTransaction, connection: Connection): void {
     const idle = this.idle.get(tx) ?? [];
     if (!idle.includes(connection)) this.idle.set(tx, [...idle, connection]);
   }

@@ -7,7 +7,7 @@ import { EventEmitter } from "node:events";
 
 import mysql from "mysql2";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import { codeOf, ParticipantError } from "../participants/participant.ts";
 import type { Borrower } from "./borrower.ts";
 import { inCallerContext } from "./context.ts";
@@ -42,7 +42,7 @@ export interface RouterOptions {
   readonly pool: mysql.Pool;
   readonly config: Config;
   /** The transaction in which the connection was taken from its pool. */
-  readonly owner?: Transaction;
+  readonly owner?: DistributedTransaction;
   readonly borrower?: Borrower<Core>;
 }
 

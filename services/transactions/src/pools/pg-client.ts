@@ -5,7 +5,7 @@
 
 import pg from "pg";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Borrower } from "./borrower.ts";
 import { inCallerContext } from "./context.ts";
 import { type Database, Session } from "./session.ts";
@@ -18,7 +18,7 @@ import { classify, type Statement, withoutTransaction } from "./statements.ts";
 export type Outside =
   | { readonly type: "socket" }
   | { readonly type: "borrowed"; readonly borrower: Borrower<pg.PoolClient> }
-  | { readonly type: "nowhere"; readonly owner: Transaction };
+  | { readonly type: "nowhere"; readonly owner: DistributedTransaction };
 
 type Callback = (error: unknown, result?: unknown) => void;
 type Options = pg.QueryConfig & { readonly callback?: Callback };
@@ -106,7 +106,7 @@ export class RoutedClient extends pg.Client {
     return deliver(session.run(tx, statement, send, values).then(resultOf), callback);
   }
 
-  private submit(tx: Transaction | undefined, statement: Statement, query: Submittable): Submittable {
+  private submit(tx: DistributedTransaction | undefined, statement: Statement, query: Submittable): Submittable {
     let isSubmitted = false;
     const send = (submit: () => void): Promise<void> => {
       const end = endOf(query);

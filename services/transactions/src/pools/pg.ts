@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers/promises";
 
 import pg from "pg";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
@@ -39,7 +39,7 @@ const TWO_COPIES =
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
  * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
  *   a read replica, which serves the pool's queries outside `run`.
- * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
@@ -53,7 +53,7 @@ export function pgPool(transactions: Transactions, name: string, options: pg.Poo
  * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
  * `run` it borrows a real connection for each query or transaction.
  * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
- * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
  */
@@ -134,7 +134,7 @@ class RoutedPool extends pg.Pool {
     return deliver(this.checkOut(tx), callback && withRelease);
   }
 
-  private async checkOut(tx: Transaction): Promise<pg.PoolClient> {
+  private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
     const { participant, checkouts, options } = this;
     const known = checkouts.take(tx);
     const client = known ?? new RoutedClient(participant, options, { type: "nowhere", owner: tx });

@@ -8,7 +8,7 @@
 
 import { unreachable } from "@quorate/kernel";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
@@ -39,13 +39,16 @@ const UNSUPPORTED =
 
 /**
  * Looks up a pool's database among the client's participants.
- * @throws ParticipantError unless `name` has an address of this database type
+ * @throws TypeError unless `name` has an address of this database type
  */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
+  if (typeof (transactions as Partial<Transactions> | undefined)?.addressOf !== "function") {
+    throw new TypeError("the first argument must be a Transactions object");
+  }
   const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
-    throw new ParticipantError(name, `its pool needs an address: new Transactions({ participants: { ${example} } })`);
+    throw new TypeError(`${name}: its pool needs an address: new Transactions({ participants: { ${example} } })`);
   }
   return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
@@ -55,24 +58,24 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
  * connections are configured only by that URL, so they would not get the option.
  * @param parameter - The URL parameter that sets the option.
  */
-export function missingParameter({ name }: Database, parameter: string): ParticipantError {
-  return new ParticipantError(name, `branches need the same options as the pool: add ?${parameter} to the address`);
+export function missingParameter({ name }: Database, parameter: string): TypeError {
+  return new TypeError(`${name}: branches need the same options as the pool: add ?${parameter} to the address`);
 }
 
 export class Session {
   readonly settings: Settings = new Settings();
   private readonly database: Database;
   /** The transaction in which the connection was taken from its pool. */
-  private readonly owner: Transaction | undefined;
+  private readonly owner: DistributedTransaction | undefined;
   /**
    * The transaction that the application has begun on this connection inside `Transactions.run`. It is emulated as a
    * savepoint.
    */
-  private open: { readonly tx: Transaction; readonly savepoint: Savepoint } | undefined;
+  private open: { readonly tx: DistributedTransaction; readonly savepoint: Savepoint } | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
 
-  constructor(database: Database, owner?: Transaction) {
+  constructor(database: Database, owner?: DistributedTransaction) {
     this.database = database;
     this.owner = owner;
   }
@@ -82,7 +85,7 @@ export class Session {
    * refuse the statement.
    * @param isInTransaction - Whether the connection has an open transaction outside `run`.
    */
-  route(statement: Statement, isInTransaction: boolean): Transaction | undefined {
+  route(statement: Statement, isInTransaction: boolean): DistributedTransaction | undefined {
     if (this.open !== undefined) return this.open.tx;
     if (isInTransaction) return undefined;
     const tx = this.owner ?? this.database.transactions.current;
@@ -99,7 +102,7 @@ export class Session {
    * @param values - The parameters of a statement for PostgreSQL.
    */
   async run<Result>(
-    tx: Transaction,
+    tx: DistributedTransaction,
     statement: Statement,
     send: () => Promise<Result>,
     values?: readonly unknown[],
@@ -160,7 +163,7 @@ export class Session {
     );
   }
 
-  private async begin(tx: Transaction, own: Modes): Promise<void> {
+  private async begin(tx: DistributedTransaction, own: Modes): Promise<void> {
     const modes = { ...this.nextModes, ...own };
     this.nextModes = {};
     // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
