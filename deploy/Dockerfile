@@ -10,7 +10,7 @@ COPY --from=build /source/quorate-*.tgz /tmp/
 # The package's optional peer dependencies are Ethereum's libraries and the database drivers for transactions. With them,
 # the image can run every service. They come with prebuilt binaries, so no install script has to run.
 RUN peers=$(tar -xOf /tmp/quorate-*.tgz package/package.json \
-    | node -p 'Object.entries(JSON.parse(fs.readFileSync(0)).peerDependencies).map((peer) => peer.join("@")).join(" ")') \
+    | node -p 'Object.entries(JSON.parse(fs.readFileSync(0)).peerVersions).map((peer) => peer.join("@^")).join(" ")') \
   && npm install --global --ignore-scripts --no-audit --no-fund --cache /tmp/npm /tmp/quorate-*.tgz $peers \
   && rm -r /tmp/quorate-*.tgz /tmp/npm
 RUN install -d -o node -g node -m 700 /var/lib/quorate /etc/quorate

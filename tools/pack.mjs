@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { OPTIONAL_PACKAGES } from "../runtime/service/dist/optional-packages.js";
 import { writeBrowserCode } from "./pack/browser-code.mjs";
 import { cachedTarball } from "./pack/cache.mjs";
 import { writeDocumentation } from "./pack/documentation.mjs";
@@ -22,7 +23,6 @@ import { licences } from "./pack/licences.mjs";
 import { lmdbBinaries } from "./pack/lmdb.mjs";
 import { writeServerCode } from "./pack/server-code.mjs";
 import { writeTypeFiles } from "./pack/type-files.mjs";
-import { workspaces } from "./workspaces.mjs";
 
 const [mode, ...rest] = process.argv[2]?.startsWith("--")
   ? process.argv.slice(2)
@@ -30,10 +30,8 @@ const [mode, ...rest] = process.argv[2]?.startsWith("--")
 const OUTPUT = path.resolve(rest[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-/**
- * The packages that are not bundled. They become optional peer dependencies, at the versions that the workspaces use.
- */
-const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
+/** The packages that are not bundled. They become optional peer dependencies. */
+const PEERS = Object.keys(OPTIONAL_PACKAGES);
 /** The entry points that also run in browsers. */
 const PORTABLE = /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
 
@@ -52,7 +50,6 @@ const entries = Object.entries(manifest.exports).flatMap(([subpath, files]) => {
   );
   return { subpath, name, source, types, code, isPortable: PORTABLE.test(name) };
 });
-const peers = optionalPeers();
 const TARBALL = `${manifest.name}-${manifest.version}.tgz`;
 
 if (mode === "--publish") await publish(rest);
@@ -98,10 +95,10 @@ async function runNpmOnPackage(args, stdout) {
 
 async function assemble(stage) {
   const inputs = [
-    ...(await writeServerCode(`${stage}/dist`, entries, Object.keys(peers), manifest.version)),
+    ...(await writeServerCode(`${stage}/dist`, entries, PEERS, manifest.version)),
     ...(await writeBrowserCode(`${stage}/dist/site`, entries)),
   ];
-  writeTypeFiles(`${stage}/types`, entries, Object.keys(peers));
+  writeTypeFiles(`${stage}/types`, entries, PEERS);
   writeFileSync(`${stage}/THIRD-PARTY-LICENSES`, licences(inputs));
   copyFileSync("LICENSE", `${stage}/LICENSE`);
   for (const folder of ["dist", "types"]) {
@@ -124,18 +121,6 @@ function repositoryFields() {
 
 function readManifest(directory) {
   return JSON.parse(readFileSync(`${directory}/package.json`, "utf8"));
-}
-
-function optionalPeers() {
-  const drivers = workspaces()
-    .filter((directory) => /^(runtime|services)/.test(directory))
-    .map(readManifest)
-    .flatMap((own) => Object.entries({ ...own.dependencies, ...own.optionalDependencies }))
-    .filter(([name]) => OPTIONAL.test(name))
-    .map(([name, version]) => [name, `^${version.split(".")[0]}`]);
-  // The drivers need these minimum versions, because earlier releases lack `getTransactionStatus` (pg) and
-  // `serverStatus` (mysql2).
-  return { ...Object.fromEntries(drivers), pg: "^8.21", mysql2: "^3.26" };
 }
 
 function packedManifest() {
@@ -167,7 +152,10 @@ function packedManifest() {
     // Yarn would otherwise keep the package in a zip file, where users cannot read its guides and deployment files.
     preferUnplugged: true,
     optionalDependencies: lmdbBinaries(),
-    peerDependencies: peers,
-    peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((peer) => [peer, { optional: true }])),
+    // Any version is accepted here, for the reason given in optional-packages.ts.
+    peerDependencies: Object.fromEntries(PEERS.map((peer) => [peer, "*"])),
+    peerDependenciesMeta: Object.fromEntries(PEERS.map((peer) => [peer, { optional: true }])),
+    // The oldest versions that work. deploy/Dockerfile installs the peers by this list.
+    peerVersions: OPTIONAL_PACKAGES,
   };
 }

@@ -2,6 +2,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 import type { Service, ServiceModule } from "@quorate/service";
+import { packageFault } from "@quorate/service/optional-packages";
 import { ServerError } from "@quorate/service/settings";
 
 import * as listed from "./services.ts";
@@ -27,18 +28,12 @@ export function serviceOfGroup(group: string): Service | undefined {
 
 /**
  * Imports the module that implements a service.
- * @throws ServerError if the service's optional packages are not installed.
+ * @throws ServerError if the service's optional packages are missing, or have versions that do not work.
  */
 export async function load(service: Service): Promise<ServiceModule> {
-  try {
-    return await service.load();
-  } catch (error) {
-    // `import` reports ERR_MODULE_NOT_FOUND, and the packed package's `require` reports MODULE_NOT_FOUND.
-    const isMissing = String((error as NodeJS.ErrnoException).code).endsWith("MODULE_NOT_FOUND");
-    if (!isMissing || service.packages === undefined) throw error;
-    const reason = `${service.name} needs packages that are not installed: npm install ${service.packages.join(" ")}`;
-    throw new ServerError({ code: "settings", reason }, error);
-  }
+  const fault = packageFault(service.packages ?? []);
+  if (fault === undefined) return service.load();
+  throw new ServerError({ code: "settings", reason: `${service.name} needs other packages: ${fault}` });
 }
 
 /** The services with these names, in the order of the catalogue. */

@@ -8,6 +8,7 @@
 
 import type { EngineName, StateMachine } from "@quorate/consensus";
 
+import type { OptionalPackage } from "./optional-packages.ts";
 import type { PreparedService, ServiceHost } from "./service-host.ts";
 import type { SettingTable } from "./settings/setting.ts";
 
@@ -74,11 +75,8 @@ export interface Service<S = object> {
    * steps. Its `prepare` then takes a `ThreadHost` and returns a `ThreadService`.
    */
   readonly hasThread?: boolean;
-  /**
-   * The optional npm packages that `load` needs, with versions. They are named in the error message if they are
-   * missing.
-   */
-  readonly packages?: readonly string[];
+  /** The optional npm packages that `load` needs. Their versions are checked before it is called. */
+  readonly packages?: readonly OptionalPackage[];
   /** Whether the service, with these settings, runs on a single node only. */
   readonly isForOneNode?: (settings: S) => boolean;
   /** Imports the service's implementation, usually as `() => import("./prepare.ts")`. */

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 
 import { isLoopback } from "@quorate/net";
 import type { ThreadHost, ThreadService } from "@quorate/service";
+import { packageFault } from "@quorate/service/optional-packages";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";
@@ -38,7 +39,8 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
   if (!hasNativeRecovery()) {
-    host.logger.warn("Ethereum checks signatures in slow JavaScript; for native code: npm install secp256k1@5");
+    const fault = packageFault(["secp256k1"]) ?? "secp256k1 has no native code for this platform";
+    host.logger.warn(`Ethereum checks signatures in slow JavaScript, because ${fault}`);
   }
   return kind === "dev" ? prepareDevelopment(host, settings, plan) : prepareNetwork(host, settings, plan, kind);
 }

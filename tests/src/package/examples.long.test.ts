@@ -72,7 +72,7 @@ test("the first example of the guide to transactions works in an empty folder", 
     console.log("committed");
     await transactions.close();`,
   );
-  await waiting.prints(/orders: its driver is missing: npm install pg\n/, COMMAND_MS);
+  await waiting.prints(/orders: pg is not installed: npm install pg@\S+\n/, COMMAND_MS);
   for (const name of /^npm install quorate (.*)$/m.exec(page)![1]!.split(" ")) provide(name, folder);
   assert.match((await waiting.complete("", COMMAND_MS)).stdout, /committed\n$/, "no restart is needed");
 

@@ -1,5 +1,5 @@
 /**
- * An npm registry on the loopback interface that offers the packed package and lmdb's binaries, and nothing else. With
+ * An npm registry on the loopback interface that offers the packed package, lmdb's binaries and a test's stubs. With
  * it, a test installs `quorate` by name as a user does, without the network.
  */
 
@@ -54,6 +54,16 @@ export class LocalRegistry {
     }
   }
 
+  /** Offers an empty package. The version that is offered last is the latest. */
+  async publishStub(name: string, version: string, directory: string): Promise<void> {
+    const folder = fs.mkdtempSync(path.join(directory, "stub-"));
+    fs.mkdirSync(`${folder}/package`);
+    fs.writeFileSync(`${folder}/package/package.json`, JSON.stringify({ name, version }));
+    fs.writeFileSync(`${folder}/package/index.js`, "");
+    await tar("-C", folder, "-czf", `${folder}/stub.tgz`, "package");
+    await this.publish(`${folder}/stub.tgz`);
+  }
+
   close(): void {
     this.server.close();
     this.server.closeAllConnections();
@@ -70,11 +80,12 @@ export class LocalRegistry {
     const file = `/${name}/-/${path.basename(name)}-${version}.tgz`;
     const integrity = `sha512-${createHash("sha512").update(tarball).digest("base64")}`;
     const release = { ...manifest, dist: { tarball: this.url + file, integrity } };
+    const earlier = JSON.parse(String(this.responses.get(`/${name}`) ?? "{}"));
     const packument = {
       name,
       "dist-tags": { latest: version },
-      versions: { [version]: release },
-      time: { [version]: PUBLISHED },
+      versions: { ...earlier.versions, [version]: release },
+      time: { ...earlier.time, [version]: PUBLISHED },
     };
     this.responses.set(file, tarball).set(`/${name}`, JSON.stringify(packument));
   }

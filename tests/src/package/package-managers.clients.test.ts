@@ -61,9 +61,32 @@ const CLIENT = `
   console.log(await q.get("greeting"));
   await q.close();`;
 
+/** The optional packages of an application that has not upgraded them. The registry also has a newer `pg`. */
+const OLD = {
+  pg: "8.20.0",
+  mysql2: "2.3.3",
+  "@ethereumjs/util": "9.1.0",
+  "classic-level": "1.4.1",
+  secp256k1: "3.8.1",
+};
+
+/** Prints why transactions cannot use each database. */
+const OLD_PACKAGES = `
+  import { Transactions } from "quorate/transactions";
+  const logger = { debug() {}, info() {}, warn() {}, error() {} };
+  for (const [name, url] of Object.entries({ a: "postgres://127.0.0.1:1/a", b: "mysql://127.0.0.1:1/b" })) {
+    const transactions = new Transactions({ participants: { [name]: url }, logger });
+    await transactions.run(async () => {}).catch((error) => console.log(error.message.replace("nothing was committed: ", "")));
+    await transactions.close();
+  }`;
+
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-managers-"));
 const registry = new LocalRegistry();
-before(() => registry.start(root));
+before(async () => {
+  await registry.start(root);
+  for (const [name, version] of Object.entries(OLD)) await registry.publishStub(name, version, root);
+  await registry.publishStub("pg", "8.23.1", root);
+});
 after(() => {
   registry.close();
   fs.rmSync(root, { recursive: true });
@@ -77,7 +100,7 @@ for (const [name, { add, node, exec }] of Object.entries(MANAGERS)) {
       string,
     ];
 
-    function start(command: string): Program {
+    function start(command: string, cwd: string = project): Program {
       // Drop the settings that `npm test` exports, and use an empty home, so that no cache or configuration applies.
       const inherited = Object.keys(process.env).filter((key) => /^(npm_|XDG_|CI$)/i.test(key));
       const variables = {
@@ -88,11 +111,11 @@ for (const [name, { add, node, exec }] of Object.entries(MANAGERS)) {
         YARN_UNSAFE_HTTP_WHITELIST: "127.0.0.1",
         YARN_ENABLE_TELEMETRY: "0",
       };
-      return new Program("sh", ["-c", `exec ${command}`], variables, { cwd: project });
+      return new Program("sh", ["-c", `exec ${command}`], variables, { cwd });
     }
 
-    async function succeeds(command: string): Promise<string> {
-      const { status, stdout, stderr } = await start(command).complete("", COMMAND_MS);
+    async function succeeds(command: string, cwd?: string): Promise<string> {
+      const { status, stdout, stderr } = await start(command, cwd).complete("", COMMAND_MS);
       assert.equal(status, 0, stdout + stderr);
       return stdout + stderr;
     }
@@ -136,7 +159,38 @@ for (const [name, { add, node, exec }] of Object.entries(MANAGERS)) {
     test("a service that lacks its optional packages names them", async () => {
       const flags = "--name n1 --data-dir chain --port-base 0 --services ethereum";
       const { stderr } = await start(`${exec} quorate serve ${flags}`).complete("", COMMAND_MS);
-      assert.match(stderr, /ethereum needs packages that are not installed/);
+      assert.match(stderr, /ethereum needs other packages: .* are not installed/);
+    });
+
+    test("installing leaves an application's old packages alone, and a feature that needs newer ones says so", async () => {
+      const folder = path.join(root, name, "old");
+      fs.mkdirSync(folder);
+      fs.copyFileSync(path.join(project, ".npmrc"), path.join(folder, ".npmrc"));
+      const write = (file: string, text: string) => fs.writeFileSync(path.join(folder, file), text);
+      write("package.json", "{}");
+      write("old.mjs", OLD_PACKAGES);
+      await succeeds(
+        `${add} ${Object.entries(OLD)
+          .map((each) => each.join("@"))
+          .join(" ")}`,
+        folder,
+      );
+      // The old version of `pg` is now only locked, so a package manager is free to replace it. The others are pinned.
+      const dependencies = { ...OLD, pg: `^${OLD.pg}` };
+      write("package.json", JSON.stringify({ dependencies }));
+      for (const lock of ["yarn.lock", "pnpm-lock.yaml", "bun.lock"].filter((file) =>
+        fs.existsSync(path.join(folder, file)),
+      )) {
+        const text = fs.readFileSync(path.join(folder, lock), "utf8");
+        write(lock, text.replaceAll(/(^"pg@npm:|pg: "npm:|specifier: |"pg": ")8\.20\.0/gm, "$1^8.20.0"));
+      }
+      assert.doesNotMatch(await succeeds(`${add} quorate`, folder), /peer|ERESOLVE/i);
+      const printed = await succeeds(`${node} old.mjs`, folder);
+      assert.match(printed, /^a: pg 8\.20\.0 is installed, but Quorate needs \^8\.\d+: npm install pg@/m);
+      assert.match(printed, /^b: mysql2 2\.3\.3 is installed, but Quorate needs \^3\.\d+: npm install mysql2@/m);
+      const flags = "--name n1 --data-dir chain --port-base 0 --services ethereum";
+      const { stderr } = await start(`${exec} quorate serve ${flags}`, folder).complete("", COMMAND_MS);
+      assert.match(stderr, /@ethereumjs\/util 9\.1\.0 is installed, but Quorate needs \^10/);
     });
   });
 }

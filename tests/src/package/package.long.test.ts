@@ -81,10 +81,20 @@ test("large values are on disk where lmdb's binary is installed, and in memory w
   await refusing.until("it refuses", () => refusal.test(refusing.stderr), COMMAND_MS);
 });
 
-test("the package requires drivers with the functions that transactions use", () => {
-  const file = path.join(installed.directory, "node_modules/quorate/package.json");
-  const { pg, mysql2 } = JSON.parse(fs.readFileSync(file, "utf8")).peerDependencies;
-  assert.deepEqual([pg, mysql2], ["^8.21", "^3.26"]);
+test("the guides and examples name the versions of the optional packages that the code checks", () => {
+  const folder = path.join(installed.directory, "node_modules/quorate");
+  const { peerVersions } = JSON.parse(fs.readFileSync(`${folder}/package.json`, "utf8"));
+  const mentions = fs
+    .readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((file) => /\.(md|mjs)$/.test(file))
+    .flatMap((file) => [
+      ...fs
+        .readFileSync(path.join(folder, file), "utf8")
+        .matchAll(/([\w@/-]+)(?:@\^?|` )([\d.]+)(?=$| [\w@-]+[/@]| or newer)/gm),
+    ])
+    .filter(([, name]) => Object.hasOwn(peerVersions, name!));
+  assert.ok(mentions.length >= 5);
+  for (const [text, name, version] of mentions) assert.equal(version, peerVersions[name!], text);
 });
 
 test("the pools are those of the application's drivers, also for the compiler", async (t) => {
@@ -170,7 +180,7 @@ test("a cluster runs from the package", async (t) => {
   const { stderr } = await installed.shell(
     "npx quorate serve --name n1 --data-dir eth --port-base 0 --services ethereum",
   );
-  assert.match(stderr, /ethereum needs packages .*: npm install @ethereumjs\/vm@10 classic-level/);
+  assert.match(stderr, /ethereum needs other packages: .*: npm install .*@ethereumjs\/vm@10 classic-level/);
 });
 
 test("types and values are the same for every kind of module", async () => {

@@ -3,6 +3,8 @@
 import fs from "node:fs";
 
 import { reasonOf } from "@quorate/server/settings";
+import { ethereum } from "@quorate/ethereum/service";
+import { packageFault } from "@quorate/service/optional-packages";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -71,7 +73,7 @@ export async function account(address: string, flags: ClusterFlags, terminal: Te
 export async function proof(address: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const schema = v.object({ header: v.string(), address: v.string(), nodes: v.array(v.string()) });
   const given = await ask(flags, "/ethereum/proof", { address }, schema);
-  const { verifyAccount } = await import("@quorate/ethereum");
+  const { verifyAccount } = await loadEthereum();
   const {
     block: hash,
     height,
@@ -164,7 +166,7 @@ export async function key(
   { passwordFile }: { readonly passwordFile: string },
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { addressOf, newKey, writeKeystore } = await import("@quorate/ethereum");
+  const { addressOf, newKey, writeKeystore } = await loadEthereum();
   const secret = newKey();
   try {
     const password = fs.readFileSync(passwordFile, "utf8").trimEnd();
@@ -213,4 +215,11 @@ function wei(amount: string): string {
   const [, whole, fraction = ""] = /^(\d{1,20})(?:\.(\d{1,18}))?$/.exec(amount) ?? [];
   if (whole !== undefined) return BigInt(whole + fraction.padEnd(WEI_DIGITS, "0")).toString();
   throw new CliError({ code: "usage", reason: `${amount} must be an amount of ether, such as 1000` });
+}
+
+/** @throws CliError if Ethereum's optional packages are missing, or have versions that do not work. */
+function loadEthereum() {
+  const fault = packageFault(ethereum.packages!);
+  if (fault === undefined) return import("@quorate/ethereum");
+  throw new CliError({ code: "usage", reason: `this command needs other packages: ${fault}` });
 }

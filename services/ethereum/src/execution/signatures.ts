@@ -6,6 +6,7 @@
 import { createRequire } from "node:module";
 
 import { bytesToBigInt, calculateSigRecovery, ecrecover, setLengthLeft } from "@ethereumjs/util";
+import { packageFault } from "@quorate/service/optional-packages";
 
 export type Recover = typeof ecrecover;
 
@@ -19,12 +20,14 @@ export function fastestRecovery(): Recover {
   return native === undefined ? ecrecover : nativeRecovery(native);
 }
 
-/** Whether the optional `secp256k1` package is installed, and has a build for this platform. */
+/** Whether the optional `secp256k1` package is installed in a version that works, and has a build for this platform. */
 export function hasNativeRecovery(): boolean {
   return loadNative() !== undefined;
 }
 
 function loadNative(): Native | undefined {
+  // The bindings of other major versions have other functions.
+  if (packageFault(["secp256k1"]) !== undefined) return undefined;
   try {
     // Load the bindings directly, because the package's main module would fall back to a slow JavaScript
     // implementation.

@@ -144,7 +144,7 @@ test("the option serializable keeps its level in MariaDB, and no other value is 
   assert.equal(level?.["Value"], "SERIALIZABLE");
   await assert.rejects(
     transactions.run(async () => {}, { isolation: "snapshot" as never }),
-    /isolation is snapshot/,
+    /isolation is "snapshot"/,
   );
 });
 

@@ -1,10 +1,9 @@
 /** Opens participants. The driver of a database is only loaded when such a participant is used. */
 
 import fs from "node:fs";
-import { createRequire } from "node:module";
-import path from "node:path";
 
 import { messageOf, type ParticipantType, type Registration } from "@quorate/commit/ledger";
+import { installCommand, type OptionalPackage, packageFault } from "@quorate/service/optional-packages";
 
 import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";
@@ -40,11 +39,11 @@ const LOAD: {
   http: async (options) => new (await import("./http.ts")).HttpParticipant(options),
   keyspace: async (options) => new (await import("./remote-keyspace.ts")).RemoteKeyspace(options),
 };
-const DRIVERS: Readonly<Record<ParticipantType, string>> = {
-  postgres: "pg",
-  mariadb: "mysql2",
-  http: "",
-  keyspace: "",
+const DRIVERS: Readonly<Record<ParticipantType, readonly OptionalPackage[]>> = {
+  postgres: ["pg"],
+  mariadb: ["mysql2"],
+  http: [],
+  keyspace: [],
 };
 const SCHEMES = new Map<string, ParticipantType>([
   ["postgres", "postgres"],
@@ -67,7 +66,7 @@ export function typeOf(name: string, url: string): ParticipantType {
   throw new TypeError(`${name}: its address must begin with ${schemes}`);
 }
 
-/** @throws ParticipantError if the driver is not installed, or the address or password is missing. */
+/** @throws ParticipantError if the driver is missing or too old, or the address or password is missing. */
 export async function openParticipant(
   { name, type, url, secret, newPassword, identity }: Openable,
   connections: number,
@@ -77,8 +76,7 @@ export async function openParticipant(
     throw new ParticipantError(name, `only operators may read its address from the cluster: ${remedy}`);
   }
   const current = followSecret(name, secret);
-  const missing = `its driver is missing: npm install ${DRIVERS[type]}`;
-  if (isAbsent(DRIVERS[type])) throw new ParticipantError(name, missing);
+  checkDriver(name, type);
   try {
     return await LOAD[type]({
       name,
@@ -92,20 +90,18 @@ export async function openParticipant(
     });
   } catch (error) {
     if (!codeOf(error).endsWith("MODULE_NOT_FOUND")) throw error;
-    throw new ParticipantError(name, `${missing}, then restart this process`, error);
+    throw new ParticipantError(
+      name,
+      `its driver is missing: ${installCommand(DRIVERS[type])}, then restart this process`,
+      error,
+    );
   }
 }
 
-/**
- * Whether a database driver's package is certainly not installed. We check before importing, because Node caches a
- * failed import and would not find the package after a later installation. In a bundle or under Yarn's Plug'n'Play we
- * cannot tell, and return false.
- */
-function isAbsent(driver: string): boolean {
-  const here = import.meta.url;
-  if (driver === "" || !here.includes("/node_modules/quorate/") || "pnp" in process.versions) return false;
-  const folders = createRequire(here).resolve.paths(driver);
-  return folders?.every((folder) => !fs.existsSync(path.join(folder, driver))) === true;
+/** @throws ParticipantError if the driver for this type of participant is missing, or has a version that does not work */
+export function checkDriver(name: string, type: ParticipantType): void {
+  const fault = packageFault(DRIVERS[type]);
+  if (fault !== undefined) throw new ParticipantError(name, fault);
 }
 
 /**

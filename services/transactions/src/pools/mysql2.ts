@@ -45,6 +45,7 @@ const LOGIN_FLAGS = new Map([
  * savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
  * @param options - The options of `createPool`. Leave out the address to use the participant's. Any other address is that of
  *   a read replica, which serves the pool's queries outside `run`.
+ * @throws QuorateError `participant` if the installed `mysql2` is too old
  * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`, or the address lacks an option
  * that takes effect at the login
  * @example
@@ -82,6 +83,7 @@ export function mysqlPool(transactions: Transactions, name: string, options: mys
  * socket, and outside `run` it borrows a real one for each query or transaction.
  * @param options - The options of `createPool` for the real connections, such as `connectionLimit`. They override the
  *   ORM's options.
+ * @throws QuorateError `participant` if the installed `mysql2` is too old
  * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`
  * @example
  * const stock = new DataSource({ type: "mysql", database: "shop", driver: mysqlDriver(transactions, "stock"), entities });

@@ -39,6 +39,7 @@ const TWO_COPIES =
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
  * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
  *   a read replica, which serves the pool's queries outside `run`.
+ * @throws QuorateError `participant` if the installed `pg` is too old
  * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
@@ -53,6 +54,7 @@ export function pgPool(transactions: Transactions, name: string, options: pg.Poo
  * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
  * `run` it borrows a real connection for each query or transaction.
  * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
+ * @throws QuorateError `participant` if the installed `pg` is too old
  * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });

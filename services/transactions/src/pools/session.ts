@@ -10,7 +10,7 @@ import { unreachable } from "@quorate/kernel";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
-import { followSecret } from "../participants/open.ts";
+import { checkDriver, followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { PasswordFunction } from "../participants/passwords.ts";
 import { effectsOf } from "./effects.ts";
@@ -39,7 +39,7 @@ const UNSUPPORTED =
 
 /**
  * Looks up a pool's database among the client's participants.
- * @throws TypeError unless `name` has an address of this database type
+ * @throws TypeError unless `name` has an address of this database type, or ParticipantError if the driver is too old
  */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
   if (typeof (transactions as Partial<Transactions> | undefined)?.addressOf !== "function") {
@@ -50,6 +50,7 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
     throw new TypeError(`${name}: its pool needs an address: new Transactions({ participants: { ${example} } })`);
   }
+  checkDriver(name, type);
   return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
 
