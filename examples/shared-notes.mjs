@@ -35,8 +35,8 @@ console.log(`Bob sees: ${bob.text.toJSON()}`);
 await cluster.restart("n1");
 await showWhenEqual();
 
-ada.shared.close();
-bob.shared.close();
+await ada.shared.close();
+await bob.shared.close();
 await cluster.stop();
 
 // Prints:

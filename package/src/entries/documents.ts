@@ -4,6 +4,8 @@
  * @module quorate/documents
  */
 
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 export {
   type ApplyOptions,
   DocumentClient,
@@ -11,16 +13,16 @@ export {
   type DocumentContent,
   type DocumentStatus,
   type DocumentVersion,
-  EditorStates,
-  indexedDbStorage,
-  type Replica,
+  type EditorStates,
+  indexedDbDocumentStorage,
+  type DocumentReplica,
   SharedDocument,
   type SharedDocumentOptions,
   type Socket,
   type SocketClass,
   type StatesChange,
   type StatesListener,
-  type Storage,
+  type DocumentStorage,
   type StoredCopy,
   type TextOptions,
   type VersionOptions,

@@ -4,7 +4,7 @@
  */
 
 import { HocuspocusProvider } from "@hocuspocus/provider";
-import { indexedDbStorage, SharedDocument, yjsReplica } from "@quorate/documents/client";
+import { indexedDbDocumentStorage, SharedDocument, yjsReplica } from "@quorate/documents/client";
 import { basicSetup, EditorView as CodeView } from "codemirror";
 import { baseKeymap } from "prosemirror-commands";
 import { keymap } from "prosemirror-keymap";
@@ -32,7 +32,7 @@ function connect() {
     case "hocuspocus":
       return new HocuspocusProvider({ url, name: NAME, document: doc }).awareness;
     default: {
-      const shared = { endpoints, name: NAME, doc: yjsReplica(Y, doc), storage: indexedDbStorage() };
+      const shared = { endpoints, name: NAME, doc: yjsReplica(Y, doc), storage: indexedDbDocumentStorage() };
       return new SharedDocument(shared).awareness;
     }
   }

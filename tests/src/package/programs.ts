@@ -37,5 +37,5 @@ export const STORE_A_DOCUMENT = `
     doc.root("body", SharedText).insert(0, "Hello");
     do await new Promise((resolve) => setTimeout(resolve, 10));
     while (notes.status !== "open" || !notes.isStored);
-    notes.close();
+    await notes.close();
   }`;

@@ -39,7 +39,7 @@ export function documents({ cluster, name }: Round): Workload {
       acknowledged.push(word);
       return found;
     } finally {
-      shared.close();
+      await shared.close({ timeoutMs: 0 });
     }
   };
   const editors = NAMES.map((node) => () => visit(node, `<${edits++}>`));

@@ -35,6 +35,8 @@ export async function withDocument(
     schema: flags.schema ?? 0,
     onChange: () => onChange(),
     WebSocket: socketWith(tls),
+    // The command reports each problem itself, as its error.
+    logger: { debug() {}, info() {}, warn() {}, error() {} },
   });
   let offline: NodeJS.Timeout | undefined;
   const reaches = (holds: () => boolean): Promise<void> => {
@@ -64,7 +66,7 @@ export async function withDocument(
     use(doc);
     await reaches(() => shared.isStored);
   } finally {
-    shared.close();
+    await shared.close({ timeoutMs: 0 });
     clearTimeout(offline);
   }
 }

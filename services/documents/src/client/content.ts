@@ -1,21 +1,22 @@
 /** Reads and changes documents with single requests, for a program that keeps no local replica. */
 
-import { QuorateError } from "@quorate/calls";
+import { CALL_OPTIONS, type CallOptions, checkCall, QuorateError, waitFor } from "@quorate/calls";
 import type { Json } from "@quorate/crdt/document";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
-export interface VersionOptions {
+export interface VersionOptions extends CallOptions {
   /** The version to read, given by its `timeMs`. Default: the current content. */
-  readonly version?: number;
+  readonly version?: number | undefined;
 }
 
 export interface TextOptions extends VersionOptions {
   /** The name of a text or an XML fragment in the document. Default: all of them. */
-  readonly root?: string;
+  readonly root?: string | undefined;
 }
 
-export interface ApplyOptions {
+export interface ApplyOptions extends CallOptions {
   /** The version of the editor's schema. Pass it if the document's editors declare one. */
-  readonly schema?: number;
+  readonly schema?: number | undefined;
 }
 
 export interface DocumentVersion {
@@ -35,18 +36,39 @@ export type Send = (name: string, query: URLSearchParams, body?: Uint8Array | st
 export interface Reply {
   readonly status: number;
   readonly body: Uint8Array | string;
+  /** Whether an earlier attempt at this write got no answer, and so may have been stored. */
+  readonly mayBeStored?: boolean;
 }
+
+/** Sends a request, and stops when the call's `signal` or `timeoutMs` says so. */
+export type SendWithin = (options: CallOptions, ...request: Parameters<Send>) => Promise<Reply>;
+
+/** The options of any call, and the form in which it asks for the document. */
+type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions" };
+
+const VERSION_OPTIONS: OptionNames<VersionOptions> = { signal: true, timeoutMs: true, version: true };
+const TEXT_OPTIONS: OptionNames<TextOptions> = { signal: true, timeoutMs: true, version: true, root: true };
+const APPLY_OPTIONS: OptionNames<ApplyOptions> = { signal: true, timeoutMs: true, schema: true };
 
 /**
  * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It resolves
  * to undefined if there is no such document or version.
+ *
+ * Each call takes `signal` and `timeoutMs`. If the signal aborts, the call rejects with QuorateError `cancelled`.
  */
 export class DocumentContent {
-  private readonly send: Send;
+  private readonly send: SendWithin;
 
-  /** @internal */
-  constructor(send: Send) {
-    this.send = send;
+  /**
+   * @param send - A plain function cannot stop its request, so the options only end the wait for it.
+   * @internal
+   */
+  constructor(send: Send | { readonly within: SendWithin }) {
+    this.send =
+      "within" in send
+        ? send.within
+        : (options, name, query, body) =>
+            waitFor(send(name, query, body), options, "no answer", body === undefined ? "never" : "unknown");
   }
 
   /**
@@ -57,8 +79,9 @@ export class DocumentContent {
    * Y.applyUpdate(doc, await content.read("notes"));
    */
   async read(name: string, options: VersionOptions = {}): Promise<Uint8Array | undefined> {
+    checkCall(options, VERSION_OPTIONS);
     // The cast is safe, because the body is a string only if the request asks for text or JSON.
-    return (await this.call(name, { ...options })) as Uint8Array | undefined;
+    return (await this.call(name, options)) as Uint8Array | undefined;
   }
 
   /**
@@ -69,7 +92,8 @@ export class DocumentContent {
    * @example
    * editor.commands.setContent((await content.json("notes")).default);
    */
-  json(name: string, options: VersionOptions = {}): Promise<Record<string, Json> | undefined> {
+  async json(name: string, options: VersionOptions = {}): Promise<Record<string, Json> | undefined> {
+    checkCall(options, VERSION_OPTIONS);
     return this.parsed(name, { ...options, as: "json" });
   }
 
@@ -81,6 +105,7 @@ export class DocumentContent {
    * const words = (await content.text("notes")).split(/\s+/);
    */
   async text(name: string, options: TextOptions = {}): Promise<string | undefined> {
+    checkCall(options, TEXT_OPTIONS);
     const body = await this.call(name, { ...options, as: "text" });
     return body && stringOf(body);
   }
@@ -93,8 +118,9 @@ export class DocumentContent {
    * const [first] = await content.versions("notes");
    * const then = await content.text("notes", { version: first.timeMs });
    */
-  versions(name: string): Promise<readonly DocumentVersion[] | undefined> {
-    return this.parsed(name, { as: "versions" });
+  async versions(name: string, options: CallOptions = {}): Promise<readonly DocumentVersion[] | undefined> {
+    checkCall(options, CALL_OPTIONS);
+    return this.parsed(name, { ...options, as: "versions" });
   }
 
   /**
@@ -109,7 +135,8 @@ export class DocumentContent {
    */
   async apply(name: string, update: Uint8Array, options: ApplyOptions = {}): Promise<{ readonly isWaiting: boolean }> {
     if (!ArrayBuffer.isView(update)) throw new TypeError("an update must be a Uint8Array");
-    return (await this.parsed(name, { ...options }, update))!;
+    checkCall(options, APPLY_OPTIONS);
+    return (await this.parsed(name, options, update))!;
   }
 
   /**
@@ -122,26 +149,37 @@ export class DocumentContent {
    * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
    */
   async write(name: string, content: Readonly<Record<string, Json>>, options: ApplyOptions = {}): Promise<void> {
-    if (typeof content !== "object" || ArrayBuffer.isView(content)) {
+    if (typeof content !== "object" || content === null || ArrayBuffer.isView(content)) {
       throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
-    await this.call(name, { ...options }, JSON.stringify(content));
+    checkCall(options, APPLY_OPTIONS);
+    await this.call(name, options, JSON.stringify(content));
   }
 
-  private async parsed<T>(name: string, query: object, update?: Uint8Array): Promise<T | undefined> {
-    const body = await this.call(name, query, update);
+  private async parsed<T>(name: string, options: Request, update?: Uint8Array): Promise<T | undefined> {
+    const body = await this.call(name, options, update);
     return body === undefined ? undefined : (JSON.parse(stringOf(body)) as T);
   }
 
-  private async call(name: string, query: object, body?: Uint8Array | string): Promise<Reply["body"] | undefined> {
+  private async call(name: string, options: Request, body?: Uint8Array | string): Promise<Reply["body"] | undefined> {
     if (typeof name !== "string") throw new TypeError("the name of a document must be a string");
-    const given = Object.entries(query).filter(([, value]) => value !== undefined);
-    const reply = await this.send(name, new URLSearchParams(given), body);
+    const { signal, timeoutMs, ...query } = options;
+    checkWholeNumber("version", query.version, 0);
+    checkWholeNumber("schema", query.schema, 0);
+    if (typeof (query.root ?? "") !== "string") throw new TypeError("root must be a string");
+    const given = Object.entries(query).flatMap(([key, value]): [string, string][] =>
+      value === undefined ? [] : [[key, String(value)]],
+    );
+    const reply = await this.send({ signal, timeoutMs }, name, new URLSearchParams(given), body);
     if (reply.status === 200) return reply.body;
     const { code, error } = refusalIn(reply);
     if (code === "notFound") return undefined;
     if (code === "unknown") throw new QuorateError("unavailable", error, "unknown");
-    throw new QuorateError(code === "unavailable" ? code : "refused", error);
+    throw new QuorateError(
+      code === "unavailable" ? code : "refused",
+      error,
+      reply.mayBeStored === true ? "unknown" : "never",
+    );
   }
 }
 

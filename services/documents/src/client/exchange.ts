@@ -6,13 +6,13 @@
 import { MalformedInput } from "@quorate/kernel";
 
 import { AUTH, authMessage, SYNC, syncMessage } from "../wire/messages.ts";
-import type { Replica } from "./replica.ts";
+import type { DocumentReplica } from "./replica.ts";
 
 /** An update longer than this is sent in parts, because a node limits the length of a message. */
 const PART_BYTES = 4 << 20;
 
 export class Exchange {
-  private readonly doc: Replica;
+  private readonly doc: DocumentReplica;
   private readonly send: (message: Uint8Array) => void;
   private readonly partBytes: number;
   /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
@@ -23,7 +23,7 @@ export class Exchange {
    */
   private hasSyncStep1 = false;
 
-  constructor(doc: Replica, send: (message: Uint8Array) => void, partBytes: number = PART_BYTES) {
+  constructor(doc: DocumentReplica, send: (message: Uint8Array) => void, partBytes: number = PART_BYTES) {
     this.doc = doc;
     this.send = send;
     this.partBytes = partBytes;

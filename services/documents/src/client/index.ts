@@ -1,8 +1,8 @@
-export { type StatesChange, type StatesListener, EditorStates } from "./others.ts";
+export { type StatesChange, type StatesListener, type EditorStates } from "./others.ts";
 export { type Socket, type SocketClass } from "./node-link.ts";
-export { type Replica, yjsReplica } from "./replica.ts";
+export { type DocumentReplica, yjsReplica } from "./replica.ts";
 export { type DocumentStatus, SharedDocument, type SharedDocumentOptions } from "./shared-document.ts";
-export { indexedDbStorage, type Storage, type StoredCopy } from "./storage.ts";
+export { indexedDbDocumentStorage, type DocumentStorage, type StoredCopy } from "./storage.ts";
 export {
   type ApplyOptions,
   DocumentContent,

@@ -7,7 +7,7 @@
  * @example
  * b.apply(a.encode(b.stateVector()), "a"); // b gets what it lacks of a
  */
-export interface Replica {
+export interface DocumentReplica {
   /** The client id, which identifies this replica among all that ever write to the document. */
   readonly client: number;
   /** Merges an update. */
@@ -43,7 +43,7 @@ interface YjsModule<D> {
  *
  * @param yjs - The module. It is passed, since a program must not contain it twice.
  */
-export function yjsReplica<D extends YjsDoc>(yjs: YjsModule<NoInfer<D>>, doc: D): Replica {
+export function yjsReplica<D extends YjsDoc>(yjs: YjsModule<NoInfer<D>>, doc: D): DocumentReplica {
   return {
     get client() {
       return doc.clientID;

@@ -7,12 +7,12 @@ import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
 
 import { beforeRenewal, startDocuments } from "../service.fixture.ts";
-import { SharedDocument, type SharedDocumentOptions, type Storage, yjsReplica } from "./index.ts";
+import { SharedDocument, type SharedDocumentOptions, type DocumentStorage, yjsReplica } from "./index.ts";
 
 const limits = { timeout: 20_000 };
 
 /** An in-memory storage that behaves like the browser's. */
-function memory(): Storage & { readonly updates: Uint8Array[] } {
+function memory(): DocumentStorage & { readonly updates: Uint8Array[] } {
   const updates: Uint8Array[] = [];
   const load = () => Promise.resolve(updates.length === 0 ? undefined : Y.mergeUpdates(updates));
   const add = (update: Uint8Array) => {
@@ -31,7 +31,7 @@ function share(
   options: Omit<SharedDocumentOptions, "name"> & { readonly name?: string },
 ): SharedDocument {
   const shared = new SharedDocument({ name: "notes", ...options });
-  t.after(() => shared.close());
+  t.after(() => shared.close({ timeoutMs: 0 }));
   return shared;
 }
 
@@ -91,7 +91,7 @@ test("a stored copy is there before a node answers, and only new updates are add
   const notes = share(t, { endpoints, doc, storage });
   doc.root("text", SharedText).insert(0, "kept");
   await until(() => notes.isStored && storage.updates.length > 0);
-  notes.close();
+  await notes.close();
   const { length } = storage.updates;
   const again = new Doc({ client: 2 });
   const offline = share(t, { endpoints: ["http://127.0.0.1:1"], doc: again, storage });
@@ -109,7 +109,7 @@ test("edits that a full cluster has refused are stored when there is room", limi
   const other = share(t, { name: "large", endpoints, doc: large });
   large.root("text", SharedText).insert(0, "x".repeat(2000));
   await until(() => other.isStored);
-  other.close();
+  await other.close();
   const doc = new Doc({ client: 2 });
   const notes = share(t, { endpoints, doc });
   await until(() => notes.status === "open");

@@ -3,7 +3,9 @@
  * edited at any time. Edits that the cluster has not stored yet are sent as soon as there is a connection.
  */
 
-import { bytes, Reader, text, uint } from "@quorate/kernel";
+import { atMost, type CloseOptions, closeTimeout } from "@quorate/calls";
+import { bytes, checkOptionNames, checkWholeNumber, type OptionNames, Reader, text, uint } from "@quorate/kernel";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import {
   addressOf,
@@ -19,28 +21,45 @@ import {
 import { Exchange } from "./exchange.ts";
 import { type Links, NodeLink, type SocketClass } from "./node-link.ts";
 import { EditorStates } from "./others.ts";
-import type { Replica } from "./replica.ts";
-import type { Storage, StoredCopy } from "./storage.ts";
+import type { DocumentReplica } from "./replica.ts";
+import { checkAccess } from "./service-url.ts";
+import type { DocumentStorage, StoredCopy } from "./storage.ts";
 
 export interface SharedDocumentOptions {
   /** Addresses of nodes, such as `http://10.0.0.1:7500`. If one fails, the next is used. */
   readonly endpoints: readonly string[];
   readonly name: string;
   /** The local replica: a `Doc` from `@quorate/crdt/document`, or a `Y.Doc` wrapped with `yjsReplica`. */
-  readonly doc: Replica;
+  readonly doc: DocumentReplica;
   /** The access token, for a cluster that requires one. If it is a function, it is called for each connection. */
-  readonly token?: string | (() => string | Promise<string>);
+  readonly token?: string | (() => string | Promise<string>) | undefined;
   /** The version of the editor's schema. A client cannot edit a document that was last edited with a higher version. */
-  readonly schema?: number;
-  /** Where to keep the document locally between runs of the program, such as `indexedDbStorage()`. */
-  readonly storage?: Storage;
+  readonly schema?: number | undefined;
+  /** Where to keep the document locally between runs of the program, such as `indexedDbDocumentStorage()`. */
+  readonly storage?: DocumentStorage | undefined;
   /** Called when the status, {@link SharedDocument.isStored} or {@link SharedDocument.problem} has changed. */
-  readonly onChange?: () => void;
+  readonly onChange?: (() => void) | undefined;
   /** Called with each stateless message from another client or from the application. */
-  readonly onStateless?: (payload: string) => void;
+  readonly onStateless?: ((payload: string) => void) | undefined;
   /** The WebSocket class to use. Default: the browser's or Node's own, or else the one from the `ws` package. */
-  readonly WebSocket?: SocketClass;
+  readonly WebSocket?: SocketClass | undefined;
+  /** Receives each new {@link SharedDocument.problem}, and other problems in the background. Default: the console. */
+  readonly logger?: Log | undefined;
 }
+
+const OPTIONS: OptionNames<SharedDocumentOptions> = {
+  endpoints: true,
+  name: true,
+  doc: true,
+  token: true,
+  schema: true,
+  storage: true,
+  onChange: true,
+  onStateless: true,
+  WebSocket: true,
+  logger: true,
+};
+const CLOSE_MS = 10_000;
 
 /**
  * The state of a {@link SharedDocument}.
@@ -79,18 +98,26 @@ export class SharedDocument {
    * The value of `summary` when `onChange` was last called. `onChange` is called again only when that value changes.
    */
   private reported: string;
+  /** The problem that was logged last, so that one that persists is logged only once. */
+  private logged = "";
+  /** Whether the replica has had local edits. Without any, `close` has nothing to wait for. */
+  private isEdited = false;
+  /** The running calls of the local storage. */
+  private readonly storing = new Set<Promise<unknown>>();
+  private closing: Promise<void> | undefined;
+  /** Ends the wait of `close` for the cluster. */
+  private onSettled: (() => void) | undefined;
 
   /**
    * Opens the document and starts to connect.
+   * @throws TypeError or RangeError for an invalid option
    * @example
    * const doc = yjsReplica(Y, new Y.Doc());
    * const shared = new SharedDocument({ endpoints: ["http://127.0.0.1:7500"], name: "notes", doc });
    */
   constructor(options: SharedDocumentOptions) {
+    checkOptions(options);
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
-    if (typeof doc.encode !== "function") {
-      throw new TypeError("doc is not a replica: wrap a Y.Doc with yjsReplica(Y, doc)");
-    }
     this.options = options;
     this.prefix = addressOf(name);
     this.exchange = new Exchange(doc, (message) => this.send(message));
@@ -101,6 +128,7 @@ export class SharedDocument {
     const before = doc.encode();
     if (!isEmptyUpdate(before)) {
       this.early = [before];
+      this.isEdited = true;
       this.exchange.deferEdit();
     }
     this.reported = this.summary;
@@ -115,15 +143,16 @@ export class SharedDocument {
     };
     this.link = new NodeLink(links, WebSocket);
     // Connect even if the local storage fails, because the cluster still stores the edits.
-    this.start().catch((error: unknown) => {
+    const started = this.start().catch((error: unknown) => {
       this.early = undefined;
       this.onStorageFault(error);
       this.connect();
     });
+    if (options.storage !== undefined) this.track(started);
   }
 
   get status(): DocumentStatus {
-    return this.current;
+    return this.closing === undefined ? this.current : "closed";
   }
 
   private get isClosed(): boolean {
@@ -142,6 +171,10 @@ export class SharedDocument {
     return this.refusal === "" ? this.storageFault : this.refusal;
   }
 
+  private get isSettled(): boolean {
+    return !this.isEdited || this.exchange.isAnswered || this.refusal !== "";
+  }
+
   private get summary(): string {
     return `${this.status} ${this.isStored} ${this.problem}`;
   }
@@ -154,8 +187,9 @@ export class SharedDocument {
    * shared.sendStateless("the meeting begins");
    */
   sendStateless(payload: string): boolean {
+    if (typeof payload !== "string") throw new TypeError("a stateless message must be a string");
     if (payload.length > STATELESS_UNITS) throw new RangeError("the stateless message is too long");
-    const isConnected = this.current === "loading" || this.current === "open";
+    const isConnected = this.status === "loading" || this.status === "open";
     if (isConnected) this.send(statelessMessage(payload));
     return isConnected;
   }
@@ -166,7 +200,7 @@ export class SharedDocument {
    * if (shared.status === "refused") shared.reconnect();
    */
   reconnect(): void {
-    if (this.isClosed) return;
+    if (this.status === "closed") return;
     this.refusal = "";
     // Count the refused edits as unstored, because the new connection sends them again.
     this.deferEdit();
@@ -175,18 +209,48 @@ export class SharedDocument {
   }
 
   /**
-   * Closes the connection. Edits that the cluster has not stored yet are lost, unless the `storage` option keeps them.
+   * Waits until the cluster has stored the edits so far, and closes the connection. Later edits are not sent.
+   * @param options - `timeoutMs` is 10 s by default. Edits that the cluster has not stored by then are lost, unless the
+   *   `storage` option keeps them. {@link isStored} then stays false, and a warning is logged.
+   * @throws TypeError or RangeError for an invalid option. A cluster that does not answer is no error.
    * @example
-   * if (shared.isStored) shared.close();
+   * await shared.close({ timeoutMs: 5000 });
    */
-  close(): void {
-    if (this.isClosed) return;
-    this.current = "closed";
-    this.awareness.close();
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, CLOSE_MS);
+    if (this.closing !== undefined) return this.closing;
+    const settled = new Promise<void>((resolve) => (this.onSettled = resolve));
+    this.closing = this.endAfter(timeoutMs, settled);
     for (const stop of this.stops) stop();
+    this.awareness.close();
+    this.report();
+    return this.closing;
+  }
+
+  /** Calls {@link close} at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private async endAfter(timeoutMs: number, settled: Promise<void>): Promise<void> {
+    await atMost(
+      timeoutMs,
+      settled.then(() => this.stored()),
+    );
+    this.current = "closed";
     this.link.close();
     this.copy?.close();
-    this.report();
+    if (this.isEdited && !this.isStored) this.warn("it was closed before the cluster had stored all edits");
+  }
+
+  /** Waits for the local storage. Opening it leads to further calls, which store the early edits. */
+  private async stored(): Promise<void> {
+    while (this.storing.size > 0) await Promise.allSettled(this.storing);
+  }
+
+  private track(call: Promise<unknown>): void {
+    this.storing.add(call);
+    void call.finally(() => this.storing.delete(call));
   }
 
   private async start(): Promise<void> {
@@ -212,18 +276,19 @@ export class SharedDocument {
 
   /** Adds an update to the local storage. A failure is only reported, because the cluster stores the update too. */
   private keep(update: Uint8Array): void {
-    this.copy?.add(update).catch((error: unknown) => this.onStorageFault(error));
+    if (this.copy !== undefined)
+      this.track(this.copy.add(update).catch((error: unknown) => this.onStorageFault(error)));
   }
 
   private onStorageFault(error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
-    this.storageFault = `the storage has failed: ${reason}`;
+    this.storageFault = `the storage has failed: ${messageOf(error)}`;
     this.report();
   }
 
   private onEdit(update: Uint8Array, origin: unknown): void {
     this.keep(update);
     if (origin === this) return;
+    this.isEdited = true;
     this.early?.push(update);
     if (this.current !== "loading" && this.current !== "open") return this.deferEdit();
     this.exchange.sendEdit(update);
@@ -236,7 +301,8 @@ export class SharedDocument {
     let own: string;
     try {
       own = typeof token === "string" ? token : await token();
-    } catch {
+    } catch (error) {
+      this.warn(`the token function has failed: ${messageOf(error)}`);
       if (ended === this.ended) this.link.retry();
       return;
     }
@@ -258,7 +324,7 @@ export class SharedDocument {
       this.receive(message);
     } catch (error) {
       this.link.close();
-      this.refuse(error instanceof Error ? error.message : String(error));
+      this.refuse(messageOf(error));
     }
   }
 
@@ -329,10 +395,43 @@ export class SharedDocument {
     this.report();
   }
 
+  private warn(problem: string): void {
+    if (problem === this.logged) return;
+    this.logged = problem;
+    const { name, logger = consoleLog } = this.options;
+    // Log later, so that an exception in the application's logger is not mistaken for an error of the connection.
+    queueMicrotask(() => logger.warn({ document: name }, `document ${name}: ${problem}`));
+  }
+
   private report(): void {
+    if (this.onSettled !== undefined && this.isSettled) this.onSettled();
     const { summary } = this;
     if (summary === this.reported) return;
     this.reported = summary;
+    if (this.problem !== "") this.warn(this.problem);
     this.options.onChange?.();
   }
+}
+
+/** @throws TypeError or RangeError */
+function checkOptions(options: SharedDocumentOptions): void {
+  checkOptionNames(options, OPTIONS);
+  checkAccess(options);
+  const { name, doc, schema, storage, logger } = options as Partial<SharedDocumentOptions>;
+  if (typeof name !== "string") throw new TypeError("the name of a document must be a string");
+  if (typeof doc?.encode !== "function")
+    throw new TypeError("doc is not a replica: wrap a Y.Doc with yjsReplica(Y, doc)");
+  checkWholeNumber("schema", schema, 0);
+  if (storage !== undefined && typeof (storage as Partial<DocumentStorage> | null)?.open !== "function") {
+    throw new TypeError("storage must have the method open, as the result of indexedDbDocumentStorage() has");
+  }
+  for (const option of ["onChange", "onStateless", "WebSocket"] as const) {
+    if (options[option] !== undefined && typeof options[option] !== "function")
+      throw new TypeError(`${option} must be a function`);
+  }
+  checkLogger(logger);
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -10,13 +10,13 @@ import { mergeUpdates } from "@quorate/crdt/document";
  * @example
  * const storage = { open: async (name) => copyInFile(`${name}.bin`) };
  */
-export interface Storage {
+export interface DocumentStorage {
   /** Opens the locally stored copy of a document. */
   open(name: string): Promise<StoredCopy>;
 }
 
 /**
- * The updates of one document in a {@link Storage}.
+ * The updates of one document in a {@link DocumentStorage}.
  * @example
  * const copyInFile = (file) => ({
  *   load: async () => (existsSync(file) ? readFileSync(file) : undefined),
@@ -72,14 +72,15 @@ const MERGED = 100;
 /**
  * Creates a storage that keeps each document in an IndexedDB database.
  * @param prefix - The prefix of the database names. It separates applications that share an origin.
- * @throws Error if there is no IndexedDB here.
+ * @throws TypeError if there is no IndexedDB here.
  * @example
- * const shared = new SharedDocument({ endpoints, name: "notes", doc, storage: indexedDbStorage() });
+ * const shared = new SharedDocument({ endpoints, name: "notes", doc, storage: indexedDbDocumentStorage() });
  */
-export function indexedDbStorage(prefix: string = "quorate-documents"): Storage {
+export function indexedDbDocumentStorage(prefix: string = "quorate-documents"): DocumentStorage {
   const { indexedDB } = globalThis as { readonly indexedDB?: Factory };
+  if (typeof prefix !== "string") throw new TypeError("the prefix must be a string");
   if (indexedDB === undefined)
-    throw new Error("IndexedDB is not available here: indexedDbStorage works only in browsers");
+    throw new TypeError("IndexedDB is not available here: indexedDbDocumentStorage works only in browsers");
   return {
     open: async (name) => {
       const request = indexedDB.open(`${prefix}/${name}`, 1);
