@@ -10,7 +10,7 @@ import type { ViewMessage } from "./hyparview/messages.ts";
 import type { BroadcastMessage } from "./plumtree/messages.ts";
 import type { PastEvents, QueryFilter, Relay, SerfMessage, SerfState } from "./serf/messages.ts";
 import type { SerfRecord } from "./serf/vocabulary.ts";
-import type { MemberRecord, Versions } from "./swim/member.ts";
+import { type MemberRecord, type Versions, VERSIONS } from "./swim/member.ts";
 import type { Message, Part, Source } from "./swim/messages.ts";
 
 const float: Codec<number> = {
@@ -97,25 +97,33 @@ const serfState = struct<SerfState>({
   queryLTime: uint,
 });
 
-const part = union<Part>({
-  ping: [1, { seq: uint, node: text, source: option(source) }],
-  indirectPing: [2, { seq: uint, node: text, target: text, nack: bool, source: option(source) }],
-  ack: [3, { seq: uint, coordinate: option(coordinate) }],
-  nack: [4, { seq: uint }],
-  suspect: [5, { node: text, incarnation: uint, from: text }],
-  alive: [6, { node: text, address: text, incarnation: uint, meta: bytes, versions }],
-  dead: [7, { node: text, incarnation: uint, from: text }],
-  user: [8, { body: serfMessage }],
-});
+/** The parts of a packet that SWIM itself sends, given the codecs of the two fields that only Serf needs. */
+function swimParts(versionList: Codec<Versions>, position: Codec<Coordinate | undefined>) {
+  return {
+    ping: [1, { seq: uint, node: text, source: option(source) }],
+    indirectPing: [2, { seq: uint, node: text, target: text, nack: bool, source: option(source) }],
+    ack: [3, { seq: uint, coordinate: position }],
+    nack: [4, { seq: uint }],
+    suspect: [5, { node: text, incarnation: uint, from: text }],
+    alive: [6, { node: text, address: text, incarnation: uint, meta: bytes, versions: versionList }],
+    dead: [7, { node: text, incarnation: uint, from: text }],
+  } as const;
+}
 
-const member = struct<MemberRecord>({
-  name: text,
-  address: text,
-  incarnation: uint,
-  meta: bytes,
-  versions,
-  state: oneOf(["alive", "suspect", "dead", "left"]),
-});
+function memberList(versionList: Codec<Versions>): Codec<readonly MemberRecord[]> {
+  const state = oneOf(["alive", "suspect", "dead", "left"]);
+  return list(
+    struct<MemberRecord>({ name: text, address: text, incarnation: uint, meta: bytes, versions: versionList, state }),
+  );
+}
+
+/** A codec for a field that always has this value, and so takes no bytes. */
+function constant<T>(value: T): Codec<T> {
+  return { write: () => {}, read: () => value };
+}
+
+const part = union<Part>({ ...swimParts(versions, option(coordinate)), user: [8, { body: serfMessage }] });
+const barePart = union<Exclude<Part, { type: "user" }>>(swimParts(constant(VERSIONS), constant(undefined)));
 
 const view = union<ViewMessage>({
   join: [1, {}],
@@ -132,12 +140,23 @@ const view = union<ViewMessage>({
 export const swimCodecs: { readonly messages: Codec<Message> } = {
   messages: union<Message>({
     packet: [1, { parts: list(part), checksum: bool }],
-    pushPull: [2, { exchange: uint, reply: bool, join: bool, members: list(member), state: option(serfState) }],
+    pushPull: [2, { exchange: uint, reply: bool, join: bool, members: memberList(versions), state: option(serfState) }],
     streamPing: [3, { exchange: uint, seq: uint, node: text, source }],
     streamAck: [4, { exchange: uint, seq: uint }],
     streamError: [5, { exchange: uint, text }],
   }),
 };
+
+/** A smaller encoding for a `Swim` that only keeps a member list, as in a mesh. It leaves out all that Serf needs. */
+export const bareSwimCodec: Codec<Extract<Message, { type: "packet" | "pushPull" }>> = union<
+  Extract<Message, { type: "packet" | "pushPull" }>
+>({
+  packet: [1, { parts: list<Part>(barePart), checksum: constant(false) }],
+  pushPull: [
+    2,
+    { exchange: uint, reply: bool, join: bool, members: memberList(constant(VERSIONS)), state: constant(undefined) },
+  ],
+});
 
 /** The codecs of `Serf`. Its records only help it to rejoin after a restart, so it may run without a disk. */
 export const serfCodecs: {

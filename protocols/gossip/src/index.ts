@@ -1,4 +1,4 @@
-export { plumtreeCodecs, serfCodecs, swimCodecs } from "./codecs.ts";
+export { bareSwimCodec, plumtreeCodecs, serfCodecs, swimCodecs } from "./codecs.ts";
 export type { Coordinate } from "./coordinates/coordinate.ts";
 export type { FailureDetector } from "./detector.ts";
 export { gossipFormat } from "./format.ts";

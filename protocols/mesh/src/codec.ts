@@ -1,17 +1,7 @@
-/**
- * The encoding of the mesh's messages and records. It covers only those SWIM messages that a mesh uses, and leaves out
- * the fields that Serf needs.
- */
+/** The encoding of the mesh's messages and records. */
 
 import { actorCodec, dotCodec, versionVectorCodec } from "@quorate/clocks";
-import {
-  type BroadcastVocabulary,
-  type MemberRecord,
-  type Part,
-  type Source,
-  type SwimVocabulary,
-  VERSIONS,
-} from "@quorate/gossip";
+import { bareSwimCodec, plumtreeCodecs } from "@quorate/gossip";
 import { bool, bytes, type Codec, demand, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { changesCodec } from "./changes-codec.ts";
@@ -20,57 +10,10 @@ import type { StateHeader } from "./replica.ts";
 import type { MessageBatch, Publication } from "./message-store.ts";
 import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
 
-/** A codec for a field that always has this value, and so takes no bytes. */
-function constant<T>(value: T): Codec<T> {
-  return { write: () => {}, read: () => value };
-}
-
 /** A codec that converts a value to another type and encodes that. */
 function via<T, U>(codec: Codec<U>, to: (value: T) => U, from: (value: U) => T): Codec<T> {
   return { write: (writer, value) => codec.write(writer, to(value)), read: (reader) => from(codec.read(reader)) };
 }
-
-const source = option(struct<Source>({ name: text, address: text }));
-const accusation = { node: text, incarnation: uint, from: text };
-const member = { address: text, incarnation: uint, meta: bytes, versions: constant(VERSIONS) };
-
-const part = union<Exclude<Part, { type: "user" }>>({
-  ping: [1, { seq: uint, node: text, source }],
-  indirectPing: [2, { seq: uint, node: text, target: text, nack: bool, source }],
-  ack: [3, { seq: uint, coordinate: constant(undefined) }],
-  nack: [4, { seq: uint }],
-  suspect: [5, accusation],
-  alive: [6, { node: text, ...member }],
-  dead: [7, accusation],
-});
-
-const record = struct<MemberRecord>({ name: text, ...member, state: oneOf(["alive", "suspect", "dead", "left"]) });
-
-const swim = union<Extract<SwimVocabulary["Message"], { type: "packet" | "pushPull" }>>({
-  packet: [1, { parts: list<Part>(part), checksum: constant(false) }],
-  pushPull: [2, { exchange: uint, reply: bool, join: bool, members: list(record), state: constant(undefined) }],
-});
-
-type TreeMessage = BroadcastVocabulary["Message"];
-
-const view = union<Extract<TreeMessage, { type: "view" }>["message"]>({
-  join: [1, {}],
-  forwardJoin: [2, { node: text, ttl: uint }],
-  neighbour: [3, { urgent: bool }],
-  neighbourReply: [4, { accepted: bool }],
-  disconnect: [5, {}],
-  shuffle: [6, { origin: text, nodes: list(text), ttl: uint }],
-  shuffleReply: [7, { nodes: list(text) }],
-  keepAlive: [8, {}],
-});
-
-const tree = union<TreeMessage>({
-  gossip: [1, { id: text, payload: bytes, hops: uint }],
-  iHave: [2, { messages: list(struct<{ id: string; hops: number }>({ id: text, hops: uint })) }],
-  graft: [3, { id: option(text) }],
-  prune: [4, {}],
-  view: [5, { message: view }],
-});
 
 /** A published message is either JSON text or bytes, and a flag in front of it says which. */
 const publishedData: Codec<Publication["data"]> = {
@@ -110,8 +53,8 @@ const header = struct<StateHeader>({ generation, version: versionVectorCodec });
 const rows = list(text);
 
 export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
-  swim: [1, { message: swim }],
-  tree: [2, { message: tree }],
+  swim: [1, { message: bareSwimCodec }],
+  tree: [2, { message: plumtreeCodecs.messages }],
   cursors: [20, { purpose: oneOf(["gossip", "question", "answer"]), cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint }],
   resent: [22, { publisher: actorCodec, dropped: uint, batches: list(messageBatchCodec) }],
