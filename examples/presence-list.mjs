@@ -7,8 +7,8 @@
 import { once } from "node:events";
 import { Mesh } from "quorate/mesh";
 
-const web1 = await Mesh.join({ name: "web-1", port: 0 });
-const web2 = await Mesh.join({ name: "web-2", port: 0, seeds: [web1.address] });
+const web1 = await Mesh.join({ name: "web-1", listen: "127.0.0.1:0" });
+const web2 = await Mesh.join({ name: "web-2", listen: "127.0.0.1:0", seeds: [web1.address] });
 
 async function show(users) {
   const room = web1.presence("room/1");
@@ -20,9 +20,9 @@ web1.presence("room/1").track("ada", { status: "typing" });
 web2.presence("room/1").track("bob", { status: "away" });
 await show(2);
 
-await web2.leave(); // after a crash it takes some seconds
+await web2.close(); // after a crash it takes some seconds
 await show(1);
-await web1.leave();
+await web1.close();
 
 // Prints:
 // ada (typing) on web-1, bob (away) on web-2

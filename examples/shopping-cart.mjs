@@ -5,8 +5,8 @@
 
 import { Mesh } from "quorate/mesh";
 
-const web1 = await Mesh.join({ name: "web-1", port: 0 });
-const web2 = await Mesh.join({ name: "web-2", port: 0, seeds: [web1.address] });
+const web1 = await Mesh.join({ name: "web-1", listen: "127.0.0.1:0" });
+const web2 = await Mesh.join({ name: "web-2", listen: "127.0.0.1:0", seeds: [web1.address] });
 
 web1.register("cart/7").set({ pens: 3 }); // from the phone
 web2.register("cart/7").set({ pens: 1, ink: 2 }); // from the laptop, before the first write has arrived
@@ -23,7 +23,7 @@ cart.set(merged); // replaces both siblings
 await web1.replicated(2);
 console.log("merged:", ...web2.register("cart/7").values);
 
-await Promise.all([web1.leave(), web2.leave()]);
+await Promise.all([web1.close(), web2.close()]);
 
 // Prints:
 // siblings: { pens: 3 } { pens: 1, ink: 2 }

@@ -12,8 +12,8 @@ const { HOST, PORT = 3000, MESH_PORT = 7946, MESH_SEEDS, MESH_SECRET } = process
 
 const mesh = await Mesh.join({
   name: `chat-${PORT}`,
-  host: HOST,
-  port: Number(MESH_PORT),
+  // Other machines may connect only if there is a secret.
+  listen: `${HOST ?? (MESH_SECRET ? "0.0.0.0" : "127.0.0.1")}:${MESH_PORT}`,
   seeds: MESH_SEEDS?.split(","),
   secret: MESH_SECRET,
 });
@@ -49,5 +49,5 @@ mesh.on("change", ({ type, name }) => {
 http.listen(Number(PORT), HOST, () => console.log(`listening on port ${PORT}`));
 
 for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, () => void io.close().then(() => mesh.leave()));
+  process.once(signal, () => void io.close().then(() => mesh.close()));
 }

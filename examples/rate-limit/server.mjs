@@ -11,8 +11,7 @@ const { LIMIT = "10", WINDOW_MS = "60000", MESH_SECRET } = process.env;
 
 const mesh = await Mesh.join({
   name: `api-${PORT}`,
-  host: HOST,
-  port: Number(MESH_PORT),
+  listen: `${HOST}:${MESH_PORT}`,
   seeds: SEEDS.split(","),
   secret: MESH_SECRET,
 });
@@ -45,4 +44,4 @@ const server = app.listen(Number(PORT), HOST, (error) => {
 });
 
 // Finish the open requests first, because the mesh accepts no writes once it is leaving.
-process.once("SIGTERM", () => server.close(() => void mesh.leave()));
+process.once("SIGTERM", () => server.close(() => void mesh.close()));

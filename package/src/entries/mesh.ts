@@ -4,6 +4,8 @@
  * @module quorate/mesh
  */
 
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
 export {
   type Json,
   type Member,
@@ -11,10 +13,10 @@ export {
   type MeshChange,
   type MeshCounter,
   MeshError,
-  type MeshErrorCode,
   type MeshEvents,
   type MeshOptions,
   type MeshPresence,
+  type MeshReason,
   type MeshRegister,
   type MeshSet,
   type MeshWriteOptions,

@@ -41,6 +41,10 @@ export class Confirmations {
     this.due ??= "wait";
   }
 
+  abandon(request: RequestId): void {
+    this.waits = this.waits.filter(({ id }) => id !== request);
+  }
+
   onConfirm(from: NodeId, dot: Dot): void {
     this.asked.set(from, { dot, answered: 0 });
   }

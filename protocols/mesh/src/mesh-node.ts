@@ -149,6 +149,9 @@ export class MeshNode implements Process<MeshVocabulary> {
         const counter = this.replica.counterOf(this.actor);
         return this.confirmations.wait({ id, counter, replicas, deadline: ctx.now + timeoutMs });
       }
+      case "abandon":
+        this.confirmations.abandon(request.request);
+        return ctx.replyEagerly(id, { type: "done" });
       case "leave":
         return this.onLeave(ctx, id);
       default:

@@ -2,7 +2,7 @@
 
 import type { Actor, Dot, VersionVector } from "@quorate/clocks";
 import type { BroadcastVocabulary, JoinFailure, SwimVocabulary } from "@quorate/gossip";
-import type { Context, NodeId, VocabularyOf } from "@quorate/kernel";
+import type { Context, NodeId, VocabularyOf, RequestId } from "@quorate/kernel";
 
 import type { Change, Collection, Increment, Write } from "./change.ts";
 import type { Generation } from "./generation.ts";
@@ -188,6 +188,8 @@ export type MeshRequest =
   | { readonly type: "clock"; readonly wallMs: number }
   /** Waits until `replicas` members, including this one, have stored all of this member's earlier writes. */
   | { readonly type: "replicate"; readonly replicas: number; readonly timeoutMs: number }
+  /** Stops asking for the confirmations that a `replicate` request waits for. That request then gets no response. */
+  | { readonly type: "abandon"; readonly request: RequestId }
   | { readonly type: "leave" };
 
 export type MeshResponse =

@@ -43,7 +43,7 @@ test("every type expires at the writer's time, on all members and after a restar
   const dataDir = temporaryDirectory(t);
   const first = await member(t, "a", { dataDir });
   writeEachType(first, { ttlMs: HOUR_MS });
-  await first.leave();
+  await first.close();
   const a = await member(t, "a", { dataDir });
   a.presence("app/presence").track("u7", {}, { ttlMs: HOUR_MS });
   const b = await member(t, "b", { seeds: [a.address] });
@@ -52,7 +52,7 @@ test("every type expires at the writer's time, on all members and after a restar
   assert.equal(b.register("app/register").expiresAt, nowMs + HOUR_MS);
   t.mock.timers.tick(1);
   for (const mesh of [a, b]) assertEmpty(mesh);
-  await a.leave();
+  await a.close();
 });
 
 test("later increments do not extend a counter's window, but a later write replaces a time to live", async (t) => {

@@ -3,7 +3,7 @@
  * are local and synchronous.
  */
 
-import { jsonCopy } from "@quorate/kernel";
+import { checkOptionNames, jsonCopy, type OptionNames, shownValue } from "@quorate/kernel";
 import {
   type Collection,
   collectionOf,
@@ -29,12 +29,13 @@ export interface MeshWriteOptions {
   readonly ttlMs?: number | undefined;
 }
 
+const WRITE_OPTIONS: OptionNames<MeshWriteOptions> = { ttlMs: true };
 const KEY_BYTES = 1024;
 const VALUE_BYTES = 64 << 10;
 
 /**
  * Validates a name or a key, and returns it.
- * @throws TypeError, or MeshError `tooLarge`.
+ * @throws TypeError, or RangeError if it is too long.
  */
 export function checkKey(what: string, key: string): string {
   if (typeof key !== "string" || /\p{Surrogate}/u.test(key)) {
@@ -43,10 +44,16 @@ export function checkKey(what: string, key: string): string {
   return checkSize(what, key, KEY_BYTES);
 }
 
+/** Validates a key that is only looked up. It may have any length, because it is then simply not found. */
+export function checkString(what: string, key: string): string {
+  if (typeof key !== "string") throw new TypeError(`${what} must be a string`);
+  return key;
+}
+
 function checkSize(what: string, text: string, limit: number): string {
   const bytes = Buffer.byteLength(text);
   if (bytes <= limit) return text;
-  throw new MeshError("tooLarge", `${what} has ${bytes} bytes, and the limit is ${limit}`);
+  throw new RangeError(`${what} has ${bytes} bytes, and the limit is ${limit}`);
 }
 
 /**
@@ -55,13 +62,12 @@ function checkSize(what: string, text: string, limit: number): string {
  */
 function expiryOf(options: MeshWriteOptions | undefined): number {
   if (options === undefined) return NEVER;
-  if (typeof options !== "object" || Object.keys(options).some((key) => key !== "ttlMs")) {
-    throw new TypeError("the only option of a write is ttlMs, as in { ttlMs: 60_000 }");
-  }
+  checkOptionNames(options, WRITE_OPTIONS);
   const { ttlMs } = options;
   if (ttlMs === undefined) return NEVER;
+  if (typeof ttlMs !== "number") throw new TypeError(`ttlMs is ${shownValue(ttlMs)}, but must be a number`);
   const expiresMs = Date.now() + Math.ceil(ttlMs);
-  if (typeof ttlMs === "number" && ttlMs > 0 && Number.isSafeInteger(expiresMs)) return expiresMs;
+  if (ttlMs > 0 && Number.isSafeInteger(expiresMs)) return expiresMs;
   throw new RangeError(`ttlMs must be a positive, finite number of milliseconds, not ${String(ttlMs)}`);
 }
 
@@ -166,6 +172,7 @@ export class MeshCounter {
    * mesh.counter("hits/10.0.0.7").increment(1, { ttlMs: 60_000 });
    */
   increment(amount: number = 1, options?: MeshWriteOptions): void {
+    if (typeof amount !== "number") throw new TypeError(`the amount is ${shownValue(amount)}, but must be a number`);
     if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(this.value + amount)) {
       throw new RangeError(`a counter takes integers with a sum below 2^53, not ${String(amount)}`);
     }
@@ -209,12 +216,12 @@ export class MeshSet {
    * if (mesh.set("beta-users").has("u7")) showNewEditor();
    */
   has(element: string): boolean {
-    return this.place.at(element).length > 0;
+    return this.place.at(checkString("an element", element)).length > 0;
   }
 
   /**
    * Adds an element. `ttlMs` applies to this element, and adding it again replaces its time to live.
-   * @throws MeshError `tooLarge`
+   * @throws RangeError for an element of more than 1 KiB.
    * @example
    * mesh.set("beta-users").add("u7");
    * mesh.set("revoked").add("token-1", { ttlMs: 3_600_000 });
@@ -269,7 +276,7 @@ export class MeshRegister<T = Json> {
   /**
    * Replaces all values that this member currently has, and their time to live. To resolve a conflict, read `values`
    * and call `set` without an `await` in between.
-   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
+   * @throws TypeError for a value that JSON would change; RangeError if it is too large.
    * @example
    * const cart = mesh.register("cart/7");
    * cart.set(Object.assign({}, ...cart.values, { pens: 3 }));
@@ -320,7 +327,7 @@ export class MeshPresence<T = Json> {
    */
   get(key: string): Tracked<T>[] {
     const { members } = this.place.member.node;
-    return byWriter(this.place.at(key)).flatMap(({ value, dot }) => {
+    return byWriter(this.place.at(checkString("a key", key))).flatMap(({ value, dot }) => {
       const member = members.get(dot.actor)?.name;
       return member === undefined ? [] : [{ key, value: JSON.parse(value) as T, member }];
     });
@@ -329,7 +336,7 @@ export class MeshPresence<T = Json> {
   /**
    * Lists a key with a JSON value of up to 64 KiB, or replaces this member's value for it. With `ttlMs`, the entry
    * disappears unless you track it again in time.
-   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
+   * @throws TypeError for a value that JSON would change; RangeError if it is too large.
    * @example
    * mesh.presence("room/1").track("u7", { typing: false });
    */
@@ -338,12 +345,13 @@ export class MeshPresence<T = Json> {
   }
 
   /**
-   * Removes this member's entry for a key. Other members' entries stay. After `leave`, which removes all of this
+   * Removes this member's entry for a key. Other members' entries stay. After `close`, which removes all of this
    * member's entries, it does nothing.
    * @example
    * socket.on("close", () => mesh.presence("room/1").untrack("u7"));
    */
   untrack(key: string): void {
+    checkString("a key", key);
     if (this.place.member.closed === undefined) this.place.write(key, undefined);
   }
 

@@ -11,8 +11,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import type { MeshError } from "./errors.ts";
-import { member, mockName } from "./mesh.fixture.ts";
+import { member, mockName, Warnings } from "./mesh.fixture.ts";
 import type { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
 
@@ -29,12 +28,12 @@ function startWorkers(t: TestContext, options: MeshOptions): (pattern: RegExp) =
 test("workers of node:cluster with port 0 get an address each, and form one mesh", async (t) => {
   const pruneAfterMs = 60_000;
   const seed = await member(t, "seed", { pruneAfterMs });
-  const lines = startWorkers(t, { name: "worker", port: 0, seeds: [seed.address], pruneAfterMs });
+  const lines = startWorkers(t, { name: "worker", listen: "127.0.0.1:0", seeds: [seed.address], pruneAfterMs });
   await until("each has counted all", () => new Set(lines(/counted all/)).size === 3, DEADLINE_MS);
 });
 
 test("workers of node:cluster cannot share a fixed port", async (t) => {
-  const lines = startWorkers(t, { name: "worker", host: ownAddress() });
+  const lines = startWorkers(t, { name: "worker", listen: ownAddress() });
   await until("all have tried", () => lines(/./).length >= 3, DEADLINE_MS);
   assert.equal(lines(/joined/).length, 1);
   assert.equal(lines(/the port is in use/).length, 2);
@@ -47,12 +46,9 @@ test("two meshes become one when their seed's name starts to list the members of
   const meshes: Mesh[] = [];
   for (const [at, host] of hosts.entries()) {
     const seeds = [at < 2 ? "left.test" : hosts[2]!];
-    const options = { host, port: 7946, secret: "s", seeds, pruneAfterMs: 600_000 };
+    const options = { listen: host, secret: "s", seeds, pruneAfterMs: 600_000 };
     const mesh = await member(t, host, options);
-    mesh
-      .on("warning", () => {})
-      .counter("visits")
-      .increment();
+    mesh.counter("visits").increment();
     meshes.push(mesh);
   }
   const allHave = (count: number): boolean =>
@@ -65,29 +61,30 @@ test("two meshes become one when their seed's name starts to list the members of
 test("a member whose seed leads only to itself says that it is alone", async (t) => {
   const host = ownAddress();
   mockName(t, "self.test", () => [host]);
-  const options = { host, port: 7946, secret: "s", seeds: ["self.test"], pruneAfterMs: 2000 };
-  const [warning] = (await once(await member(t, "a", options), "warning")) as [MeshError];
-  assert.equal(warning.code, "alone");
-  assert.ok(warning.message.includes(`${host}:7946 (this member itself)`), warning.message);
+  const options = { listen: host, secret: "s", seeds: ["self.test"], pruneAfterMs: 2000 };
+  const logger = new Warnings();
+  await member(t, "a", { ...options, logger });
+  const message = await logger.of("alone");
+  assert.ok(message.includes(`${host}:7946 (this member itself)`), message);
 });
 
 test("three rolling restarts change the secret, and the old one is then refused", async (t) => {
   const start = (secret: MeshOptions["secret"], seeds: readonly Mesh[]): Promise<Mesh> =>
-    member(t, "web", { secret, host: "127.0.0.1", seeds: seeds.map(({ address }) => address), pruneAfterMs: 600_000 });
+    member(t, "web", { secret, seeds: seeds.map(({ address }) => address), pruneAfterMs: 600_000 });
   const meshes = [await start("old", [])];
   meshes.push(await start("old", meshes));
   let restarts = 0;
   for (const secret of [["old", "next"], ["next", "old"], "next"]) {
     for (let i = 0; i < 2; i++) {
-      await meshes.shift()!.leave();
+      await meshes.shift()!.close();
       const mesh = await start(secret, meshes);
       assert.equal(mesh.counter("restarts").value, restarts++);
       mesh.counter("restarts").increment();
       await mesh.replicated(2, { timeoutMs: DEADLINE_MS });
-      meshes.push(mesh.on("warning", () => {}));
+      meshes.push(mesh);
     }
   }
-  await assert.rejects(start("old", meshes), { code: "wrongSecret" });
+  await assert.rejects(start("old", meshes), { code: "refused", reason: "wrongSecret" });
   await assert.rejects(start([], meshes), /secret must be/);
 });
 
@@ -113,7 +110,7 @@ test("the failure detector gets through while data is stuck on the way", async (
     for (const socket of sockets) socket.destroy();
   });
   const advertise = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  const b = await member(t, "b", { host, port: 7946, advertise, pruneAfterMs: 60_000 });
+  const b = await member(t, "b", { listen: host, advertise, pruneAfterMs: 60_000 });
   const a = await member(t, "a", { seeds: [b.address], pruneAfterMs: 60_000 });
   let received = 0;
   b.subscribe("files", () => received++);
@@ -124,5 +121,4 @@ test("the failure detector gets through while data is stuck on the way", async (
   a.setTags({ state: "alive" });
   await until("the tags arrive", () => b.owner("key", { state: "alive" }) !== undefined);
   assert.ok(received < 8);
-  for (const mesh of [a, b]) mesh.on("warning", () => {});
 });

@@ -1,33 +1,40 @@
-export type MeshErrorCode =
-  /** A member has another secret, or none. */
+import { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/calls";
+
+/** Why a call of the mesh has failed. It says more than the error's `code`, which is given in parentheses. */
+export type MeshReason =
+  /** A seed has another secret, or none (`refused`). */
   | "wrongSecret"
-  /** A name is used with two types. */
+  /** A name already has data of another type (`refused`). */
   | "wrongType"
-  /** This member has seeds, but has had no contact with any other member for a while. Only reported as a warning. */
-  | "alone"
-  /** Published messages have not reached this member. Reported as a warning if the `missed` event has no listener. */
-  | "missed"
-  /** A name, a key, a message or a value exceeds its limit. */
-  | "tooLarge"
-  /** No seed has answered, or a connection was rejected. Only reported as a warning. */
-  | "unreachable"
-  /**
-   * Too few replicas confirmed the writes in time, or a join finished without receiving the data. The writes are kept,
-   * and may still reach the replicas.
-   */
+  /** Too few replicas have confirmed the writes in time. The writes are kept, and may still reach them (`unavailable`). */
   | "timeout"
-  /** The other members have dropped (pruned) this member, and its writes may be lost. */
+  /** The other members have dropped (pruned) this member, and its writes may be lost (`lost`). */
   | "pruned"
-  /** This member has left, or its disk has failed. */
+  /** This member was closed, or has stopped because its disk has failed (`closed`). */
   | "closed";
 
-/** A failure of the mesh. Invalid arguments throw a `TypeError` or a `RangeError` instead. */
-export class MeshError extends Error {
-  override readonly name = "MeshError";
-  readonly code: MeshErrorCode;
+const CODES: Readonly<Record<MeshReason, QuorateErrorCode>> = {
+  wrongSecret: "refused",
+  wrongType: "refused",
+  timeout: "unavailable",
+  pruned: "lost",
+  closed: "closed",
+};
 
-  constructor(code: MeshErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.code = code;
+/** A failed call of the mesh. Invalid arguments throw a `TypeError` or a `RangeError` instead. */
+export class MeshError extends QuorateError {
+  override readonly name = "MeshError";
+  readonly reason: MeshReason;
+
+  /** @internal */
+  constructor(reason: MeshReason, message: string, outcome: CallOutcome = "never", options?: ErrorOptions) {
+    super(CODES[reason], message, outcome, options);
+    this.reason = reason;
   }
+}
+
+/** A problem that does not stop the member. It goes to the `logger`, with its `reason` as a field. */
+export interface Warning {
+  readonly reason: "wrongSecret" | "wrongType" | "alone" | "missed" | "unreachable" | "timeout";
+  readonly message: string;
 }

@@ -7,7 +7,7 @@ export type {
   MeshWriteOptions,
   Tracked,
 } from "./data-types.ts";
-export { MeshError, type MeshErrorCode } from "./errors.ts";
+export { MeshError, type MeshReason } from "./errors.ts";
 export { Mesh, type MeshChange, type MeshEvents } from "./mesh.ts";
 export type { MeshOptions } from "./options.ts";
 export type { Subscriber } from "./topics.ts";

@@ -3,8 +3,10 @@
  * disk.
  */
 
+import { QuorateError, waitFor } from "@quorate/calls";
 import { Driver } from "@quorate/host/driver";
-import { decode } from "@quorate/kernel";
+import { publicError } from "@quorate/host/public-error";
+import { decode, MalformedInput } from "@quorate/kernel";
 import {
   meshMessageCodec,
   MeshNode,
@@ -17,7 +19,7 @@ import {
 import { Turn } from "@quorate/net";
 import { DataDirectory, type Wal } from "@quorate/storage";
 
-import { MeshError } from "./errors.ts";
+import { MeshError, type Warning } from "./errors.ts";
 import type { MeshSettings } from "./options.ts";
 import { keysOf } from "./secrets.ts";
 import { resolveSeeds, Solitude } from "./seeds.ts";
@@ -25,9 +27,9 @@ import { Transport } from "./transport.ts";
 
 export interface MemberEvents {
   onOutput(output: MeshOutput): void;
-  onWarning(warning: MeshError): void;
+  onWarning(warning: Warning): void;
   /** Called when the member has stopped because of an error. */
-  onFailure(error: MeshError): void;
+  onFailure(error: Error): void;
 }
 
 const BUFFER_BYTES = 2 << 20;
@@ -74,7 +76,7 @@ export class LocalMember {
   }
 
   /**
-   * Recovers from disk, listens and starts the protocol. If this throws, call {@link stop} to release what was opened.
+   * Recovers from disk, listens and starts the protocol. Call {@link updateSeeds} next. If this throws, call {@link stop} to release what was opened.
    */
   async start(): Promise<void> {
     const { settings, events } = this;
@@ -104,7 +106,6 @@ export class LocalMember {
       stopped: { type: "stopped" },
     });
     this.driver.start();
-    await this.updateSeeds();
   }
 
   /**
@@ -120,6 +121,25 @@ export class LocalMember {
     return new Promise((resolve) => this.driver!.request(request, resolve));
   }
 
+  /**
+   * Waits until `replicas` members have this member's writes, or `timeoutMs` has passed.
+   * @throws QuorateError `cancelled`
+   */
+  async replicate(replicas: number, timeoutMs: number, signal?: AbortSignal): Promise<MeshResponse> {
+    const driver = this.driver!;
+    let request = 0;
+    const response = new Promise<MeshResponse>(
+      (resolve) => (request = driver.request({ type: "replicate", replicas, timeoutMs }, resolve)),
+    );
+    try {
+      return await waitFor(response, { signal }, "no confirmation", "unknown");
+    } catch (error) {
+      driver.forget(request);
+      driver.request({ type: "abandon", request }, ignore);
+      throw error;
+    }
+  }
+
   stop(): Promise<void> {
     clearTimeout(this.resolving);
     this.driver?.stop();
@@ -130,7 +150,7 @@ export class LocalMember {
    * Resolves the seeds' names and passes the addresses to the protocol, and warns if this member stays alone. It then
    * schedules its next run.
    */
-  private async updateSeeds(): Promise<void> {
+  async updateSeeds(): Promise<void> {
     const { addresses, faults } = await resolveSeeds(this.settings.seeds, this.settings.listen.host);
     if (this.stopping !== undefined) return;
     this.seedFaults = faults;
@@ -150,16 +170,28 @@ export class LocalMember {
     this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
     return this.directory.openWal(
       { onDurable: (position) => this.driver?.onDurable(position), onFailure: (error) => this.fail(error) },
-      (_group, record) => this.node.recover(decode(meshRecordCodec, record)),
+      (_group, record) => {
+        try {
+          this.node.recover(decode(meshRecordCodec, record));
+        } catch (cause) {
+          if (!(cause instanceof MalformedInput)) throw cause;
+          throw new QuorateError(
+            "storage",
+            `the data in ${path} was written by another release (${cause.message})`,
+            "never",
+            { cause },
+          );
+        }
+      },
     );
   }
 
   private fail(cause: unknown): void {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    this.closed = new MeshError("closed", `this member has stopped: ${reason}`, { cause });
+    this.closed = new MeshError("closed", `this member has stopped: ${reason}`, "never", { cause });
     // Ignore errors from stopping, because the original failure is the one to report.
     this.stop().catch(ignore);
-    this.events.onFailure(this.closed);
+    this.events.onFailure(publicError(cause));
   }
 }
 

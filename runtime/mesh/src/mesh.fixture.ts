@@ -1,15 +1,35 @@
 import dns from "node:dns";
 import type { TestContext } from "node:test";
 
+import type { Log } from "@quorate/net/log";
 import { atEnd } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
+import type { Warning } from "./errors.ts";
 import { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
 
+/** A logger that keeps a member's warnings. */
+export class Warnings implements Log {
+  readonly all: Warning[] = [];
+  readonly warn: Log["warn"] = (facts: object | string, message: string = ""): void =>
+    void this.all.push({ ...(facts as Warning), message });
+  readonly debug: Log["warn"] = this.warn;
+  readonly info: Log["warn"] = this.warn;
+  readonly error: Log["warn"] = this.warn;
+
+  /** Waits for a warning with this reason, and returns its message. */
+  async of(reason: Warning["reason"]): Promise<string> {
+    const find = () => this.all.find((each) => each.reason === reason);
+    await until(`the warning ${reason}`, () => find() !== undefined);
+    return find()!.message;
+  }
+}
+
 /** Starts a member on a free port, which leaves when the test ends. It detects failures within a few seconds. */
 export async function member(t: TestContext, name: string, options: Partial<MeshOptions> = {}): Promise<Mesh> {
-  const mesh = await Mesh.join({ name, port: 0, pruneAfterMs: 5000, ...options });
-  atEnd(t, () => mesh.leave());
+  const mesh = await Mesh.join({ name, listen: "127.0.0.1:0", pruneAfterMs: 5000, logger: new Warnings(), ...options });
+  atEnd(t, () => mesh.close());
   return mesh;
 }
 

@@ -7,8 +7,7 @@ import { parseAddress } from "@quorate/net";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import type { MeshError } from "./errors.ts";
-import { member } from "./mesh.fixture.ts";
+import { member, Warnings } from "./mesh.fixture.ts";
 import { Mesh, type MeshChange } from "./mesh.ts";
 
 test("a member has the data when its join resolves, and observes changes and members", async (t) => {
@@ -31,7 +30,7 @@ test("a member has the data when its join resolves, and observes changes and mem
   assert.equal(a.set("users").delete("u7"), true);
   await a.replicated(2);
   assert.equal(b.set("users").has("u7"), false);
-  await a.leave();
+  await a.close();
   await until("a has left", () => events.includes("a has left"));
   assert.deepEqual(events[0], { type: "set", name: "users", keys: ["u7"] });
   assert.ok(events.some((event) => typeof event === "object" && event.name === "room"));
@@ -52,7 +51,7 @@ test("handlers of connections that close at shutdown can untrack", async (t) => 
   const a = await member(t, "a");
   const room = a.presence("room");
   room.track("u7", {});
-  const leaving = a.leave();
+  const leaving = a.close();
   room.untrack("u7");
   await leaving;
   room.untrack("u7");
@@ -96,28 +95,32 @@ test("the data survives a restart of all members", async (t) => {
   await assert.rejects(member(t, "b", { dataDir }), /in use|locked/);
   first.counter("visits").increment(5);
   first.presence("room").track("u7", {});
-  await first.leave();
+  await first.close();
   const second = await member(t, "a", { dataDir });
   second.counter("visits").increment();
   assert.equal(second.counter("visits").value, 6);
   assert.deepEqual(second.presence("room").list, []);
-  await second.leave();
+  await second.close();
 });
 
 test("a wait for more replicas than there are ends with the number reached", async (t) => {
   const a = await member(t, "a");
   a.counter("visits").increment();
-  await assert.rejects(a.replicated(2, { timeoutMs: 1 }), { code: "timeout", message: /1 of 2/ });
+  await assert.rejects(a.replicated(2, { timeoutMs: 1 }), {
+    code: "unavailable",
+    reason: "timeout",
+    outcome: "unknown",
+    message: /1 of 2/,
+  });
 });
 
 test("a wrong or missing secret is an error", async (t) => {
-  const a = await member(t, "a", { secret: "right", host: "127.0.0.1" });
-  const warned = once(a, "warning");
-  a.on("warning", () => {});
+  const logger = new Warnings();
+  const a = await member(t, "a", { secret: "right", logger });
   for (const secret of ["wrong", undefined]) {
-    await assert.rejects(member(t, "b", { secret, seeds: [a.address] }), { code: "wrongSecret" });
+    await assert.rejects(member(t, "b", { secret, seeds: [a.address] }), { code: "refused", reason: "wrongSecret" });
   }
-  assert.equal(((await warned) as [MeshError])[0].code, "wrongSecret");
+  await logger.of("wrongSecret");
   assert.equal(a.members.length, 1);
 });
 
@@ -133,7 +136,7 @@ test("values are not readable on the wire", async (t) => {
     for (const socket of [from, to]) socket.on("error", () => [from.destroy(), to.destroy()]);
   });
   await once(tap.listen(0, "127.0.0.1"), "listening");
-  const a = await member(t, "a", { secret: "s", host: "127.0.0.1" });
+  const a = await member(t, "a", { secret: "s" });
   port = parseAddress(a.address)!.port;
   const seeds = [`127.0.0.1:${(tap.address() as { port: number }).port}`];
   const b = await member(t, "name of b", { secret: "s", seeds });
@@ -144,36 +147,33 @@ test("values are not readable on the wire", async (t) => {
 
 test("a member without an answering seed works alone, with a warning", async (t) => {
   const gone = await member(t, "gone");
-  await gone.leave();
-  const a = await member(t, "a", { seeds: [gone.address] });
-  const [warning] = (await once(a, "warning")) as [MeshError];
-  assert.equal(warning.code, "unreachable");
+  await gone.close();
+  const logger = new Warnings();
+  const a = await member(t, "a", { seeds: [gone.address], logger });
+  await logger.of("unreachable");
   a.counter("visits").increment();
-  const b = await member(t, "b", { port: parseAddress(gone.address)!.port });
+  const b = await member(t, "b", { listen: gone.address });
   await until("the seed is found", () => b.counter("visits").value === 1);
 });
 
 test("one name with two types is an error, or a warning if both were created concurrently", async (t) => {
-  const a = await member(t, "a");
-  const b = await member(t, "b", { seeds: [a.address] });
+  const loggers = [new Warnings(), new Warnings()];
+  const a = await member(t, "a", { logger: loggers[0] });
+  const b = await member(t, "b", { seeds: [a.address], logger: loggers[1] });
   const early = a.set("visits");
   a.counter("visits").increment();
-  const wrongType = { code: "wrongType", message: /"visits" is a counter and is used as a set/ };
+  const wrongType = { code: "refused", reason: "wrongType", message: /"visits" is a counter and is used as a set/ };
   assert.throws(() => a.set("visits"), wrongType);
   assert.throws(() => early.add("x"), wrongType);
   b.set("visits").add("x");
-  const warnings = await Promise.all([a, b].map((mesh) => once(mesh, "warning")));
-  assert.deepEqual(
-    warnings.flat().map(({ code }: MeshError) => code),
-    ["wrongType", "wrongType"],
-  );
+  for (const logger of loggers) await logger.of("wrongType");
   assert.deepEqual([b.counter("visits").value, a.set("visits").values], [1, ["x"]]);
 });
 
 test("invalid values are rejected and change nothing", async (t) => {
   const a = await member(t, "a");
-  assert.throws(() => a.register("r").set("x".repeat(70_000)), { code: "tooLarge", message: /70002 bytes/ });
-  assert.throws(() => a.set("s").add("x".repeat(1025)), { code: "tooLarge" });
+  assert.throws(() => a.register("r").set("x".repeat(70_000)), { name: "RangeError", message: /70002 bytes/ });
+  assert.throws(() => a.set("s").add("x".repeat(1025)), { name: "RangeError" });
   assert.throws(() => a.set("s").add("\ud800"), TypeError);
   assert.throws(() => a.register<unknown>("r").set({ at: new Date() }), /r.at is a Date/);
   assert.throws(() => a.register<unknown>("r").set(undefined), TypeError);
@@ -182,7 +182,7 @@ test("invalid values are rejected and change nothing", async (t) => {
 });
 
 test("invalid options are rejected, and without a secret all addresses are on this machine", async () => {
-  for (const options of [{ host: "0.0.0.0" }, { seeds: ["10.0.0.2"] }, { advertise: "10.0.0.1" }]) {
+  for (const options of [{ listen: "0.0.0.0" }, { seeds: ["10.0.0.2"] }, { advertise: "10.0.0.1" }]) {
     await assert.rejects(Mesh.join({ name: "a", ...options }), /needs a secret/);
   }
   await assert.rejects(Mesh.join({ name: "" }), /name must be/);

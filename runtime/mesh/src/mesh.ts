@@ -1,5 +1,8 @@
 import { EventEmitter } from "node:events";
 
+import { atMost, type CallOptions, checkCall, type CloseOptions, closeTimeout, waitFor } from "@quorate/calls";
+import { publicError } from "@quorate/host/public-error";
+import { checkWholeNumber } from "@quorate/kernel";
 import {
   collectionOf,
   DATA_TYPES,
@@ -12,8 +15,17 @@ import {
   typeOf,
 } from "@quorate/mesh";
 
-import { checkKey, type Json, MeshCounter, MeshPresence, MeshRegister, MeshSet, NamedValue } from "./data-types.ts";
-import { MeshError } from "./errors.ts";
+import {
+  checkKey,
+  checkString,
+  type Json,
+  MeshCounter,
+  MeshPresence,
+  MeshRegister,
+  MeshSet,
+  NamedValue,
+} from "./data-types.ts";
+import { MeshError, type Warning } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
 import { checkTags, type MeshOptions, type MeshSettings, meshSettings } from "./options.ts";
 import { publicationOf, type Subscriber, Topics } from "./topics.ts";
@@ -39,7 +51,7 @@ export interface MeshEvents {
   update: [member: Member];
   /**
    * This many published messages, of any topics, will never reach this member, because it was cut off for longer than
-   * the others keep them. Reload whatever the messages keep up to date. Without a listener, this becomes a `warning`.
+   * the others keep them. Reload whatever the messages keep up to date. Without a listener, this is logged as a warning.
    */
   missed: [count: number];
   /**
@@ -47,29 +59,29 @@ export interface MeshEvents {
    * loses any writes that had not reached them. Its presence entries are restored automatically.
    */
   pruned: [];
-  /** A problem that does not stop the member. If there is no listener, it is emitted as a Node process warning. */
-  warning: [warning: MeshError];
-  /** The member has stopped because its disk has failed. */
-  error: [error: MeshError];
+  /** The member has stopped because its disk has failed. The error is then a QuorateError `storage`. */
+  error: [error: Error];
 }
 
 const REPLICATE_MS = 10_000;
-/** How long a leaving member tries to hand over its last writes. */
+/** How long a closing member tries by default to hand over its last writes. */
 const HANDOVER_MS = 5000;
+/** The part of that time in which the member waits for a confirmation. */
+const HANDOVER_SHARE = 0.8;
 
 /**
  * Replicated data without a leader or a server, in the processes of an application. Reads and writes are local and
  * continue during a partition; replicas converge afterwards.
  *
  * @example
- * const mesh = await Mesh.join({ name: "web-1", port: 7946, seeds: ["10.0.0.2:7946"], secret });
+ * const mesh = await Mesh.join({ name: "web-1", seeds: ["10.0.0.2:7946"], secret });
  * mesh.counter("visits").increment();
  * mesh.on("change", ({ name }) => console.log(`${name} has changed`));
- * await mesh.leave();
+ * await mesh.close();
  */
 export class Mesh extends EventEmitter<MeshEvents> {
   private readonly member: LocalMember;
-  private readonly name: string;
+  private readonly settings: MeshSettings;
   private readonly topics = new Topics();
   /** Events are queued here until `join` has returned and the application can add listeners, so that it misses none. */
   private backlog: (() => void)[] | undefined = [];
@@ -78,12 +90,12 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * once.
    */
   private readonly conflicts = new Set<string>();
-  private wrongSecret: MeshError | undefined;
-  private leaving: Promise<void> | undefined;
+  private wrongSecret: Warning | undefined;
+  private closing: Promise<void> | undefined;
 
   private constructor(settings: MeshSettings) {
     super();
-    this.name = settings.name;
+    this.settings = settings;
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
       onWarning: (warning) => this.warn(warning),
@@ -92,21 +104,31 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Starts a member, and resolves once it has received another member's data. If that takes more than 30 seconds, it
-   * resolves with a warning. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
-   * @throws TypeError for invalid options, MeshError `wrongSecret` if a seed has another secret, or the system's error if the
-   *   port or `dataDir` is in use.
+   * Starts a member, and resolves once it has received another member's data. Without `timeoutMs`, it resolves
+   * with a warning if that takes more than 30 seconds. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
+   * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
+   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` after `timeoutMs`, or `cancelled`.
+   *   The port and the directory are then free again.
    * @example
-   * const first = await Mesh.join({ name: "a", port: 0 });
-   * const second = await Mesh.join({ name: "b", port: 0, seeds: [first.address] });
+   * const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
+   * const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
    */
   static async join(options: MeshOptions): Promise<Mesh> {
     const mesh = new Mesh(meshSettings(options));
+    const { signal, timeoutMs } = options;
+    const started = mesh.member.start();
     try {
-      await mesh.start();
+      await waitFor(
+        started.then(() => mesh.meetSeeds()),
+        { signal, timeoutMs },
+        "the other members' data has not arrived",
+      );
     } catch (error) {
-      await mesh.member.stop();
-      throw error;
+      mesh.member.closed ??= new MeshError("closed", "this member has not joined the mesh");
+      // Let the start finish first, because it may yet open the port or the directory.
+      await started.catch(() => {});
+      await mesh.member.stop().catch(() => {});
+      throw publicError(error);
     }
     setImmediate(() => {
       for (const emit of mesh.backlog!) queueMicrotask(emit);
@@ -127,12 +149,12 @@ export class Mesh extends EventEmitter<MeshEvents> {
 
   /**
    * Replaces this member's tags. The other members get an `update` event, usually within a second.
-   * @throws TypeError if a value is not a string or the tags are too large; MeshError `closed` after `leave`.
+   * @throws TypeError if a value is not a string; RangeError if the tags are too large; MeshError `closed` after `close`.
    * @example
    * mesh.setTags({ role: "worker", state: "draining" });
    */
   setTags(tags: Tags): void {
-    this.member.write({ type: "tags", tags: checkTags(this.name, tags) });
+    this.member.write({ type: "tags", tags: checkTags(this.settings.name, tags) });
   }
 
   /**
@@ -141,7 +163,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    *
    * Members with the same member list pick the same owner. When a member joins or leaves, only its own share of the
    * keys moves. While that news spreads, and during a partition, a key can have two owners, so this is not a lock.
-   * @throws MeshError `closed` after `leave`.
+   * @throws MeshError `closed` after `close`.
    * @example
    * const owner = mesh.owner("user/7");
    * if (owner.address !== mesh.address) return fetch(`${owner.tags.url}/users/7`);
@@ -154,7 +176,9 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   owner(key: string, tags: Tags): Member | undefined;
   owner(key: string, tags: Tags = {}): Member | undefined {
-    if (typeof key !== "string") throw new TypeError("a key must be a string");
+    checkString("a key", key);
+    if (typeof tags !== "object" || tags === null)
+      throw new TypeError('tags must be an object such as { role: "worker" }');
     if (this.member.closed !== undefined) throw this.member.closed;
     return ownerOf(key, this.member.node.members.values(), tags);
   }
@@ -166,7 +190,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * minute. A member that still lacks them then gets the `missed` event. If this process crashes right after the call,
    * the message may reach nobody.
    * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
-   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`, or `closed` after `leave`.
+   * @throws TypeError for a value that JSON would change; RangeError if it is too large; MeshError `closed` after `close`.
    * @example
    * mesh.publish("invalidate", { key: "user/7" });
    */
@@ -177,10 +201,12 @@ export class Mesh extends EventEmitter<MeshEvents> {
   /**
    * Calls `subscriber` with each message that any member publishes to the topic from now on, and with that member's
    * name. Returns a function that unsubscribes.
+   * @throws MeshError `closed` after `close`.
    * @example
    * const unsubscribe = mesh.subscribe("invalidate", ({ key }) => cache.delete(key));
    */
   subscribe<T = Json>(topic: string, subscriber: Subscriber<T>): () => void {
+    if (this.member.closed !== undefined) throw this.member.closed;
     return this.topics.subscribe(topic, subscriber);
   }
 
@@ -247,61 +273,83 @@ export class Mesh extends EventEmitter<MeshEvents> {
   /**
    * Resolves when `replicas` members, including this one, have all of this member's earlier writes. Members with a
    * `dataDir` count once the writes are on their disk.
-   * @param options.timeoutMs - Default 10 seconds.
-   * @throws MeshError `timeout` if too few members have confirmed in time. The writes are not undone, and may still reach the
-   *   others. `pruned` if this member was absent for too long, so that its writes may be lost. `closed` if it has left.
+   * @param options - `timeoutMs` defaults to that of `join`, or else to 10 seconds.
+   * @throws MeshError `timeout` (with the code `unavailable`) if too few members have confirmed in time, `pruned` if this member
+   *   was absent for too long, or `closed`. QuorateError `cancelled` if the signal aborts. The writes are not undone and may
+   *   still reach the others, so the `outcome` is `unknown` once the wait has begun.
    * @example
    * mesh.set("revoked").add(token);
    * await mesh.replicated(3);
    */
-  async replicated(replicas: number, options: { readonly timeoutMs?: number } = {}): Promise<void> {
-    const { timeoutMs = REPLICATE_MS } = options;
-    if (!Number.isSafeInteger(replicas) || replicas < 1 || !(timeoutMs > 0)) {
-      throw new RangeError("replicas must be a positive integer, and timeoutMs positive");
-    }
-    const response = await this.member.request({ type: "replicate", replicas, timeoutMs });
-    if (response.type === "stopped") throw this.member.closed!;
-    if (response.type === "pruned") throw new MeshError("pruned", "this member was pruned: its writes may be lost");
+  async replicated(replicas: number, options: CallOptions = {}): Promise<void> {
+    checkWholeNumber("replicas", replicas ?? null, 1);
+    checkCall(options);
+    const { member, settings } = this;
+    const { signal, timeoutMs = settings.timeoutMs ?? REPLICATE_MS } = options;
+    if (member.closed !== undefined) throw member.closed;
+    const response = await member.replicate(replicas, timeoutMs, signal);
+    if (response.type === "stopped") throw new MeshError("closed", member.closed!.summary, "unknown");
+    if (response.type === "pruned")
+      throw new MeshError("pruned", "this member was pruned: its writes may be lost", "unknown");
     if (response.type !== "timeout") return;
     const reached = `${response.replicas} of ${replicas} replicas`;
-    throw new MeshError("timeout", `the writes have reached ${reached} within ${timeoutMs} ms`);
+    throw new MeshError("timeout", `the writes have reached ${reached} within ${timeoutMs} ms`, "unknown");
   }
 
   /**
-   * Hands the last writes over to another member, ends this member's presence, and releases the port and the directory. Later
-   * writes throw.
-   *
-   * If no member confirms the writes within 5 s, it emits a `warning`, and they may be lost.
-   * @throws the system's error if the data directory cannot be closed. An unreachable member is no error.
+   * Hands the last writes over to another member, ends this member's presence, leaves the mesh, and releases the port and the
+   * directory. Later writes throw, but the local data can still be read.
+   * @param options - If no member confirms the writes within `timeoutMs`, by default 5 s, a warning is logged, and they may
+   *   be lost. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
+   * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
-   * process.once("SIGTERM", () => mesh.leave());
+   * process.once("SIGTERM", () => mesh.close());
    */
-  leave(): Promise<void> {
-    return (this.leaving ??= this.handOver());
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeout(options, HANDOVER_MS);
+    await (this.closing ??= this.handOver(timeoutMs));
   }
 
-  private async start(): Promise<void> {
-    await this.member.start();
-    const response = await this.member.request({ type: "join" });
-    if (response.type === "stopped") throw this.member.closed!;
-    if (response.type === "incomplete")
-      this.warn(new MeshError("timeout", "the data of the other members has not arrived yet"));
-    if (response.type !== "alone" || response.failures.length === 0) return;
-    if (this.wrongSecret !== undefined) throw this.wrongSecret;
-    const seeds = response.failures
-      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
-      .join(", ");
-    this.warn(new MeshError("unreachable", `no seed has answered (${seeds}); this member is alone until one does`));
+  /** Calls {@link close} at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
-  private async handOver(): Promise<void> {
+  private async meetSeeds(): Promise<void> {
     const { member } = this;
+    if (member.closed === undefined) await member.updateSeeds();
+    if (member.closed !== undefined) throw member.closed;
+    let response = await member.request({ type: "join" });
+    // The protocol gives up after a fixed time, but a caller who has set a timeout waits until that has passed.
+    while (response.type === "incomplete" && this.settings.timeoutMs !== undefined)
+      response = await member.request({ type: "join" });
+    if (response.type === "stopped") throw member.closed!;
+    if (response.type === "incomplete")
+      this.warn({ reason: "timeout", message: "the data of the other members has not arrived yet" });
+    if (response.type !== "alone" || response.failures.length === 0) return;
+    if (this.wrongSecret !== undefined) throw new MeshError("wrongSecret", this.wrongSecret.message);
+    const seeds = response.failures
+      .map(({ address, reason }) => `${address}: ${member.seedFaults.get(address) ?? reason}`)
+      .join(", ");
+    this.warn({
+      reason: "unreachable",
+      message: `no seed has answered (${seeds}); this member is alone until one does`,
+    });
+  }
+
+  private async handOver(timeoutMs: number): Promise<void> {
+    const { member } = this;
+    const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
     const replicas = Math.min(2, member.node.members.size);
-    const { type } = await member.request({ type: "replicate", replicas, timeoutMs: HANDOVER_MS });
-    if (type === "timeout") this.warn(new MeshError("timeout", "no other member has confirmed the last writes"));
-    await member.request({ type: "leave" });
-    await member.stop();
+    let isConfirmed = false;
+    const confirmed = member.replicate(replicas, Infinity).then(({ type }) => (isConfirmed = type !== "pruned"));
+    // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
+    await atMost(timeoutMs * HANDOVER_SHARE, confirmed);
+    if (!isConfirmed && replicas > 1)
+      this.warn({ reason: "timeout", message: "no other member has confirmed the last writes" });
+    await atMost(Math.max(0, deadlineMs - performance.now()), member.request({ type: "leave" }));
+    await member.stop().catch((error: unknown) => Promise.reject(publicError(error)));
   }
 
   private place(type: DataType, name: string): NamedValue {
@@ -318,7 +366,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
     const place = new NamedValue(this.member, output.collection);
     const conflict = place.store.has(output.collection, Date.now()) ? place.conflict() : undefined;
-    if (conflict !== undefined && !this.conflicts.has(name)) this.warn(conflict);
+    if (conflict !== undefined && !this.conflicts.has(name))
+      this.warn({ reason: "wrongType", message: conflict.message });
     if (conflict === undefined) this.conflicts.delete(name);
     else this.conflicts.add(name);
     const keys = type === "set" || type === "presence" ? output.keys : [];
@@ -327,12 +376,12 @@ export class Mesh extends EventEmitter<MeshEvents> {
 
   private reportMissed(count: number): void {
     if (this.emit("missed", count)) return;
-    this.warn(new MeshError("missed", `${count} published messages have not reached this member`));
+    this.warn({ reason: "missed", message: `${count} published messages have not reached this member` });
   }
 
-  private warn(warning: MeshError): void {
-    if (warning.code === "wrongSecret") this.wrongSecret = warning;
-    this.later(() => this.emit("warning", warning) || process.emitWarning(warning));
+  private warn(warning: Warning): void {
+    if (warning.reason === "wrongSecret") this.wrongSecret = warning;
+    this.later(() => this.settings.logger.warn({ reason: warning.reason }, warning.message));
   }
 
   /**

@@ -30,7 +30,7 @@ test("the largest messages arrive, and so does one that is published just before
   b.subscribe<Uint8Array>("files", ({ length }) => sizes.push(length));
   const expected = [100_000, 512 << 10, 512 << 10, 0];
   for (const size of expected) a.publish("files", new Uint8Array(size));
-  await a.leave();
+  await a.close();
   await until("b has the messages", () => sizes.length === expected.length);
   assert.deepEqual(sizes, expected);
   assert.throws(() => a.publish("files", 1), { code: "closed" });
@@ -56,7 +56,7 @@ test("invalid messages and tags are rejected", async (t) => {
   const a = await member(t, "a");
   assert.throws(() => a.publish("t", undefined), TypeError);
   assert.throws(() => a.publish("t", { at: new Date() }), /message.at is a Date/);
-  assert.throws(() => a.publish("t", "é".repeat(300_000)), { code: "tooLarge" });
+  assert.throws(() => a.publish("t", "é".repeat(300_000)), { name: "RangeError" });
   assert.throws(() => a.setTags({ url: "x".repeat(512) }), /the limit is 512/);
   await assert.rejects(member(t, "b", { tags: JSON.parse('{"port":80}') }), /port must be a string/);
 });

@@ -1,23 +1,29 @@
 import { networkInterfaces } from "node:os";
 
+import { type CallOptions, checkCall } from "@quorate/calls";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { metaOf, type Tags } from "@quorate/mesh";
 import { type Address, formatAddress, isLoopback, parseAddress } from "@quorate/net";
+import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
-export interface MeshOptions {
+export interface MeshOptions extends CallOptions {
   /** This member's name in the member lists, such as its host name. */
   readonly name: string;
   /**
    * Labels that the other members see in their member lists, such as `{ role: "worker", url: "http://10.0.0.7:3000" }`.
    * The name and the tags together may have about 500 bytes.
    */
-  readonly tags?: Tags;
-  /** The TCP port. Default 7946; 0 chooses a free one, which `address` shows. */
-  readonly port?: number;
+  readonly tags?: Tags | undefined;
+  /**
+   * The `host:port` to listen on. The default port is 7946, and port 0 chooses a free one, which `address` shows. The
+   * default host is 0.0.0.0, which means all IPv4 interfaces, if there is a `secret`, and 127.0.0.1 otherwise.
+   */
+  readonly listen?: string | undefined;
   /**
    * Addresses of some members, as `host:port`; the port defaults to 7946. The list may include this member. Every
    * address of a host name is tried, and names are resolved again every few seconds.
    */
-  readonly seeds?: readonly string[];
+  readonly seeds?: readonly string[] | undefined;
   /**
    * A secret that all members share. Without it, the mesh is restricted to this machine.
    *
@@ -25,23 +31,33 @@ export interface MeshOptions {
    * deploy `[old, next]`, then `[next, old]`, and then `next` alone.
    */
   readonly secret?: string | readonly string[] | undefined;
-  /** The interface to listen on. Default: all IPv4 interfaces if there is a `secret`, and 127.0.0.1 otherwise. */
-  readonly host?: string;
   /**
-   * The address at which other members reach this one, as `host` or `host:port`. It defaults to the `host` option. If
-   * that is a wildcard, the default is the first external address, or 127.0.0.1 if all seeds are on this machine.
+   * The address at which other members reach this one, as `host` or `host:port`. It defaults to `listen`. If
+   * that has a wildcard, the default is the first external address, or 127.0.0.1 if all seeds are on this machine.
    */
-  readonly advertise?: string;
+  readonly advertise?: string | undefined;
   /**
    * A directory in which this member's data survives a restart. Each member needs its own. By default, data is kept
    * only in memory.
    */
-  readonly dataDir?: string;
+  readonly dataDir?: string | undefined;
   /**
    * How long a member must be absent before the others drop (prune) it. All members need the same value. The default is
    * 24 hours, and the minimum is 2 seconds. Below 20 seconds, the failure detector's intervals shrink in proportion.
    */
-  readonly pruneAfterMs?: number;
+  readonly pruneAfterMs?: number | undefined;
+  /**
+   * Receives the problems that do not stop the member, such as a seed that does not answer. Each line has a `reason`
+   * field. By default, they are printed to the console.
+   */
+  readonly logger?: Log | undefined;
+  /** Cancels `join`. It has no effect once that has resolved. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * How long `join` may take before it rejects, and the default timeout of `replicated`. Without it, `join` waits 30 s for
+   * the other members' data, and then resolves with a warning.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** The mesh options after validation, with defaults filled in. */
@@ -56,33 +72,47 @@ export interface MeshSettings {
   readonly secrets: readonly string[];
   readonly dataDir: string | undefined;
   readonly pruneAfterMs: number;
+  readonly logger: Log;
+  readonly timeoutMs: number | undefined;
 }
 
 const DEFAULT_PORT = 7946;
 /** SWIM's limit for the metadata of a member, which holds its name and its tags. */
 const META_BYTES = 512;
-const NAMES = ["name", "tags", "port", "seeds", "secret", "host", "advertise", "dataDir", "pruneAfterMs"];
+const OPTIONS: OptionNames<MeshOptions> = {
+  name: true,
+  tags: true,
+  listen: true,
+  seeds: true,
+  secret: true,
+  advertise: true,
+  dataDir: true,
+  pruneAfterMs: true,
+  logger: true,
+  signal: true,
+  timeoutMs: true,
+};
 
 /**
  * Validates the options and fills in the defaults.
- * @throws TypeError that names the invalid option.
+ * @throws TypeError or RangeError that names the invalid option, or QuorateError `cancelled`.
  */
 export function meshSettings(options: MeshOptions): MeshSettings {
-  const { name, port = DEFAULT_PORT, secret, dataDir, pruneAfterMs = 86_400_000 } = options;
-  const unknown = Object.keys(options).find((key) => !NAMES.includes(key));
-  check(unknown === undefined, `${unknown} is not an option; the options are: ${NAMES.join(", ")}`);
+  checkCall(options, OPTIONS);
+  const { name, secret, dataDir, pruneAfterMs = 86_400_000, logger = consoleLog, timeoutMs } = options;
+  checkLogger(logger);
   check(isText(name) && Buffer.byteLength(name) <= 256, "name must be a string of 1 to 256 bytes");
-  check(Number.isInteger(port) && port >= 0 && port <= 0xffff, "port must be a number from 0 to 65535");
   const secrets = secret === undefined ? [] : [secret].flat();
   check(
     secret === undefined || (secrets.length > 0 && secrets.every(isText)),
     "secret must be a non-empty string, or a non-empty list of them",
   );
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
-  check(Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000, "pruneAfterMs must be an integer of at least 2000");
+  checkWholeNumber("pruneAfterMs", pruneAfterMs, 2000);
   check(Array.isArray(options.seeds ?? []), "seeds must be an array of host:port");
   const seeds = (options.seeds ?? []).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
-  const host = options.host ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0");
+  const listen = addressOf("listen", options.listen ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0"), DEFAULT_PORT);
+  const { host } = listen;
   const advertise = addressOf("advertise", options.advertise ?? reachableHost(host, seeds), 0);
   for (const each of [host, advertise.host, ...seeds.map((seed) => seed.host)]) {
     check(
@@ -93,18 +123,20 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   return {
     name,
     tags: checkTags(name, options.tags ?? {}),
-    listen: { host, port },
+    listen,
     advertise,
     seeds: seeds.map(formatAddress),
     secrets,
     dataDir,
     pruneAfterMs,
+    logger,
+    timeoutMs,
   };
 }
 
 /**
  * Validates the tags of the member called `name`, and returns a copy.
- * @throws TypeError
+ * @throws TypeError, or RangeError if they are too large.
  */
 export function checkTags(name: string, tags: Tags): Tags {
   check(
@@ -113,7 +145,7 @@ export function checkTags(name: string, tags: Tags): Tags {
   );
   for (const [tag, value] of Object.entries(tags)) check(typeof value === "string", `the tag ${tag} must be a string`);
   const bytes = metaOf(name, tags).length;
-  check(bytes <= META_BYTES, `name and tags have ${bytes} bytes, and the limit is ${META_BYTES}`);
+  if (bytes > META_BYTES) throw new RangeError(`name and tags have ${bytes} bytes, and the limit is ${META_BYTES}`);
   return { ...tags };
 }
 
@@ -129,7 +161,8 @@ function reachableHost(host: string, seeds: readonly Address[]): string {
 
 function addressOf(what: string, text: string, defaultPort: number): Address {
   const address = isText(text) ? parseAddress(text, defaultPort) : undefined;
-  check(address !== undefined, `${what} must be host:port, not ${JSON.stringify(text)}`);
+  // A bare port, such as "7947", would otherwise count as a host name.
+  check(address !== undefined && !/^\d+$/.test(text), `${what} must be host:port, not ${JSON.stringify(text)}`);
   return address;
 }
 

@@ -42,10 +42,10 @@ Socket.prototype.connect = function (this: Socket, ...args: unknown[]) {
 };
 
 const options = JSON.parse(process.argv[2]!) as MeshOptions;
-const mesh = await Mesh.join(options);
+const mesh = await Mesh.join({ ...options, logger: { debug() {}, info() {}, warn() {}, error: console.error } });
 let wasPruned = false;
 let stream: NodeJS.Timeout | undefined;
-mesh.on("pruned", () => (wasPruned = true)).on("warning", () => {});
+mesh.on("pruned", () => (wasPruned = true));
 mesh.presence("room").track(options.name, null);
 
 async function run(command: Command): Promise<void> {

@@ -22,7 +22,7 @@ class Member {
   readonly program: Program;
 
   static async start(t: TestContext, options: MeshOptions): Promise<Member> {
-    const started = new Member({ port: 0, secret: "secret", host: "127.0.0.1", ...options });
+    const started = new Member({ listen: "127.0.0.1:0", secret: "secret", ...options });
     atEnd(t, () => started.program.killed());
     started.address = (await started.answer()).address;
     return started;
@@ -154,7 +154,7 @@ test("100,000 keys reach a new member before its join resolves, and its disk", a
   for (let i = 0; i < 100_000; i++) a.register(`cart/${i}`).set({ pens: i });
   const b = await member(t, "b", { pruneAfterMs, seeds: [a.address], dataDir });
   assert.deepEqual(b.register("cart/99999").values, [{ pens: 99_999 }]);
-  await b.leave();
+  await b.close();
   const again = await member(t, "b", { pruneAfterMs, dataDir });
   for (let i = 0; i < 100_000; i++) assert.equal(again.register(`cart/${i}`).values.length, 1);
 });

@@ -14,12 +14,9 @@ test("24 members behind one name stay one mesh while all of them are replaced", 
   const start = async (): Promise<void> => {
     const host = ownAddress();
     running.set(host, undefined);
-    const options = { host, port: 7946, secret: "s", seeds: ["web.test"], pruneAfterMs: 600_000 };
+    const options = { listen: host, secret: "s", seeds: ["web.test"], pruneAfterMs: 600_000 };
     const mesh = await member(t, host, options);
-    mesh
-      .on("warning", () => {})
-      .counter("starts")
-      .increment();
+    mesh.counter("starts").increment();
     running.set(host, mesh);
   };
   const startSix = () => Promise.all(Array.from({ length: 6 }, start));
@@ -27,7 +24,7 @@ test("24 members behind one name stay one mesh while all of them are replaced", 
   for (let i = 0; i < 4; i++) {
     await startSix();
     const old = [...running].slice(0, 6);
-    await Promise.all(old.map(([, mesh]) => mesh!.leave()));
+    await Promise.all(old.map(([, mesh]) => mesh!.close()));
     for (const [host] of old) running.delete(host);
   }
   const isComplete = (mesh: Mesh | undefined): boolean =>

@@ -5,12 +5,12 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { NEEDS_OWN_ADDRESS } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 
-import { mockName } from "./mesh.fixture.ts";
+import { mockName, Warnings } from "./mesh.fixture.ts";
 import { Mesh } from "./mesh.ts";
 
-async function join(t: TestContext, host: string, seed: string): Promise<Mesh> {
-  const mesh = await Mesh.join({ name: host, host, secret: "s", seeds: [seed], pruneAfterMs: 4000 });
-  t.after(() => mesh.leave());
+async function join(t: TestContext, host: string, seed: string, logger?: Warnings): Promise<Mesh> {
+  const mesh = await Mesh.join({ name: host, listen: host, logger, secret: "s", seeds: [seed], pruneAfterMs: 4000 });
+  t.after(() => mesh.close());
   return mesh;
 }
 
@@ -20,8 +20,8 @@ test(
   async (t) => {
     const [first, second] = [ownAddress(), ownAddress()];
     mockName(t, "web.test", () => [second, first]);
-    const early = await Mesh.join({ name: "first", host: first, secret: "s" });
-    t.after(() => early.leave());
+    const early = await Mesh.join({ name: "first", listen: first, secret: "s" });
+    t.after(() => early.close());
     early.counter("visits").increment();
     const late = await join(t, second, "web.test");
     assert.equal(late.members.length, 2);
@@ -33,14 +33,9 @@ test("members find each other when the name of their seed resolves only later", 
   const hosts = [ownAddress(), ownAddress()];
   let published: readonly string[] = [];
   mockName(t, "late.test", () => published);
-  const warnings: string[] = [];
-  const meshes = await Promise.all(
-    hosts.map(async (host) => {
-      const mesh = await join(t, host, "late.test");
-      return mesh.on("warning", ({ message }) => warnings.push(message));
-    }),
-  );
-  await until(() => warnings.some((text) => text.includes("late.test does not resolve")));
+  const logger = new Warnings();
+  const meshes = await Promise.all(hosts.map((host) => join(t, host, "late.test", logger)));
+  assert.match(await logger.of("unreachable"), /late.test does not resolve/);
   published = hosts;
   await until(() => meshes.every(({ members }) => members.length === 2));
 });

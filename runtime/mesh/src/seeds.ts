@@ -8,7 +8,7 @@ import { isIPv6 } from "node:net";
 
 import { connectFault, formatAddress, isLoopback, parseAddress, resolver } from "@quorate/net";
 
-import { MeshError } from "./errors.ts";
+import type { Warning } from "./errors.ts";
 
 export interface ResolvedSeeds {
   /** `host:port` of each address. A name that does not resolve is listed as it is, so that its failure gets reported. */
@@ -56,17 +56,18 @@ export class Solitude {
   private checks = 0;
 
   /** Returns a warning once for each period in which the member at `self` is alone. */
-  check(isAlone: boolean, { addresses, faults }: ResolvedSeeds, self: string): MeshError | undefined {
+  check(isAlone: boolean, { addresses, faults }: ResolvedSeeds, self: string): Warning | undefined {
     this.checks = isAlone && addresses.length > 0 ? this.checks + 1 : 0;
     if (this.checks !== CHECKS_ALONE) return undefined;
     const seeds = addresses.map((address) => {
       const note = address === self ? "this member itself" : faults.get(address);
       return note === undefined ? address : `${address} (${note})`;
     });
-    return new MeshError(
-      "alone",
-      `this member is alone: it has found no other member at ${seeds.join(", ")}. It keeps trying. ` +
+    return {
+      reason: "alone",
+      message:
+        `this member is alone: it has found no other member at ${seeds.join(", ")}. It keeps trying. ` +
         `If others are running, check the seeds and the secret, and that they can reach ${self}`,
-    );
+    };
   }
 }

@@ -4,7 +4,6 @@ import { jsonCopy, MultiMap } from "@quorate/kernel";
 import type { MessageBatch, Publication } from "@quorate/mesh";
 
 import { checkKey } from "./data-types.ts";
-import { MeshError } from "./errors.ts";
 
 /** Receives a message, and the name of the member that published it. */
 export type Subscriber<T> = (message: T, publisher: string) => void;
@@ -17,7 +16,7 @@ const MESSAGE_BYTES = 512 << 10;
 
 /**
  * Validates a message and copies it, so that the caller may change the original afterwards.
- * @throws TypeError, or MeshError `tooLarge`.
+ * @throws TypeError, or RangeError if it is too large.
  */
 export function publicationOf(topic: string, message: unknown): Publication {
   checkKey("a topic", topic);
@@ -26,7 +25,7 @@ export function publicationOf(topic: string, message: unknown): Publication {
   const bytes = Buffer.byteLength(data);
   if (bytes <= MESSAGE_BYTES) return { topic, data };
   const limit = `the limit is ${MESSAGE_BYTES}`;
-  throw new MeshError("tooLarge", `the message for "${topic}" has ${bytes} bytes, and ${limit}`);
+  throw new RangeError(`the message for "${topic}" has ${bytes} bytes, and ${limit}`);
 }
 
 interface Subscription {

@@ -29,7 +29,7 @@ import {
   type Turn,
 } from "@quorate/net";
 
-import { MeshError } from "./errors.ts";
+import type { Warning } from "./errors.ts";
 import type { Key } from "./secrets.ts";
 
 export interface TransportEvents {
@@ -40,7 +40,7 @@ export interface TransportEvents {
   onMessage(from: NodeId, message: MeshMessage): void;
   /** Called when a connection to this address has failed. */
   onUnreachable(address: NodeId): void;
-  onWarning(warning: MeshError): void;
+  onWarning(warning: Warning): void;
 }
 
 const VERSION = 2;
@@ -88,12 +88,12 @@ export class Transport {
   constructor(keys: readonly Key[], turn: Turn, events: TransportEvents) {
     // Bun 1.5 and Deno 2.9 ignore `pskCallback`, so every member would stay alone.
     if ("bun" in process.versions || "deno" in process.versions) {
-      throw new Error("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
+      throw new TypeError("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
     }
     this.key = keys[0]!;
     this.turn = turn;
     this.events = events;
-    this.warnings = new PeerWarnings((address, reason, cause) => this.warn(address, reason, cause));
+    this.warnings = new PeerWarnings((address, reason) => this.warn(address, reason));
     this.port = new Port({
       tls: {
         ...TLS,
@@ -187,16 +187,16 @@ export class Transport {
     incoming.onDrain = () => connection.destroy();
   }
 
-  private warn(address: string, reason: string, cause: unknown): void {
+  private warn(address: string, reason: string): void {
     // An early close deserves no warning, because health checks and stopping members do that all the time.
     if (reason.startsWith("it closed the connection")) return;
     this.events.onWarning(
       WRONG_KEY.test(reason)
-        ? new MeshError(
-            "wrongSecret",
-            `${address} has a different secret: each member must accept the first secret of every other`,
-          )
-        : new MeshError("unreachable", `a connection from ${address} failed: ${reason}`, { cause }),
+        ? {
+            reason: "wrongSecret",
+            message: `${address} has a different secret: each member must accept the first secret of every other`,
+          }
+        : { reason: "unreachable", message: `a connection from ${address} failed: ${reason}` },
     );
   }
 }

@@ -119,8 +119,8 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     import { io } from "socket.io-client";
     import { createAdapter } from "./mesh-adapter.mjs";
 
-    const first = await Mesh.join({ name: "a", port: 0 });
-    const second = await Mesh.join({ name: "b", port: 0, seeds: [first.address] });
+    const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
+    const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
     const http = createServer().listen(0, "127.0.0.1");
     const near = new Server(http, { adapter: createAdapter(first) });
     const far = new Server({ adapter: createAdapter(second) });

@@ -39,8 +39,8 @@ after(() => installed.remove());
 /** How a page's examples get the object that they use, and how a program lets go of it. */
 const CLIENT = { open: 'import { connect } from "quorate"; const q = connect();', close: "await q.close();" };
 const MESH = {
-  open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", port: 0 });',
-  close: "await mesh.leave();",
+  open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", listen: "127.0.0.1:0" });',
+  close: "await mesh.close();",
 };
 
 function programOf(page: string, code: string, hasOutput: boolean): string {
