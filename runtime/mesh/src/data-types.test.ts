@@ -101,6 +101,6 @@ test("an invalid time to live is rejected and changes nothing", async (t) => {
     assert.throws(() => writeEachType(a, { ttlMs }), /ttlMs must be a positive/);
   }
   const misspelled = { ttlMs: undefined, ttl: 5 };
-  assert.throws(() => a.set("app/set").add("u7", misspelled), /the only option of a write is ttlMs/);
+  assert.throws(() => a.set("app/set").add("u7", misspelled), /ttl is not an option/);
   assertEmpty(a);
 });

@@ -31,7 +31,7 @@ function open(t: TestContext, endpoints: readonly string[], token: string) {
   const onStateless = (payload: string): void => void messages.push(payload);
   const doc = yjsReplica(Y, yjs);
   const copy = new SharedDocument({ endpoints, name: "letter", doc, token, onStateless });
-  t.after(() => copy.close());
+  t.after(() => copy.close({ timeoutMs: 0 }));
   return { copy, messages, text: yjs.getText("text") };
 }
 

@@ -50,8 +50,9 @@ function share(t: TestContext, options: Partial<SharedDocumentOptions> = {}) {
     }
   }
   const doc = new Doc({ client: 1 });
-  const notes = new SharedDocument({ endpoints: ["a:1"], name: "notes", doc, WebSocket, ...options });
-  t.after(() => notes.close());
+  const logger = { debug() {}, info() {}, warn() {}, error() {} };
+  const notes = new SharedDocument({ endpoints: ["a:1"], name: "notes", doc, WebSocket, logger, ...options });
+  t.after(() => notes.close({ timeoutMs: 0 }));
   const syncStep1 = syncMessage(SYNC.step1, doc.stateVector());
   return { notes, sockets, syncStep1, text: doc.root("text", SharedText) };
 }
@@ -100,7 +101,7 @@ test("a program that connects again whenever it is offline can close the documen
   const onChange = (): void => void (notes.status === "offline" && notes.reconnect());
   const { notes, sockets } = share(t, { onChange });
   await sockets[0]!.open();
-  notes.close();
+  await notes.close();
   assert.equal(sockets.length, 1);
 });
 
@@ -122,7 +123,7 @@ test("edits are kept if the document is closed before its storage is open", asyn
   const copy = { load: () => Promise.resolve(undefined), add, close: () => {} };
   const { notes, text } = share(t, { storage: { open: () => Promise.resolve(copy) } });
   text.insert(0, "a");
-  notes.close();
+  await notes.close({ timeoutMs: 0 });
   await turn();
   assert.equal(kept.root("text", SharedText).toString(), "a");
 });

@@ -233,10 +233,12 @@ export class SharedDocument {
   }
 
   private async endAfter(timeoutMs: number, settled: Promise<void>): Promise<void> {
-    await atMost(
-      timeoutMs,
-      settled.then(() => this.stored()),
-    );
+    await (timeoutMs === 0
+      ? undefined
+      : atMost(
+          timeoutMs,
+          settled.then(() => this.stored()),
+        ));
     this.current = "closed";
     this.link.close();
     this.copy?.close();
