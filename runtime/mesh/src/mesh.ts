@@ -177,8 +177,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   owner(key: string, tags: Tags): Member | undefined;
   owner(key: string, tags: Tags = {}): Member | undefined {
     checkString("a key", key);
-    if (typeof tags !== "object" || tags === null)
-      throw new TypeError('tags must be an object such as { role: "worker" }');
+    if (typeof tags !== "object") throw new TypeError('tags must be an object such as { role: "worker" }');
     if (this.member.closed !== undefined) throw this.member.closed;
     return ownerOf(key, this.member.node.members.values(), tags);
   }
@@ -282,7 +281,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * await mesh.replicated(3);
    */
   async replicated(replicas: number, options: CallOptions = {}): Promise<void> {
-    checkWholeNumber("replicas", replicas ?? null, 1);
+    if (typeof replicas !== "number") throw new TypeError("replicas must be a number");
+    checkWholeNumber("replicas", replicas, 1);
     checkCall(options);
     const { member, settings } = this;
     const { signal, timeoutMs = settings.timeoutMs ?? REPLICATE_MS } = options;
@@ -342,10 +342,9 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
     const replicas = Math.min(2, member.node.members.size);
-    let isConfirmed = false;
-    const confirmed = member.replicate(replicas, Infinity).then(({ type }) => (isConfirmed = type !== "pruned"));
+    const response = member.replicate(replicas, Infinity);
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
-    await atMost(timeoutMs * HANDOVER_SHARE, confirmed);
+    const isConfirmed = (await atMost(timeoutMs * HANDOVER_SHARE, response)) && (await response).type !== "pruned";
     if (!isConfirmed && replicas > 1)
       this.warn({ reason: "timeout", message: "no other member has confirmed the last writes" });
     await atMost(Math.max(0, deadlineMs - performance.now()), member.request({ type: "leave" }));

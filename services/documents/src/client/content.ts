@@ -149,7 +149,7 @@ export class DocumentContent {
    * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
    */
   async write(name: string, content: Readonly<Record<string, Json>>, options: ApplyOptions = {}): Promise<void> {
-    if (typeof content !== "object" || content === null || ArrayBuffer.isView(content)) {
+    if (typeof content !== "object" || (content as object | null) === null || ArrayBuffer.isView(content)) {
       throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
     checkCall(options, APPLY_OPTIONS);

@@ -375,7 +375,7 @@ export function checkRun(work: unknown, options: TransactionRunOptions): void {
   }
   if (typeof key !== "string") throw new TypeError("key must be a string");
   if (typeof decidedBy !== "string") throw new TypeError("decidedBy must be the name of a database");
-  if (isolation !== undefined && isolation !== "serializable") {
+  if (![undefined, "serializable"].includes(isolation)) {
     throw new RangeError(`isolation is ${shownValue(isolation)}, but must be "serializable" or left out`);
   }
 }

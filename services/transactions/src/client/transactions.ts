@@ -302,7 +302,7 @@ export class Transactions {
 function checkOptions(options: TransactionsOptions): void {
   checkOptionNames(options, OPTIONS);
   const { participants = {}, endpoints, tls, connections, logger } = options;
-  if (typeof participants !== "object" || participants === null || Array.isArray(participants)) {
+  if (Object.prototype.toString.call(participants) !== "[object Object]") {
     throw new TypeError('participants must be an object, such as { shop: "postgres://app@db1/shop" }');
   }
   if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((each) => typeof each === "string"))) {
