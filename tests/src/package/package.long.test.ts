@@ -87,11 +87,8 @@ test("the guides and examples name the versions of the optional packages that th
   const mentions = fs
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((file) => /\.(md|mjs)$/.test(file))
-    .flatMap((file) => [
-      ...fs
-        .readFileSync(path.join(folder, file), "utf8")
-        .matchAll(/([\w@/-]+)(?:@\^?|` )([\d.]+)(?=$| [\w@-]+[/@]| or newer)/gm),
-    ])
+    .map((file) => fs.readFileSync(path.join(folder, file), "utf8"))
+    .flatMap((text) => Array.from(text.matchAll(/([\w@/-]+)(?:@\^?|` )([\d.]+)(?=$| [\w@-]+[/@]| or newer)/gm)))
     .filter(([, name]) => Object.hasOwn(peerVersions, name!));
   assert.ok(mentions.length >= 5);
   for (const [text, name, version] of mentions) assert.equal(version, peerVersions[name!], text);
