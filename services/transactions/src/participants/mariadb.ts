@@ -336,6 +336,9 @@ export class MariaDbParticipant implements Participant {
 
   destroy(): void {
     for (const socket of this.sockets) socket.destroy();
+    // A connection that is still logging in is only in the driver's own list, which its types omit.
+    const { _allConnections: all } = this.pool.pool as { readonly _allConnections?: { toArray(): object[] } };
+    for (const connection of all?.toArray() ?? []) socketOf(connection).destroy();
   }
 
   /** Begins a branch. @throws ParticipantError */
