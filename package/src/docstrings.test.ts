@@ -30,7 +30,7 @@ const RETURNS_PROMISE = /\)(?::| =>) Promise</;
 /** A docstring must either name the call's errors or promise that it has none. */
 const EXPLAINS_FAILURE = /@throws \S|never[\s*]+rejects/;
 /** Interfaces that the application implements, so their errors are its own. */
-const IMPLEMENTED_BY_USER = /^(Hooks|Machine|Storage|StoredCopy|Transport)\./;
+const IMPLEMENTED_BY_USER = /^(DocumentStorage|Hooks|Machine|Storage|StoredCopy|Transport)\./;
 const DOC = String.raw`(/\*\*(?:(?!\*/)[^])*\*/\s*)?`;
 
 const require = createRequire(import.meta.url);

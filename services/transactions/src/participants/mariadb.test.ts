@@ -38,7 +38,7 @@ test("destroy also ends a connection that is still logging in, so that it does n
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `mysql://127.0.0.1:${(server.address() as AddressInfo).port}/stock`;
   const stock = new MariaDbParticipant({ name: "stock", url, password: undefined, connections: 1 });
-  const rejected = assert.rejects(stock.check("l"), /Connection lost/);
+  const rejected = assert.rejects(stock.check(), /Connection lost/);
   await once(server, "connection");
   stock.destroy();
   await rejected;
