@@ -98,7 +98,7 @@ test("only the cluster of a transaction ends its branches in another cluster", a
     const transactions = new Transactions({ endpoints: endpointsOf(far) });
     const keys = await transactions.run(async (each) => [...(await each.keyspace("etcd").list("")).keys()]);
     await transactions.close();
-    assert.deepEqual("value" in keys && keys.value, ["decided"]);
+    assert.deepEqual(keys, ["decided"]);
   });
 });
 
@@ -113,7 +113,7 @@ test("a key space that is registered twice receives the writes of both names", a
     });
     const keys = await transactions.run(async (tx) => [...(await tx.keyspace("far").list("")).keys()]);
     await transactions.close();
-    assert.deepEqual("value" in keys && keys.value, ["a", "b"]);
+    assert.deepEqual(keys, ["a", "b"]);
   });
 });
 

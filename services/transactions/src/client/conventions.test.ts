@@ -114,8 +114,8 @@ test("what goes wrong after the commit is logged, and run resolves", async (t) =
   const lines: { pending?: unknown; err?: unknown }[] = [];
   const transactions = new Transactions({ endpoints: [manager.endpoint], logger: collecting(lines) });
   t.after(() => transactions.close());
-  bob.fault = "unreachable";
   await transactions.run(async (tx) => {
+    bob.stuck = tx.id;
     await tx.http("bob").add(1);
     tx.afterCommit(() => Promise.reject(REASON));
   });
