@@ -63,8 +63,9 @@ async function move() {
     for (const side of sides) await side();
   };
   try {
-    await transactions.run(work, { timeoutMs: 3000 });
-    print({ transfer, outcome: "committed" });
+    // `commit` is the internal part of `run` that knows the name, which the test passes to `quorate tx show`.
+    const { tx } = await transactions.commit(work, { timeoutMs: 3000 });
+    print({ transfer, outcome: "committed", tx });
   } catch (error) {
     if (error instanceof OutcomeUnknown) print({ transfer, outcome: "unknown", tx: error.tx });
     else print({ transfer, outcome: "aborted", reason: error.message });
