@@ -22,7 +22,7 @@ import { checkFlag, checkText, type Keys } from "./keys.ts";
 import { awaitMarkers, putMarker } from "./lock-delay.ts";
 import type { LockRequest, HeldLock, Service, Session } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { lostLock, ttlSecondsOf } from "./validity.ts";
+import { lostLock } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions extends CallOptions {
@@ -154,12 +154,12 @@ export function isStillHeld(lock: Lock): boolean {
  * @param defaultValue - The text to store in the lock's key if the caller passes no `value` option.
  * @throws TypeError or RangeError for a wrong option.
  */
-export function lockSettings(options: LockOptions, defaultValue: string): LockSettings {
-  const { ttlMs, lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
+export function lockSettings(options: LockOptions, ttlSeconds: number, defaultValue: string): LockSettings {
+  const { lockDelayMs = 0, value = defaultValue, shared: isShared = false } = options;
   checkWholeNumber("lockDelayMs", lockDelayMs, 0, MOST_DELAY_MS);
   checkText("value", value);
   checkFlag("shared", isShared);
-  return { ttlSeconds: ttlSecondsOf(ttlMs), lockDelayMs, value, isShared };
+  return { ttlSeconds, lockDelayMs, value, isShared };
 }
 
 /**

@@ -158,6 +158,8 @@ export class Quorate {
   private ended: Promise<void> | undefined;
   /** Whether `close` has stopped waiting. Until then, running work may still read and write. */
   private isDisconnected = false;
+  /** Whether the servers ignore `ttlMs`, and the application has not been warned of that yet. */
+  private mustExplainTtl: boolean;
 
   /**
    * @param addresses - The cluster's addresses. A simulation omits them, which turns off tracing and keeps the host
@@ -170,6 +172,7 @@ export class Quorate {
     this.spans = new Spans(addresses);
     // On Chubby, a lock's value would overwrite the contents of the lock's file.
     this.isNamed = addresses !== undefined && addresses.protocol !== "chubby";
+    this.mustExplainTtl = addresses?.protocol === "chubby";
     setMaxListeners(0, this.closing.signal);
     this.service = service;
     this.writes = new Writes(service);
@@ -283,7 +286,7 @@ export class Quorate {
    * await lease.put("servers/web-1", "10.0.0.5:80");
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    const open = (limit?: Limit): Promise<Session> => this.open(ttlSecondsOf(options.ttlMs), limit);
+    const open = (limit?: Limit): Promise<Session> => this.open(this.ttlSeconds(options), limit);
     return leaseOf(await this.request("lease", options, open, LEASE_OPTIONS), this.spans, this.closing.signal);
   }
 
@@ -414,7 +417,7 @@ export class Quorate {
   async register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
     const client = { ...this.following, open: this.open.bind(this) };
     const add = (limit?: Limit): Promise<Registration> => {
-      return register(client, name, address, ttlSecondsOf(options.ttlMs), limit);
+      return register(client, name, address, this.ttlSeconds(options), limit);
     };
     return this.request("register", options, add, LEASE_OPTIONS);
   }
@@ -521,6 +524,14 @@ export class Quorate {
   }
 
   /** Opens a session for a lease or a registration, which ends when the client is closed. */
+  private ttlSeconds({ ttlMs }: LeaseOptions): number {
+    if (ttlMs !== undefined && this.mustExplainTtl) {
+      this.mustExplainTtl = false;
+      this.logger.warn("ttlMs has no effect on Chubby, whose master chooses one lease time for all sessions");
+    }
+    return ttlSecondsOf(ttlMs);
+  }
+
   private async open(ttlSeconds: number, limit?: Limit): Promise<Session> {
     this.closing.signal.throwIfAborted();
     const session = await this.service.openSession(ttlSeconds, 0, limit);
@@ -549,7 +560,7 @@ export class Quorate {
     checkKey(name);
     checkFunction("work", work);
     checkCall(options, known);
-    const settings = lockSettings(options, this.isNamed ? processName() : "");
+    const settings = lockSettings(options, this.ttlSeconds(options), this.isNamed ? processName() : "");
     const { signal: stop } = this.closing;
     stop.throwIfAborted();
     const wait = new Limit(options, { parent: stop, lock: name });
