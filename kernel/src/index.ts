@@ -40,7 +40,7 @@ export { bytesText, type Format, plainText } from "./format.ts";
 export { HeldEffects } from "./held-effects.ts";
 export { invariant, InvariantViolation, unreachable } from "./invariant.ts";
 export { type Broken, type Invariant, InvariantChecker } from "./invariants.ts";
-export { jsonCopy } from "./json-copy.ts";
+export { type Json, jsonCopy } from "./json-copy.ts";
 export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
 export { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "./options.ts";

@@ -51,3 +51,6 @@ function isPlain(value: unknown): value is Record<string, unknown> {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
+
+/** A value that JSON preserves. */
+export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };

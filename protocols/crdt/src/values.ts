@@ -1,9 +1,8 @@
 /** Plain values in registers and sets: their encodings and keys. */
 
-import { bool, type Codec, int, MalformedInput, text, uint } from "@quorate/kernel";
+import { bool, type Codec, int, MalformedInput, text, uint, type Json } from "@quorate/kernel";
 
-/** JSON values. `undefined` is excluded. */
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+export type { Json };
 
 /** A kind of plain value that a register can hold, such as strings or numbers. */
 export interface Scalar<T> {

@@ -3,7 +3,7 @@
  * are local and synchronous.
  */
 
-import { checkOptionNames, jsonCopy, type OptionNames, shownValue } from "@quorate/kernel";
+import { checkOptionNames, jsonCopy, type OptionNames, shownValue, type Json } from "@quorate/kernel";
 import {
   type Collection,
   collectionOf,
@@ -18,7 +18,7 @@ import {
 import { MeshError } from "./errors.ts";
 import type { LocalMember } from "./local-member.ts";
 
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+export type { Json };
 
 /** Options of a write. */
 export interface MeshWriteOptions {

@@ -85,7 +85,7 @@ for (const hangs of [false, true]) {
     // The last line of the handler is left out, to show that neither the client nor the listener keeps the process alive.
     installed.write("server.mjs", `${code.replace("process.exit();", "")}console.log("pid", process.pid);`);
     const cluster = await Cluster.start({ nodes: 1 });
-    t.after(() => cluster.stop());
+    t.after(() => cluster.close());
     const program = installed.start(`env PORT=0 QUORATE_ENDPOINTS=${cluster.endpoints.join(",")} node server.mjs`);
     t.after(() => program.killed());
     await until("it leads", () => program.stdout.includes("starting the consumer"), COMMAND_MS);

@@ -7,6 +7,8 @@
  * an object. `write-json.ts` goes the other way.
  */
 
+import type { Json } from "@quorate/kernel";
+
 import { ARRAY, type Branch, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT } from "../core/branch.ts";
 import { EMBED, FORMAT, STRING, type Subdocument, SUBDOCUMENT, TYPE, valueAt } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
@@ -16,8 +18,7 @@ import type { Store } from "../core/store.ts";
 import type { Value } from "../wire/any.ts";
 import { childTexts, live, MAX_DEPTH } from "./json.ts";
 
-/** What `JSON.parse` returns. */
-export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
+export type { Json };
 export type JsonObject = { readonly [key: string]: Json };
 
 /** A node in ProseMirror's JSON. */

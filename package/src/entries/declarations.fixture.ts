@@ -1,19 +1,18 @@
 /**
- * Checks the docstrings of public calls, in the declarations that an editor shows: each call has an example, and says how it fails.
- * The patterns rely on the compiler's layout, in which each member begins a line.
+ * Reads the public API from the declarations that an editor shows. The patterns rely on the compiler's layout, in which
+ * each member begins a line.
  */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
-import { test } from "node:test";
 
 /**
- * Entry points that this test skips. Their classes include protocol handlers, which the runtime calls and users do not.
+ * The entry points without calls to check. Their classes include protocol handlers, which the runtime calls and users do not.
  * `libraries.long.test.ts` checks the examples of their exports instead.
  */
-const LIBRARIES = /^\.\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
+const LIBRARIES = /^quorate\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
 /**
  * Matches the protocol classes in `quorate/consensus`, which are skipped because users do not call their handlers.
  * `open` and its replica are still checked.
@@ -27,39 +26,20 @@ const NEEDS_NONE = /^(on[A-Z]\w*|forEach|entries|keys)$/;
 const NOT_CALLED = /Options$|^Socket$/;
 /** A type cannot tell whether a call reaches the network, but every call that does returns a promise. */
 const RETURNS_PROMISE = /\)(?::| =>) Promise</;
-/** A docstring must either name the call's errors or promise that it has none. */
-const EXPLAINS_FAILURE = /@throws \S|never[\s*]+rejects/;
 /** Interfaces that the application implements, so their errors are its own. */
 const IMPLEMENTED_BY_USER = /^(DocumentStorage|Hooks|Machine|Storage|StoredCopy|Transport)\./;
 const DOC = String.raw`(/\*\*(?:(?!\*/)[^])*\*/\s*)?`;
 
 const require = createRequire(import.meta.url);
-const { exports } = require("../package.json") as { exports: Record<string, unknown> };
+const { exports } = require("../../package.json") as { exports: Record<string, unknown> };
 
-for (const subpath of Object.keys(exports)) {
-  if (LIBRARIES.test(subpath) || subpath === "./package.json") continue;
-  const entry = `quorate${subpath.slice(1)}`;
-  test(`each call of ${entry} has an example`, () => {
-    const lacking = callsOfEntry(entry).filter(({ isShown }) => !isShown);
-    assert.deepEqual(
-      lacking.map(({ name }) => name),
-      [],
-    );
-  });
+/** The names under which the entry points are imported, such as `quorate/mesh`. */
+export const ENTRIES: readonly string[] = Object.keys(exports)
+  .filter((subpath) => subpath !== "./package.json")
+  .map((subpath) => `quorate${subpath.slice(1)}`);
+export const ENTRIES_WITH_CALLS: readonly string[] = ENTRIES.filter((entry) => !LIBRARIES.test(entry));
 
-  test(`each asynchronous call of ${entry} says how it fails`, () => {
-    const lacking = callsOfEntry(entry).filter(({ name, signature, doc }) => {
-      const isRequired = RETURNS_PROMISE.test(signature) && !IMPLEMENTED_BY_USER.test(name);
-      return isRequired && !EXPLAINS_FAILURE.test(doc);
-    });
-    assert.deepEqual(
-      lacking.map(({ name }) => name),
-      [],
-    );
-  });
-}
-
-interface Call {
+export interface Call {
   readonly name: string;
   readonly signature: string;
   readonly doc: string;
@@ -67,13 +47,30 @@ interface Call {
   readonly isShown: boolean;
 }
 
-function callsOfEntry(entry: string): readonly Call[] {
+/** Returns the functions, constructors and methods that an entry point such as `quorate/mesh` exports. */
+export function callsOfEntry(entry: string): readonly Call[] {
   const file = declarationsOf(entry, import.meta.filename);
   const calls = linksIn(fs.readFileSync(file, "utf8"))
     .filter(({ from }) => !PROTOCOL_SOURCES.test(from))
     .flatMap(({ name }) => callsOf(name, file));
   assert.ok(calls.length > 0);
   return calls;
+}
+
+/** Whether a call is implemented by Quorate and returns a promise. */
+export function isAsynchronous({ name, signature }: Call): boolean {
+  return RETURNS_PROMISE.test(signature) && !IMPLEMENTED_BY_USER.test(name);
+}
+
+/** Returns the names that an entry point exports, each with the file and the name of its declaration. */
+export function exportsOf(entry: string): ReadonlyMap<string, string> {
+  const file = declarationsOf(entry, import.meta.filename);
+  return new Map(linksIn(fs.readFileSync(file, "utf8")).map(({ name }) => [name, originOf(name, file)]));
+}
+
+function originOf(name: string, file: string): string {
+  const link = linksIn(fs.readFileSync(file, "utf8")).find((each) => each.name === name);
+  return link === undefined ? `${file}#${name}` : originOf(link.original, declarationsOf(link.from, file));
 }
 
 /** Returns the calls behind an exported name: the function itself, or a class's constructor and methods. */

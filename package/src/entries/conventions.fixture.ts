@@ -1,0 +1,384 @@
+/**
+ * Checks docs/reference/conventions.md on every public object: unknown options, `signal` and `timeoutMs`, the two kinds
+ * of error, and `close`. `exports.test.ts` fails if a public call is missing from the tables below.
+ *
+ * This file imports only the package and Node, so that it can also run in a folder where the packed package is installed.
+ */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import { connect, type Lock, QuorateError } from "quorate";
+import { Cells, Chubby } from "quorate/chubby";
+import { open } from "quorate/consensus";
+import { Doc } from "quorate/crdt";
+import { DocumentClient, SharedDocument } from "quorate/documents";
+import { Mesh } from "quorate/mesh";
+import { Documents, Node } from "quorate/node";
+import { json, run } from "quorate/process";
+import { Cluster, simulate } from "quorate/testing";
+import { Transactions } from "quorate/transactions";
+
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
+const machine = { apply: (_command: number) => 0, snapshot: () => [], restore: async () => {} };
+/** A process that never answers a request. */
+const silent = { onStart() {}, onMessage() {}, onTimer() {}, onRequest() {} };
+const work = (): void => {};
+
+let cluster: Cluster;
+let directory: string;
+/** Undoes what the current test has done, in reverse order. */
+const cleanups: (() => unknown)[] = [];
+
+const http = (): string[] => [cluster.address("n1", "http")];
+const place = () => ({ name: "a", dataDir: mkdtempSync(path.join(directory, "member-")), logger });
+const alone = () => ({ name: "a", members: { a: "127.0.0.1:0" }, logger });
+
+/** The calls that open something. Each gets the options under test on top of valid ones. */
+const OPENERS = {
+  connect: (options: object) => connect(cluster.endpoints, { logger, ...options }),
+  "Chubby.constructor": (options: object) => new Chubby({ endpoints: http(), logger, ...options }),
+  "Cluster.start": (options: object) => Cluster.start({ nodes: 1, ...options }),
+  "DocumentClient.constructor": (options: object) => new DocumentClient({ endpoints: http(), ...options }),
+  "Documents.start": (options: object) => Documents.start({ ...place(), ...options }),
+  "Mesh.join": (options: object) => Mesh.join({ name: "a", listen: "127.0.0.1:0", logger, ...options }),
+  "Node.constructor": (options: object) => new Node({ ...place(), ...options }),
+  open: (options: object) => open({ ...place(), ...alone(), machine, ...options }),
+  run: (options: object) => run({ ...alone(), process: silent, codecs: { messages: json() }, ...options }),
+  "SharedDocument.constructor": (options: object) => {
+    return new SharedDocument({ endpoints: http(), name: "a", doc: new Doc({ client: 1 }), logger, ...options });
+  },
+  simulate: (options: object) => simulate({ seeds: 1, ...options }, work),
+  "Transactions.constructor": (options: object) => new Transactions({ endpoints: http(), logger, ...options }),
+};
+
+interface Closable extends AsyncDisposable {
+  close(options?: object): Promise<void>;
+}
+
+type Calls<T> = Readonly<Record<string, (object: T, options: object) => Promise<unknown>>>;
+
+interface Row<T> {
+  readonly open: () => T | Promise<T>;
+  /** The calls that wait. Each gets the options under test. */
+  readonly calls?: Calls<T>;
+  /** Makes all `calls` wait for ever. By default, the cluster is paused for that. */
+  readonly stall?: (object: T) => unknown;
+  /** Further calls with the same options, which this test cannot hold up. */
+  readonly promptCalls?: Calls<T>;
+  /** Whether the object lasts only as long as a function of the application runs, or is closed with its owner. */
+  readonly hasNoClose?: true;
+}
+
+const row = <T>(given: Row<T>): Row<unknown> => given as Row<unknown>;
+const client = () => kept(OPENERS.connect({}));
+const cell = () => kept(OPENERS["Chubby.constructor"]({}));
+
+/** The public objects, by the names of their types. */
+const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
+  Quorate: row({
+    open: client,
+    calls: {
+      get: (q, options) => q.get("a", options),
+      list: (q, options) => q.list({ prefix: "a" }, options),
+      put: (q, options) => q.put("a", "1", options),
+      delete: (q, options) => q.delete("a", options),
+      txn: (q, options) => q.txn((tx) => tx.get("a"), options),
+      watch: (q, options) => q.watch("a", options),
+      live: (q, options) => q.live("a", work, options),
+      lease: (q, options) => q.lease(options),
+      lock: (q, options) => q.lock("a", work, options),
+      tryLock: (q, options) => q.tryLock("a", work, options),
+      semaphore: (q, options) => q.semaphore("a", 2, work, options),
+      lead: (q, options) => q.lead("a", work, options),
+      register: (q, options) => q.register("a", "here", options),
+      discover: (q, options) => q.discover("a", work, options),
+      locks: (q, options) => q.locks("a", options),
+      members: (q, options) => q.members(options),
+    },
+  }),
+  Lease: row({ open: () => client().lease(), calls: { put: (lease, options) => lease.put("b", "1", options) } }),
+  Lock: row({
+    open: () => during<Lock>((hold) => client().lock("b", hold)),
+    calls: {
+      put: (lock, options) => lock.put("a", "1", options),
+      delete: (lock, options) => lock.delete("a", options),
+      txn: (lock, options) => lock.txn((tx) => tx.get("a"), options),
+    },
+    hasNoClose: true,
+  }),
+  Discovery: row({ open: () => client().discover("a") }),
+  LiveMap: row({ open: () => client().live("a") }),
+  Registration: row({ open: () => client().register("a", "here") }),
+  Watch: row({ open: () => client().watch("a") }),
+
+  Chubby: row({
+    open: cell,
+    calls: {
+      connect: (chubby, options) => chubby.connect(options),
+      read: (chubby, options) => chubby.read("/a", options),
+      list: (chubby, options) => chubby.list("/", options),
+      lockStatus: (chubby, options) => chubby.lockStatus("/a", options),
+      check: (chubby, options) => chubby.check("x", options),
+      open: (chubby, options) => chubby.open("/a", options),
+      lock: (chubby, options) => chubby.lock("/a", options),
+    },
+  }),
+  Cells: row({
+    open: () => new Cells({ eu: cell() }),
+    calls: {
+      read: (cells, options) => cells.read("/ls/eu/a", options),
+      list: (cells, options) => cells.list("/ls/eu/", options),
+      open: (cells, options) => cells.open("/ls/eu/a", options),
+      lock: (cells, options) => cells.lock("/ls/eu/a", options),
+    },
+  }),
+  OpenFile: row({
+    open: () => cell().open("/b", { create: "may" }),
+    calls: {
+      read: (file, options) => file.read(options),
+      write: (file, options) => file.write("1", options),
+      setAcl: (file, options) => file.setAcl({ read: "", write: "", change: "" }, options),
+      delete: (file, options) => file.delete(options),
+      acquire: (file, options) => file.acquire(options),
+      tryAcquire: (file, options) => file.tryAcquire(options),
+      release: (file, options) => file.release(options),
+      setSequencer: (file, options) => file.setSequencer("x", options),
+    },
+  }),
+  HeldLock: row({
+    open: async (chubby = cell()) => ({ chubby, lock: await chubby.lock("/c", { create: "may" }) }),
+    calls: { "Chubby.writeAsHolder": ({ chubby, lock }, options) => chubby.writeAsHolder(lock, "/c", "1", options) },
+    promptCalls: { release: ({ lock }, options) => lock.release(options) },
+    hasNoClose: true,
+  }),
+
+  Transactions: row({
+    open: () => OPENERS["Transactions.constructor"]({}),
+    calls: {
+      run: (transactions, options) => transactions.run((tx) => tx.keyspace("keys").get("a"), options),
+      outcome: (transactions, options) => transactions.outcome("q.ledger.1.a", options),
+    },
+  }),
+  KeyspaceWork: row({
+    async open(transactions = kept(OPENERS["Transactions.constructor"]({}))) {
+      type Tx = NonNullable<Transactions["current"]>;
+      return (await during<Tx>((hold) => transactions.run(hold, { timeoutMs: 60_000 }))).keyspace("keys");
+    },
+    calls: { get: (keys, options) => keys.get("a", options), list: (keys, options) => keys.list("a", options) },
+    hasNoClose: true,
+  }),
+
+  DocumentClient: row({
+    open: () => OPENERS["DocumentClient.constructor"]({}),
+    calls: {
+      "DocumentContent.read": (content, options) => content.read("a", options),
+      "DocumentContent.json": (content, options) => content.json("a", options),
+      "DocumentContent.text": (content, options) => content.text("a", options),
+      "DocumentContent.versions": (content, options) => content.versions("a", options),
+      "DocumentContent.apply": (content, options) => content.apply("a", Uint8Array.of(0, 0), options),
+      "DocumentContent.write": (content, options) => content.write("a", { text: "a" }, options),
+    },
+  }),
+  SharedDocument: row({ open: () => OPENERS["SharedDocument.constructor"]({}) }),
+  Documents: row({
+    open: () => lastOfTwo((options) => Documents.start(options)),
+    calls: {
+      keep: (documents, options) => documents.keep("a", "label", options),
+      restore: (documents, options) => documents.restore("a", 1, options),
+      delete: (documents, options) => documents.delete("a", options),
+      unload: (documents, options) => documents.unload("a", options),
+      revoke: (documents, options) => documents.revoke("ada", options),
+    },
+    promptCalls: {
+      users: (documents, options) => documents.users("a", options),
+      undelivered: (documents, options) => documents.undelivered(options),
+    },
+    stall: work,
+  }),
+
+  RunningReplica: row({
+    open: async () => OPENERS.open({ members: await twoMembers() }),
+    calls: {
+      execute: (replica, options) => replica.execute(1, options),
+      read: (replica, options) => replica.read(work, options),
+      addMember: (replica, options) => replica.addMember("c", "127.0.0.1:1", options),
+      removeMember: (replica, options) => replica.removeMember("b", options),
+      transferLeadership: (replica, options) => replica.transferLeadership("b", options),
+    },
+    stall: work,
+  }),
+  RunningProcess: row({
+    open: () => OPENERS.run({}),
+    calls: { request: (member, options) => member.request({}, options) },
+    stall: work,
+  }),
+  Node: row({
+    open: () => OPENERS["Node.constructor"]({}),
+    promptCalls: { start: (node, options) => node.start(options) },
+  }),
+  Replicated: row({
+    async open() {
+      const { counter } = await lastOfTwo(async (options) => {
+        const node = new Node(options);
+        const counter = node.replicate("counter", { initial: {}, apply: (_state, _command: number) => 0 });
+        await node.start();
+        return Object.assign(node, { counter });
+      });
+      return counter;
+    },
+    calls: {
+      execute: (counter, options) => counter.execute(1, options),
+      read: (counter, options) => counter.read(options),
+    },
+    stall: work,
+    hasNoClose: true,
+  }),
+  Mesh: row({
+    open: () => OPENERS["Mesh.join"]({}),
+    calls: { replicated: (mesh, options) => mesh.replicated(2, options) },
+    stall: (mesh) => mesh.counter("a").increment(),
+  }),
+  Cluster: row({
+    open: () => OPENERS["Cluster.start"]({}),
+    promptCalls: {
+      leader: (own, options) => own.leader(options),
+      crash: (own, options) => own.crash("n1", options),
+      restart: (own, options) => own.restart("n1", options),
+      pause: (own, options) => own.pause("n1", options),
+      cut: (own, options) => own.cut("n1", options),
+      stallDisk: (own, options) => own.stallDisk("n1", options),
+      fillDisk: (own, options) => own.fillDisk("n1", options),
+      heal: (own, options) => own.heal(options),
+    },
+  }),
+};
+
+/** The names of all calls that {@link testConventions} checks, such as `Quorate.put`. */
+export const CHECKED_CALLS: readonly string[] = [
+  ...Object.keys(OPENERS),
+  "Self.call",
+  "SimulatedCluster.leader",
+  ...Object.entries(OBJECTS).flatMap(([type, { calls, promptCalls, hasNoClose }]) =>
+    [...Object.keys({ ...calls, ...promptCalls }), ...(hasNoClose ? [] : ["close"])].map((call) =>
+      call.includes(".") ? call : `${type}.${call}`,
+    ),
+  ),
+];
+
+/** Registers the tests. */
+export function testConventions(): void {
+  before(async () => {
+    directory = mkdtempSync(path.join(os.tmpdir(), "quorate-conventions-"));
+    const services = ["etcd", "chubby", "documents", "transactions"];
+    cluster = await Cluster.start({ nodes: 1, services, flags: { keyspaces: "keys" } });
+  });
+  after(async () => {
+    await cluster.close();
+    rmSync(directory, { recursive: true });
+  });
+  for (const [name, opener] of Object.entries(OPENERS)) {
+    void test(`${name} checks its options`, async () => {
+      if (!/^connect$|constructor$/.test(name)) await checkOptions(name, opener as () => Promise<unknown>);
+      else assert.throws(() => opener({ bogus: 1 }), { name: "TypeError", message: /^bogus is not an option/ });
+    });
+  }
+  void test("the calls within a simulation check their options", () =>
+    simulate({ seeds: 1, faults: [] }, async ({ cluster: simulated, host }) => {
+      await checkOptions("leader", (options) => simulated.leader(options));
+      await host("a", (self) => checkOptions("call", (options) => self.call("a", 1, options))).done;
+    }));
+  for (const [name, each] of Object.entries(OBJECTS)) {
+    void test(`${name} follows the conventions`, async (t) => {
+      t.after(async () => {
+        await cluster.heal();
+        for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
+      });
+      await checkObject(each);
+    });
+  }
+}
+
+async function checkObject({ open: make, calls, promptCalls, stall, hasNoClose }: Row<unknown>): Promise<void> {
+  const object = await make();
+  if (!hasNoClose) kept(object as Closable);
+  const forAll = (check: typeof checkOptions, chosen: Calls<unknown> = { ...calls, ...promptCalls }) =>
+    Promise.all(Object.entries(chosen).map(([name, call]) => check(name, (options) => call(object, options))));
+  await forAll(checkOptions);
+  if (calls !== undefined) {
+    await (stall === undefined ? cluster.pause("n1") : stall(object));
+    await forAll(checkWait, calls);
+    await cluster.heal();
+  }
+  if (hasNoClose) return;
+  const closable = object as Closable;
+  await assert.rejects(closable.close({ bogus: 1 }), TypeError);
+  await Promise.all([closable.close({ timeoutMs: 0 }), closable.close()]);
+  await closable[Symbol.asyncDispose]();
+  await forAll(async (name, call) => void (await failsAs(name, call({}), "closed")));
+}
+
+/** A call with a wrong option or an aborted signal rejects. If it threw directly instead, this function would fail too. */
+async function checkOptions(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
+  await assert.rejects(call({ bogus: 1 }), { name: "TypeError", message: /^bogus is not an option/ }, name);
+  await assert.rejects(call({ timeoutMs: -1 }), RangeError, name);
+  const signal = AbortSignal.abort("the reason");
+  const error = await failsAs(name, call({ signal }), "cancelled");
+  assert.deepEqual([error.outcome, error.cause], ["never", "the reason"], name);
+}
+
+/** A call that gets no answer ends with its own timeout or signal. If it ignored `timeoutMs`, the late signal would cancel it. */
+async function checkWait(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
+  await Promise.all([
+    failsAs(name, call({ timeoutMs: 20, signal: AbortSignal.timeout(9000) }), "unavailable"),
+    failsAs(name, call({ signal: AbortSignal.timeout(20) }), "cancelled"),
+  ]);
+}
+
+async function failsAs(name: string, call: Promise<unknown>, code: string): Promise<QuorateError> {
+  const error: unknown = await call.then(
+    () => assert.fail(`${name} has succeeded`),
+    (reason: unknown) => reason,
+  );
+  assert.ok(error instanceof QuorateError, `${name} has thrown ${String(error)}`);
+  assert.equal(error.code, code, `${name} has failed as ${error.code}, not as ${code}: ${error.message}`);
+  assert.match(error.outcome, /^(never|unknown)$/);
+  return error;
+}
+
+function kept<T extends Closable>(object: T): T {
+  cleanups.push(() => object.close({ timeoutMs: 0 }));
+  return object;
+}
+
+/** Returns the argument that `start` passes to a function of the application, which then runs until the test ends. */
+function during<T>(start: (hold: (argument: T) => Promise<void>) => Promise<unknown>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const hold = (argument: T): Promise<void> => {
+      resolve(argument);
+      return new Promise((end) => cleanups.push(end));
+    };
+    start(hold).catch(reject);
+  });
+}
+
+async function twoMembers(): Promise<Readonly<Record<"a" | "b", string>>> {
+  const servers = [createServer(), createServer()].map((server) => server.listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const [a, b] = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return { a: a!, b: b! };
+}
+
+/** Starts two members and closes one, which leaves the other without a majority. */
+async function lastOfTwo<T extends Closable>(start: (options: ReturnType<typeof place>) => Promise<T>): Promise<T> {
+  const members = await twoMembers();
+  const [a, b] = await Promise.all(["a", "b"].map((name) => start(Object.assign(place(), { name, members }))));
+  await b!.close({ timeoutMs: 0 });
+  return kept(a!);
+}

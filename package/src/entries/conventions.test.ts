@@ -1,0 +1,3 @@
+import { testConventions } from "./conventions.fixture.ts";
+
+testConventions();

@@ -1,0 +1,14 @@
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { InstalledPackage, ROOT } from "./installed-package.ts";
+
+test("every public object of the packed package follows the conventions", async (t) => {
+  const installed = new InstalledPackage();
+  t.after(() => installed.remove());
+  await installed.install();
+  const table = fs.readFileSync(path.join(ROOT, "package/dist/entries/conventions.fixture.js"), "utf8");
+  installed.write("conventions.mjs", `${table}\ntestConventions();\n`);
+  await installed.succeeds("node conventions.mjs");
+});
