@@ -1,4 +1,5 @@
 import type { Service } from "@quorate/service";
+import { packageFault } from "@quorate/service/optional-packages";
 
 import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
@@ -30,5 +31,10 @@ export const ethereum: Service<EthereumSettings> = {
   isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
   load: () => import("./prepare.ts"),
 };
+
+/** Says why Ethereum's code cannot be loaded with the packages that are installed, or undefined if it can. */
+export function ethereumPackageFault(): string | undefined {
+  return packageFault(ethereum.packages!);
+}
 
 export { STALLED_SECONDS } from "./settings.ts";

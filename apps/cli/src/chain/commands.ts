@@ -3,8 +3,7 @@
 import fs from "node:fs";
 
 import { reasonOf } from "@quorate/server/settings";
-import { ethereum } from "@quorate/ethereum/service";
-import { packageFault } from "@quorate/service/optional-packages";
+import { ethereumPackageFault } from "@quorate/ethereum/service";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -219,7 +218,7 @@ function wei(amount: string): string {
 
 /** @throws CliError if Ethereum's optional packages are missing, or have versions that do not work. */
 function loadEthereum() {
-  const fault = packageFault(ethereum.packages!);
+  const fault = ethereumPackageFault();
   if (fault === undefined) return import("@quorate/ethereum");
   throw new CliError({ code: "usage", reason: `this command needs other packages: ${fault}` });
 }
