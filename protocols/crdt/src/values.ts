@@ -2,7 +2,7 @@
 
 import { bool, type Codec, int, MalformedInput, text, uint, type Json } from "@quorate/kernel";
 
-export type { Json };
+export type { Json } from "@quorate/kernel";
 
 /** A kind of plain value that a register can hold, such as strings or numbers. */
 export interface Scalar<T> {

@@ -18,7 +18,7 @@ import {
 import { MeshError } from "./errors.ts";
 import type { LocalMember } from "./local-member.ts";
 
-export type { Json };
+export type { Json } from "@quorate/kernel";
 
 /** Options of a write. */
 export interface MeshWriteOptions {

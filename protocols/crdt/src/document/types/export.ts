@@ -18,7 +18,7 @@ import type { Store } from "../core/store.ts";
 import type { Value } from "../wire/any.ts";
 import { childTexts, live, MAX_DEPTH } from "./json.ts";
 
-export type { Json };
+export type { Json } from "@quorate/kernel";
 export type JsonObject = { readonly [key: string]: Json };
 
 /** A node in ProseMirror's JSON. */
