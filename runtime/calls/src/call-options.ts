@@ -90,7 +90,7 @@ export function waitFor<T>(
     };
     const fail = (error: unknown): void => {
       detach();
-      reject(error as Error);
+      reject(error);
     };
     const onAbort = (): void => fail(cancelled(signal!, outcome));
     const timer = startTimer(timeoutMs, () => {
