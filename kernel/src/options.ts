@@ -10,10 +10,11 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
  * Rejects options that a call does not know.
+ * @param known - An object with a key for each option: its {@link OptionNames}, or its defaults.
  * @param owner - The name of the option whose value is checked, such as `tls`, if these options are nested in others.
  * @throws TypeError that names the unknown option, suggests the nearest known one, and lists them all.
  */
-export function checkOptionNames(options: unknown, known: Readonly<Record<string, true>>, owner?: string): void {
+export function checkOptionNames(options: unknown, known: object, owner?: string): void {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     const names = Object.keys(known).join(", ");
     throw new TypeError(`${owner ?? "the options"} must be an object; its properties are: ${names}`);
@@ -28,6 +29,24 @@ export function checkOptionNames(options: unknown, known: Readonly<Record<string
     const path = owner === undefined ? name : `${owner}.${name}`;
     throw new TypeError(`${path} is not an option${advice}; the options are: ${names.join(", ")}`);
   }
+}
+
+/**
+ * Checks the names of the given options, and fills in the defaults of those that are left out or `undefined`.
+ * @param others - An object with a key for each option that has no default.
+ * @param owner - As for {@link checkOptionNames}.
+ * @throws TypeError if an option is unknown.
+ */
+export function withDefaults<Defaults extends object, Given extends object>(
+  defaults: Defaults,
+  given: Given,
+  others: object = {},
+  owner?: string,
+): Defaults & Given {
+  checkOptionNames(given, { ...others, ...defaults }, owner);
+  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
+  // The entries are those of `given`, and one that is `undefined` reads the same when it is absent.
+  return { ...defaults, ...(Object.fromEntries(defined) as Given) };
 }
 
 /**

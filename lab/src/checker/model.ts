@@ -6,7 +6,16 @@
  * would make the state space infinite has a budget or a bound, and the verdict lists the bounds that were reached.
  */
 
-import type { Invariant, NodeId, Process, RequestId, Vocabulary } from "@quorate/kernel";
+import {
+  checkOptionNames,
+  type Invariant,
+  type NodeId,
+  type OptionNames,
+  type Process,
+  type RequestId,
+  shownValue,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 import type { ActionFormat, Envelope } from "./action.ts";
 
@@ -182,4 +191,57 @@ export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined
   markOf?(note: V["Note"], node: NodeId): string | undefined;
   readonly marks?: readonly string[];
   readonly symmetry?: Symmetry;
+}
+
+const MODEL: OptionNames<Model<Vocabulary, never>> = {
+  nodes: true,
+  create: true,
+  network: true,
+  format: true,
+  asks: true,
+  budgets: true,
+  loses: true,
+  disk: true,
+  restarts: true,
+  synchronous: true,
+  tickMs: true,
+  beyond: true,
+  invariants: true,
+  history: true,
+  always: true,
+  atEnd: true,
+  sometimes: true,
+  markOf: true,
+  marks: true,
+  symmetry: true,
+};
+const BUDGETS: OptionNames<Budgets> = {
+  crashes: true,
+  drops: true,
+  duplicates: true,
+  timeouts: true,
+  timeoutsOf: true,
+  hints: true,
+  ticks: true,
+  inFlight: true,
+};
+const ASK: OptionNames<Ask<Vocabulary, never>> = { node: true, request: true, when: true };
+const HISTORY: OptionNames<History<Vocabulary, never, never>> = { initial: true, after: true, broken: true };
+const SYMMETRY: OptionNames<Symmetry> = { nodes: true, alike: true };
+const NETWORKS: readonly Network[] = ["bag", "merging", "persistent", "ordered"];
+
+/**
+ * Rejects unknown properties, because a model with a misspelled `invariants` would check nothing and pass.
+ * @throws TypeError or RangeError that names the property.
+ */
+export function checkModel<V extends Vocabulary, P extends Process<V>, H>(model: Model<V, P, H>): void {
+  checkOptionNames(model, MODEL);
+  const { network, budgets = {}, asks = [], history = {}, symmetry = {} } = model;
+  checkOptionNames(budgets, BUDGETS, "budgets");
+  checkOptionNames(history, HISTORY, "history");
+  checkOptionNames(symmetry, SYMMETRY, "symmetry");
+  for (const ask of asks) checkOptionNames(ask, ASK, "asks[]");
+  if (!NETWORKS.includes(network)) {
+    throw new RangeError(`network is ${shownValue(network)}, but must be one of: ${NETWORKS.join(", ")}`);
+  }
 }

@@ -232,7 +232,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
 
   private indexOf(node: NodeId): number {
     const i = this.model.nodes.indexOf(node);
-    invariant(i >= 0, `the model has no node ${node}`);
+    if (i < 0) throw new RangeError(`the model has no node ${node}`);
     return i;
   }
 

@@ -4,11 +4,11 @@
  * states it keeps just a fingerprint and a link to the predecessor.
  */
 
-import { invariant, type Process, type Vocabulary } from "@quorate/kernel";
+import { checkOptionNames, invariant, type OptionNames, type Process, type Vocabulary } from "@quorate/kernel";
 
 import { type Action, actionText } from "./action.ts";
 import { Frontier } from "./frontier.ts";
-import type { Model, View } from "./model.ts";
+import { checkModel, type Model, type View } from "./model.ts";
 import { Path } from "./path.ts";
 import { type Beginning, type Body, Space } from "./space.ts";
 import { Steps } from "./steps.ts";
@@ -86,13 +86,20 @@ interface Breach {
   readonly within: boolean;
 }
 
+const CHECK_OPTIONS: OptionNames<CheckOptions<Vocabulary>> = {
+  maxStates: true,
+  onProgress: true,
+  reduce: true,
+  from: true,
+};
 const MAX_STATES = 200_000_000;
 const REPORT_EVERY = 1 << 13;
 
 /**
  * Searches a model. The result is deterministic.
  *
- * @throws TypeError if a handler, an invariant or another function of the model is `async` or returns a promise.
+ * @throws TypeError if an option or a property of the model is unknown, or if a handler, an invariant or another
+ *   function of the model is `async` or returns a promise.
  * @example
  * class Idle { onStart() {} onMessage() {} }
  * check({ nodes: ["a", "b"], create: () => new Idle(), network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
@@ -101,6 +108,8 @@ export function check<V extends Vocabulary, P extends Process<V>, H = undefined>
   model: Model<V, P, H>,
   options: CheckOptions<V> = {},
 ): Verdict<V> {
+  checkModel(model);
+  checkOptionNames(options, CHECK_OPTIONS);
   return new Search(synchronousModel(model), options).run();
 }
 

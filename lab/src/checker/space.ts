@@ -3,7 +3,7 @@
  * decodes states for the invariants. The steps between states are in {@link ./steps.ts}.
  */
 
-import { invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
+import { checkWholeNumber, invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
 import type { Action } from "./action.ts";
 import { Observations } from "./observations.ts";
@@ -50,7 +50,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   private readonly checksStates: boolean;
 
   constructor(model: Model<V, P, H>) {
-    invariant((model.budgets?.ticks ?? 0) <= MAX_TICKS, `at most ${MAX_TICKS} ticks`);
+    checkWholeNumber("budgets.ticks", model.budgets?.ticks, 0, MAX_TICKS);
     this.model = model;
     this.layout = layoutOf(model);
     this.locals = new Locals(model);

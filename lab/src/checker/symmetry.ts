@@ -10,7 +10,7 @@
  * can be exchanged without changing the state are not permuted.
  */
 
-import { invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
+import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 
 import { Interner, isSame } from "./interning.ts";
 import { lowLane } from "./lanes.ts";
@@ -75,7 +75,8 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     this.fields = new Set(alike);
     for (const node of this.alike) {
       const isAlike = isSame(asksOf(model, this.ids[node]!), asksOf(model, nodes[0]!));
-      invariant(isAlike, `${this.ids[node]} has the same requests as the nodes that it is symmetric to`);
+      if (!isAlike)
+        throw new RangeError(`${this.ids[node]} must have the same requests as the nodes that it is symmetric to`);
     }
     if (this.alike.length > FEW) return;
     const orders = arrangementsOf(this.alike.map((node) => [node]));

@@ -5,6 +5,8 @@
  * The parser validates the fields that affect the result, and ignores all others.
  */
 
+import { withDefaults } from "@quorate/kernel";
+
 import { HistoryError, kindOf, type HistoryPosition } from "./errors.ts";
 import type { Value } from "./models/key-value.ts";
 
@@ -61,7 +63,13 @@ export const LIMITS: Limits = { characters: 1 << 28, operations: 1_000_000 };
  *
  * @throws HistoryError that names the line and the field.
  */
-export function readHistory(input: unknown, limits: Limits = LIMITS): readonly Operation[] {
+/** The options that all judges of histories share. */
+export interface ReadOptions {
+  /** The largest history that is accepted. Default: 2^28 characters and a million operations. */
+  readonly limits?: Partial<Limits>;
+}
+
+export function readHistory(input: unknown, limits: Partial<Limits> = LIMITS): readonly Operation[] {
   return readEach(input, limits, check);
 }
 
@@ -71,9 +79,10 @@ export function readHistory(input: unknown, limits: Limits = LIMITS): readonly O
  */
 export function readEach<T>(
   input: unknown,
-  limits: Limits,
+  given: Partial<Limits>,
   read: (value: unknown, place: HistoryPosition) => T,
 ): readonly T[] {
+  const limits = withDefaults(LIMITS, given, {}, "limits");
   const { values, lines } = typeof input === "string" ? parse(input, limits) : { values: input };
   if (!Array.isArray(values)) throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
   if (values.length > limits.operations) throw tooMany(limits);

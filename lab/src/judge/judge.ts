@@ -7,10 +7,10 @@
  * another.
  */
 
-import { invariant, plainText, withSynchronous } from "@quorate/kernel";
+import { checkOptionNames, invariant, plainText, withDefaults, withSynchronous } from "@quorate/kernel";
 
 import { explain, operationText } from "./explanation.ts";
-import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
+import { LIMITS, type Operation, readHistory, type ReadOptions } from "./history.ts";
 import type { Call, Model } from "./model.ts";
 import { contentOf, keyValue, type KeyValueOp } from "./models/key-value.ts";
 import { type Culprit, pinpoint } from "./pinpoint.ts";
@@ -50,13 +50,12 @@ export interface Finding {
   readonly explanation: string;
 }
 
-export interface JudgeOptions {
+export interface JudgeOptions extends ReadOptions {
   /**
    * The maximum amount of work before the verdict is `unknown`. One unit is about one attempt to linearize an
    * operation. The search does about a million units per second, and each takes about 20 bytes of memory.
    */
   readonly budget?: number;
-  readonly limits?: Limits;
 }
 
 interface CallOptions<Op> extends Pick<JudgeOptions, "budget"> {
@@ -80,10 +79,8 @@ const TURN = 20_000;
  * const get = { client: "a", type: "get", key: "k", value: null, call: 2, ret: 3, status: "ok" };
  * judge([put, get]).verdict; // "illegal"
  */
-export function judge(
-  history: string | readonly Operation[],
-  { budget = BUDGET, limits = LIMITS }: JudgeOptions = {},
-): Verdict {
+export function judge(history: string | readonly Operation[], options: JudgeOptions = {}): Verdict {
+  const { budget, limits } = withDefaults({ budget: BUDGET, limits: LIMITS }, options);
   const keys = new Map<string, Part<KeyValueOp>>();
   const operations = readHistory(history, limits);
   for (const [index, operation] of operations.entries()) {
@@ -115,8 +112,10 @@ export function judge(
 export function judgeCalls<State, Op>(
   model: Model<State, Op>,
   calls: readonly Call<Op>[],
-  { budget = BUDGET, describe = callText }: CallOptions<Op> = {},
+  options: CallOptions<Op> = {},
 ): Verdict {
+  checkOptionNames(options, { budget: true, describe: true });
+  const { budget = BUDGET, describe = callText } = options;
   const part = { calls: [...calls], indices: calls.map((_, index) => index) };
   // A promise from `apply` would count as a legal state, and so make every history linearizable.
   const checked = withSynchronous(model, ["apply", "hash", "equal", "traits", "reaches", "leaves"]);

@@ -1,6 +1,6 @@
 /** Records histories during a test, in the format of the checker. */
 
-import { invariant } from "@quorate/kernel";
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
 
 import type { Operation, Request, Status } from "./history.ts";
 import type { Value } from "./models/key-value.ts";
@@ -10,6 +10,8 @@ export interface Answer {
   readonly value?: Value;
   readonly result?: boolean;
 }
+
+const ANSWER_FIELDS: OptionNames<Answer> = { value: true, result: true };
 
 /** Identifies a recorded operation. Pass it once to `complete`, `fail` or `info`. */
 export interface Token {
@@ -43,6 +45,7 @@ export class Recorder {
 
   /** Records that the response was received. A compare-and-swap whose comparison failed also counts as completed. */
   complete(token: Token, ret: number, answer: Answer = {}): void {
+    checkOptionNames(answer, ANSWER_FIELDS, "answer");
     this.end(token, "ok", ret, answer);
   }
 
@@ -74,8 +77,9 @@ export class Recorder {
 
   private end({ operation: at }: Token, status: Status, ret: number | null, answer: Answer): void {
     const operation = this.operations[at]!;
-    invariant(!this.ended.has(at), "an operation ends once");
-    invariant(ret === null || ret >= operation.call, "an operation returns after its call");
+    if (this.ended.has(at)) throw new TypeError("this operation has already ended");
+    if (ret !== null && !(ret >= operation.call))
+      throw new RangeError(`the operation was called at ${operation.call}, so it cannot return at ${ret}`);
     this.ended.add(at);
     // The cast relies on the caller to pass a result that matches the request's type.
     this.operations[at] = { ...operation, ...answer, ret, status } as Operation;

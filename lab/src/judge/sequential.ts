@@ -7,8 +7,10 @@
  * no other operation.
  */
 
+import { withDefaults } from "@quorate/kernel";
+
 import { listed, operationText } from "./explanation.ts";
-import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
+import { LIMITS, type Operation, readHistory, type ReadOptions } from "./history.ts";
 import type { Value } from "./models/key-value.ts";
 
 export type SequentialVerdict =
@@ -27,10 +29,9 @@ export type SequentialVerdict =
       readonly explanation: string;
     };
 
-export interface SequentialOptions {
+export interface SequentialOptions extends ReadOptions {
   /** Maximum number of visited states. */
   readonly budget?: number;
-  readonly limits?: Limits;
 }
 
 const BUDGET = 2_000_000;
@@ -66,8 +67,9 @@ interface Chain {
  */
 export function judgeSequential(
   history: string | readonly Operation[],
-  { budget = BUDGET, limits = LIMITS }: SequentialOptions = {},
+  options: SequentialOptions = {},
 ): SequentialVerdict {
+  const { budget, limits } = withDefaults({ budget: BUDGET, limits: LIMITS }, options);
   const operations = readHistory(history, limits);
   const clients = clientsOf(operations);
   const visited = new Set<string>();

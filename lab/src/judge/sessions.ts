@@ -6,8 +6,10 @@
  * the guarantees along the cycle was violated.
  */
 
+import { withDefaults } from "@quorate/kernel";
+
 import { operationText } from "./explanation.ts";
-import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
+import { LIMITS, type Operation, readHistory, type ReadOptions } from "./history.ts";
 import { contentOf, type Value } from "./models/key-value.ts";
 
 export type Guarantee = "monotonic-reads" | "monotonic-writes" | "read-your-writes" | "writes-follow-reads";
@@ -59,7 +61,8 @@ const ABSENT = nameOf(null);
  * const get = { client: "a", type: "get", key: "k", value: null, call: 2, ret: 3, status: "ok" };
  * const verdict = judgeSessions([put, get]); // the client has not read its own write
  */
-export function judgeSessions(history: string | readonly Operation[], limits: Limits = LIMITS): SessionVerdict {
+export function judgeSessions(history: string | readonly Operation[], options: ReadOptions = {}): SessionVerdict {
+  const { limits } = withDefaults({ limits: LIMITS }, options);
   const operations = readHistory(history, limits);
   const keys = new Map<string, Map<string, Touch[]>>();
   const written = new Set<string>();

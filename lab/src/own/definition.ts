@@ -4,9 +4,17 @@
  * tools test the same properties.
  */
 
-import { type NodeId, type Process, type Random, refuseAsync, type Vocabulary } from "@quorate/kernel";
-
-import { RunError } from "../run/run.ts";
+import {
+  checkOptionNames,
+  checkWholeNumber,
+  type NodeId,
+  type OptionNames,
+  type Process,
+  type Random,
+  refuseAsync,
+  shownValue,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 /** The result of a property: `true` if it holds, otherwise `false` or a text that says what is wrong. */
 export type Holds = boolean | string;
@@ -28,13 +36,13 @@ export interface Answered<V extends Vocabulary> {
 /** A description of a protocol. Each property is listed under a name, which reports use when it fails. */
 export interface ProtocolDefinition<V extends Vocabulary = Vocabulary, P = Process<V>, State = unknown> {
   /** Creates the process of a node, at every start. `nodes` has the names of all nodes: `n1`, `n2` and so on. */
-  create(node: NodeId, nodes: readonly NodeId[]): P & Process<V>;
+  create(this: void, node: NodeId, nodes: readonly NodeId[]): P & Process<V>;
   /** The number of nodes in a simulation. Default: 3. */
   readonly nodes?: number;
   /** Creates a client's request. `number` is different for each request, which makes it a good value to write. */
-  request?(random: Random, number: number): V["Request"];
+  request?(this: void, random: Random, number: number): V["Request"];
   /** Recognises a response which says that the request had no effect, such as "not the leader". No property sees it. */
-  isRefusal?(response: V["Response"]): boolean;
+  isRefusal?(this: void, response: V["Response"]): boolean;
   /** Properties of the running nodes that must hold after every step. */
   readonly invariants?: Readonly<Record<string, (processes: readonly P[]) => Holds>>;
   /** Properties that must hold for every response. `earlier` has the responses before it, from all nodes. */
@@ -50,7 +58,7 @@ export interface ProtocolDefinition<V extends Vocabulary = Vocabulary, P = Proce
    */
   readonly linearizable?: {
     readonly initial: State;
-    apply(state: State, request: V["Request"]): { readonly state: State; readonly response: V["Response"] };
+    apply(this: void, state: State, request: V["Request"]): { readonly state: State; readonly response: V["Response"] };
   };
   /** How long the cluster may take to answer a request again after the faults end. Default: 30,000 ms. */
   readonly recoveryMs?: number;
@@ -83,42 +91,37 @@ export interface ProtocolDefinition<V extends Vocabulary = Vocabulary, P = Proce
   readonly bugs?: Readonly<Record<string, (node: NodeId, nodes: readonly NodeId[]) => Process<V>>>;
 }
 
-/** The shape of a definition: for each option, the `typeof` of its value, or the shape of its fields. */
-interface Shape {
-  readonly [option: string]: string | Shape;
-}
+type Part<Name extends keyof ProtocolDefinition> = NonNullable<ProtocolDefinition[Name]>;
 
-/**
- * A wildcard. As a key, it matches any field name, such as the name of an invariant. As a value, it matches any type.
- */
-const ANY = "*";
-const FUNCTIONS: Shape = { [ANY]: "function" };
-const SHAPE: Shape = {
-  create: "function",
-  nodes: "number",
-  request: "function",
-  isRefusal: "function",
-  invariants: FUNCTIONS,
-  responses: FUNCTIONS,
-  eventually: FUNCTIONS,
-  linearizable: { initial: ANY, apply: "function" },
-  recoveryMs: "number",
-  tolerates: { lost: "number", driftPermille: "number", clockSteps: "boolean" },
-  check: {
-    nodes: "number",
-    requests: { [ANY]: "object" },
-    crashes: "number",
-    timeouts: "number",
-    duplicates: "number",
-  },
-  bugs: FUNCTIONS,
+const DEFINITION: OptionNames<ProtocolDefinition> = {
+  create: true,
+  nodes: true,
+  request: true,
+  isRefusal: true,
+  invariants: true,
+  responses: true,
+  eventually: true,
+  linearizable: true,
+  recoveryMs: true,
+  tolerates: true,
+  check: true,
+  bugs: true,
+};
+const LINEARIZABLE: OptionNames<Part<"linearizable">> = { initial: true, apply: true };
+const TOLERATES: OptionNames<Part<"tolerates">> = { lost: true, driftPermille: true, clockSteps: true };
+const CHECK: OptionNames<Part<"check">> = {
+  nodes: true,
+  requests: true,
+  crashes: true,
+  timeouts: true,
+  duplicates: true,
 };
 
 /**
  * Describes your protocol to `quorate simulate`, `check`, `replay`, `exam` and `lab`. Make the result the default
  * export of a module, and give those commands the module's path.
  *
- * @throws Error if an option is unknown or invalid, or if a function is `async`.
+ * @throws TypeError or RangeError if an option is unknown or invalid, or if a function is `async`.
  * @example
  * class Echo { onStart() {} onMessage() {} onRequest(ctx, id, number) { ctx.reply(id, number); } }
  * const protocol = defineProtocol({
@@ -130,39 +133,44 @@ const SHAPE: Shape = {
 export function defineProtocol<V extends Vocabulary, P, State = unknown>(
   definition: ProtocolDefinition<V, P, State>,
 ): ProtocolDefinition<V, P, State> {
-  checkShape(definition, SHAPE, "");
-  if (typeof definition.create !== "function") throw new RunError("the protocol needs a `create` function");
-  const { responses, linearizable, bugs = {} } = definition;
-  if (linearizable !== undefined && typeof linearizable.apply !== "function") {
-    throw new RunError("`linearizable` needs an `apply` function");
+  checkOptionNames(definition, DEFINITION);
+  const { request, isRefusal, responses, linearizable, tolerates = {}, check = {}, bugs = {} } = definition;
+  checkOptionNames(tolerates, TOLERATES, "tolerates");
+  checkOptionNames(check, CHECK, "check");
+
+  checkFunctions({ create: definition.create, ...(request && { request }), ...(isRefusal && { isRefusal }) });
+  for (const name of ["invariants", "responses", "eventually", "bugs"] as const) {
+    checkFunctions(definition[name] ?? {}, name);
   }
-  if ((responses ?? linearizable) !== undefined && definition.request === undefined) {
-    throw new RunError("the protocol needs a `request` function, or there would be no response to check");
+  if (linearizable !== undefined) {
+    checkOptionNames(linearizable, LINEARIZABLE, "linearizable");
+    checkFunctions({ apply: linearizable.apply }, "linearizable");
   }
-  if (definition.nodes === 0 || definition.check?.nodes === 0) throw new RunError("`nodes` must be at least 1");
+  if ((responses ?? linearizable) !== undefined && request === undefined) {
+    throw new TypeError("the protocol needs a `request` function, or there would be no response to check");
+  }
+
+  checkWholeNumber("nodes", definition.nodes, 1);
+  checkWholeNumber("recoveryMs", definition.recoveryMs, 0);
+  checkWholeNumber("check.nodes", check.nodes, 1);
+  for (const name of ["lost", "driftPermille"] as const) checkWholeNumber(`tolerates.${name}`, tolerates[name], 0);
+  for (const name of ["crashes", "timeouts", "duplicates"] as const) checkWholeNumber(`check.${name}`, check[name], 0);
+  if (typeof (tolerates.clockSteps ?? false) !== "boolean")
+    throw new TypeError("tolerates.clockSteps must be a boolean");
   // A bug's name appears in the text that `quorate replay` takes, and that text must work in a shell without quotes.
   const odd = Object.keys(bugs).find((name) => !/^[\w-]+$/.test(name));
-  if (odd !== undefined) throw new RunError(`the bug "${odd}" needs a name of letters, digits and dashes`);
+  if (odd !== undefined) throw new RangeError(`the bug "${odd}" needs a name of letters, digits and dashes`);
   return definition;
 }
 
-/** Rejects unknown options, because a misspelled `invariants` would otherwise check nothing and pass. */
-function checkShape(given: unknown, shape: Shape, path: string): void {
-  if (typeof given !== "object" || given === null || Array.isArray(given)) {
-    throw new RunError(`${path === "" ? "the protocol" : `\`${path}\``} must be an object with named fields`);
+/** Checks that every property is a synchronous function. `owner` is the name of the option that holds them. */
+function checkFunctions(functions: object, owner?: string): void {
+  if (typeof functions !== "object" || Array.isArray(functions)) {
+    throw new TypeError(`${owner} must be an object with named functions`);
   }
-  refuseAsync(given, Object.keys(given));
-  for (const [key, value] of Object.entries(given)) {
-    const name = path === "" ? key : `${path}.${key}`;
-    const expected = shape[key] ?? shape[ANY];
-    if (expected === undefined) {
-      throw new RunError(`there is no option \`${name}\`, only ${Object.keys(shape).join(", ")}`);
-    }
-    if (value === undefined || expected === ANY) continue;
-    if (typeof expected !== "string") checkShape(value, expected, name);
-    else if (typeof value !== expected) throw new RunError(`\`${name}\` must be of type ${expected}`);
-    else if (expected === "number" && !(Number.isSafeInteger(value) && value >= 0)) {
-      throw new RunError(`\`${name}\` is ${value}, but must be a whole number`);
-    }
+  for (const [name, value] of Object.entries(functions)) {
+    const path = owner === undefined ? name : `${owner}.${name}`;
+    if (typeof value !== "function") throw new TypeError(`${path} is ${shownValue(value)}, but must be a function`);
   }
+  refuseAsync(functions, Object.keys(functions));
 }

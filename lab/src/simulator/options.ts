@@ -1,11 +1,20 @@
 /** Options of a simulation: nodes, seed, conditions, observers, and the source of choices. */
 
-import type { Codec, NodeId, Process, Vocabulary } from "@quorate/kernel";
+import {
+  checkWholeNumber,
+  type Codec,
+  type NodeId,
+  type OptionNames,
+  type Process,
+  shownValue,
+  type Vocabulary,
+  withDefaults,
+} from "@quorate/kernel";
 
 import type { Substitute } from "./disk.ts";
 import type { Choices } from "./choices.ts";
 import type { Observer } from "./observer.ts";
-import type { Conditions } from "./conditions.ts";
+import { type Conditions, NO_FAULTS } from "./conditions.ts";
 
 export interface SimulationOptions<V extends Vocabulary, P extends Process<V>> extends Partial<Conditions> {
   readonly seed: number;
@@ -47,4 +56,46 @@ export interface SimulationOptions<V extends Vocabulary, P extends Process<V>> e
   readonly acceptsOldCopies?: boolean;
   /** Supplies the simulator's choices, in place of random ones that follow from the seed and the conditions. */
   readonly choices?: Choices;
+}
+
+const OWN_OPTIONS: OptionNames<Omit<SimulationOptions<Vocabulary, never>, keyof Conditions>> = {
+  seed: true,
+  nodes: true,
+  create: true,
+  freeze: true,
+  onNote: true,
+  onOutput: true,
+  observer: true,
+  substitute: true,
+  checkpoint: true,
+  workMs: true,
+  resumesInDueOrder: true,
+  down: true,
+  messages: true,
+  acceptsOldCopies: true,
+  choices: true,
+};
+
+/**
+ * Checks the options of a simulation, and returns its conditions with their defaults.
+ * @throws TypeError or RangeError that names the unknown or invalid option.
+ */
+export function checkedConditions<V extends Vocabulary, P extends Process<V>>(
+  options: SimulationOptions<V, P>,
+): Conditions {
+  const conditions: Conditions = withDefaults(NO_FAULTS, options, OWN_OPTIONS);
+  if (typeof options.seed !== "number")
+    throw new TypeError(`seed is ${shownValue(options.seed)}, but must be a number`);
+  if (!Array.isArray(options.nodes)) throw new TypeError("nodes must be an array with the names of the nodes");
+  if (typeof options.create !== "function") throw new TypeError("create must be a function that returns a process");
+  for (const [name, value] of Object.entries(conditions)) {
+    if (name.endsWith("Permille")) checkWholeNumber(name, value, 0, 1000);
+  }
+  for (const name of ["latencyMs", "syncMs"] as const) {
+    const range = conditions[name];
+    if (!Array.isArray(range) || range.length !== 2) throw new TypeError(`${name} must be an array [min, max]`);
+    checkWholeNumber(`${name}[0]`, range[0], 0);
+    checkWholeNumber(`${name}[1]`, range[1], range[0]);
+  }
+  return conditions;
 }

@@ -9,7 +9,6 @@
 
 import {
   freeze,
-  invariant,
   type NodeId,
   type Process,
   Random,
@@ -29,14 +28,14 @@ import { Host, type HostEvent } from "./host.ts";
 import { Network, type Way } from "./network.ts";
 import { OldCopies } from "./old-copies.ts";
 import { type Observer, observerOf } from "./observer.ts";
-import type { SimulationOptions } from "./options.ts";
+import { checkedConditions, type SimulationOptions } from "./options.ts";
 import { EventQueue, OUT } from "./queue.ts";
-import { NO_FAULTS } from "./conditions.ts";
 
 const NO_DELAYS: readonly number[] = [];
 
 /**
  * A simulated cluster, with methods to send requests, inject faults and advance virtual time.
+ * @throws TypeError or RangeError if an option is unknown or invalid.
  * @example new Simulation({ seed: 1, nodes: ["a"], create: () => ({ onStart() {}, onMessage() {} }) }).runFor(1000);
  */
 export class Simulation<V extends Vocabulary, P extends Process<V>> {
@@ -71,12 +70,13 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   private requests = 0;
 
   constructor(options: SimulationOptions<V, P>) {
+    const conditions = checkedConditions(options);
     refuseAsync(options, ["create", "onNote", "onOutput", "substitute", "workMs"]);
     this.options = options;
     this.random = new Random(options.seed).fork(0);
-    this.choices = options.choices ?? new SeededChoices(options.seed, { ...NO_FAULTS, ...options });
-    this.capacity = options.capacity ?? 0;
-    this.network = new Network(options.bytesPerMs ?? 0);
+    this.choices = options.choices ?? new SeededChoices(options.seed, conditions);
+    this.capacity = conditions.capacity;
+    this.network = new Network(conditions.bytesPerMs);
     this.hostile = new HostileMembers(new Random(options.seed).fork(1), options.messages);
     this.observer = observerOf(options);
     this.copies = new OldCopies(this.hosts, options.acceptsOldCopies !== true);
@@ -86,6 +86,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   /** Adds a node with an empty disk. It is down until you {@link start} it. */
   add(id: NodeId): void {
+    if (this.hosts.has(id)) throw new RangeError(`there is already a node ${id}`);
     const index = this.ids.push(id) - 1;
     const clock = new Clock(0, this.choices.offset(index), this.choices.rate(index));
     this.hosts.set(id, new Host<V, P>(id, index, clock, this));
@@ -173,7 +174,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   /** Starts a node with the content of its disk. A node with a damaged disk stays down (K14). */
   start(id: NodeId): void {
     const host = this.host(id);
-    invariant(host.process === undefined, "a node starts once");
+    if (host.process !== undefined) throw new TypeError(`${id} is already running; crash it first`);
     if (host.disk.damaged) return;
     const process = synchronous(this.options.create(id, host.release), this.options, "create");
     refuseAsyncProcess(process);
@@ -246,7 +247,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   /** Replaces the disk of a stopped node by an empty one. */
   wipe(id: NodeId): void {
     const host = this.host(id);
-    invariant(host.process === undefined, "only a stopped node is wiped");
+    if (host.process !== undefined) throw new TypeError(`${id} is running; crash it before you wipe its disk`);
     host.disk.wipe();
     this.observer?.wiped?.(id);
   }
@@ -320,6 +321,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   /** Runs all events up to and including `time`, and sets the clock to it. */
   runUntil(time: number): void {
+    if (!(time >= this.now)) throw new RangeError(`the simulation is at ${this.now} ms, and cannot run until ${time}`);
     for (;;) {
       const next = this.queue.peek();
       if (next === undefined || next.time > time) break;
@@ -334,7 +336,10 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   /** Advances the clock without running events. No event may be due before `time`. */
   passTo(time: number): void {
-    invariant(time >= this.now && time <= this.nextTime, "time does not skip events");
+    if (!(time >= this.now && time <= this.nextTime))
+      throw new RangeError(
+        `the time is ${time}, but must be from ${this.now} to that of the next event, ${this.nextTime}`,
+      );
     this.now = time;
   }
 
@@ -522,8 +527,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   private host(id: NodeId): Host<V, P> {
     const host = this.hosts.get(id);
-    // Test the condition outside of `invariant`, so that the message is not built on every call.
-    if (host === undefined) invariant(false, `there is no node ${id}`);
+    if (host === undefined) throw new RangeError(`there is no node ${id}; the nodes are: ${this.ids.join(", ")}`);
     return host;
   }
 }

@@ -1,6 +1,5 @@
 /**
- * Blockchains with proof of authority, stake or work, and Merkle proofs. Your application builds and validates the
- * blocks' payloads.
+ * Blockchains with proof of authority, stake or work. Your application builds and validates the blocks' payloads.
  * @module quorate/blockchain
  */
 
@@ -8,8 +7,6 @@ export {
   type AuthorityConfig,
   authorityGenesis,
   type Block,
-  ChainGossip,
-  consistencyProof,
   type Crypto,
   type Difficulty,
   type Engine,
@@ -19,13 +16,7 @@ export {
   type EngineVocabulary,
   fakeCrypto,
   fakeSigner,
-  type GossipVocabulary,
   type Header,
-  inclusionProof,
-  isConsistent,
-  isIncluded,
-  leafHash,
-  merkleRoot,
   ProofOfAuthority,
   ProofOfStake,
   ProofOfWork,

@@ -6,7 +6,7 @@
 export {
   applyChanges,
   boundedCounter,
-  type Change,
+  type ValueChange,
   type ChangeListener,
   type Connection,
   counter,

@@ -6,12 +6,11 @@
 export {
   type BroadcastVocabulary,
   lan,
-  type Member,
+  type SerfMember,
   type MemberRecord,
   plainWire,
   Plumtree,
   plumtreeCodecs,
-  PLUMTREE_DEFAULTS,
   type PlumtreeConfig,
   Serf,
   serfCodecs,

@@ -4,31 +4,7 @@
  * @module quorate/lab
  */
 
-export {
-  bool,
-  bytes,
-  type Codec,
-  type Context,
-  decode,
-  Embedded,
-  type Embedding,
-  encode,
-  int,
-  type Invariant,
-  invariant,
-  list as array,
-  MalformedInput,
-  type NodeId,
-  option,
-  type Process,
-  type RequestId,
-  struct,
-  text,
-  uint,
-  union,
-  type Vocabulary,
-  type VocabularyOf,
-} from "@quorate/kernel";
+export type { Codec, Context, Invariant, NodeId, Process, RequestId, Vocabulary, VocabularyOf } from "@quorate/kernel";
 export {
   type Answered,
   type Conditions,

@@ -289,16 +289,16 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   /**
    * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
-   * an idle chain, that period is `emptyPeriodS`.
+   * an idle chain, that period is `emptyPeriodMs`.
    *
    * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new
    * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
-  protected untilNext(ctx: Ctx, periodS: number): number {
-    const { emptyPeriodS = periodS } = this.config;
-    const periodMs = (this.isBlockWanted ? periodS : Math.max(periodS, emptyPeriodS)) * 1000;
-    const waitMs = this.tree.head.block.timestamp * 1000 + periodMs - this.unixMs(ctx)!;
-    return Math.max(0, Math.min(periodMs, waitMs), waitMs - this.config.maxAheadMs);
+  protected untilNext(ctx: Ctx, periodMs: number): number {
+    const { emptyPeriodMs = periodMs } = this.config;
+    const gapMs = this.isBlockWanted ? periodMs : Math.max(periodMs, emptyPeriodMs);
+    const waitMs = this.tree.head.block.timestamp * 1000 + gapMs - this.unixMs(ctx)!;
+    return Math.max(0, Math.min(gapMs, waitMs), waitMs - this.config.maxAheadMs);
   }
 
   private get isBlockWanted(): boolean {
@@ -311,11 +311,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Stops waiting for `emptyPeriodS` on an idle chain, because a transaction or a vote is waiting for the block of this
+   * Stops waiting for `emptyPeriodMs` on an idle chain, because a transaction or a vote is waiting for the block of this
    * height.
    */
   protected wake(ctx: Ctx, height: number): void {
-    if (this.config.emptyPeriodS === undefined) return;
+    if (this.config.emptyPeriodMs === undefined) return;
     if (height !== this.head.height + 1 || height === this.wanted) return;
     this.wanted = height;
     this.schedule(ctx);
@@ -326,7 +326,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * them, and they never hear of an operator's vote (blockchain-L1).
    */
   private wakePeers(ctx: Ctx): void {
-    if (this.config.emptyPeriodS === undefined || !this.isBlockWanted) return;
+    if (this.config.emptyPeriodMs === undefined || !this.isBlockWanted) return;
     for (const peer of this.peers) ctx.send(peer, { type: "wanted", height: this.head.height + 1 });
   }
 

@@ -1,6 +1,6 @@
 /** The settings that all consensus engines share, with their units and the effect of changing them. */
 
-import type { NodeId } from "@quorate/kernel";
+import { checkWholeNumber, type NodeId, type OptionNames, withDefaults } from "@quorate/kernel";
 
 import type { Block } from "./block.ts";
 import type { Validator } from "./seals.ts";
@@ -20,7 +20,7 @@ export interface ChainConfig {
   readonly checkpoint?: ChainCheckpoint;
   /**
    * The other validators, which receive each of this node's blocks and votes. A `peers` request replaces this list. A
-   * node that only follows the chain needs no peers; it gets neighbours from `ChainGossip` instead.
+   * node that only follows the chain needs no peers, if a gossip layer gives it neighbours.
    */
   readonly peers: readonly NodeId[];
 
@@ -32,11 +32,11 @@ export interface ChainConfig {
   readonly finalityDepth: number;
 
   /**
-   * Time between two blocks while no validator has anything to put into one, in seconds. A high value saves disk space
-   * on an idle chain. If you set it, the execution layer must send `wanted` when it has transactions. By default, empty
+   * Time between two blocks while no validator has anything to put into one, as a multiple of 1000. A high value saves
+   * disk space on an idle chain. If you set it, the execution layer must send `wanted` when it has transactions. By default, empty
    * blocks come as often as others. Proof of work ignores the setting.
    */
-  readonly emptyPeriodS?: number;
+  readonly emptyPeriodMs?: number;
 
   /**
    * How far a block's timestamp may be ahead of this node's clock. A block that is further ahead is ignored until the
@@ -83,14 +83,41 @@ export const CHAIN_DEFAULTS: Omit<ChainConfig, "crypto" | "signer" | "genesis" |
   checkpointRecords: 1_000,
 };
 
+const WITHOUT_DEFAULT: OptionNames<
+  Pick<ChainConfig, "crypto" | "signer" | "genesis" | "checkpoint" | "peers" | "emptyPeriodMs">
+> = { crypto: true, signer: true, genesis: true, checkpoint: true, peers: true, emptyPeriodMs: true };
+/** The durations that are compared with the timestamps of blocks, which count whole seconds. */
+const IN_SECONDS: ReadonlySet<string> = new Set(["periodMs", "emptyPeriodMs", "blockMs"]);
+
+/**
+ * Checks an engine's settings, and fills in their defaults.
+ * @param required - An object with a key for each setting that only this engine has, and that has no default.
+ * @throws TypeError if a setting is unknown or missing, or RangeError if a number is invalid.
+ */
+export function checkedSettings<Defaults extends object, Given extends object>(
+  defaults: Defaults,
+  given: Given,
+  required: object = {},
+): Defaults & Given {
+  const all = withDefaults(defaults, given, { ...WITHOUT_DEFAULT, ...required });
+  const missing = ["crypto", "genesis", "peers", ...Object.keys(required)].find((name) => !(name in all));
+  if (missing !== undefined) throw new TypeError(`blockchain.${missing} is required`);
+  checkNumbers(all);
+  return all;
+}
+
 /**
  * Checks that every numeric setting is a positive integer; `finalityDepth` may also be 0.
  * @throws RangeError that names the invalid setting.
  */
-export function checkSettings(settings: object): void {
-  for (const [name, value] of Object.entries(settings) as [string, unknown][]) {
-    const least = name === "finalityDepth" ? 0 : 1;
-    if (typeof value !== "number" || (Number.isSafeInteger(value) && value >= least)) continue;
-    throw new RangeError(`blockchain.${name} is ${value} but must be an integer from ${least} on`);
+export function checkNumbers(settings: object): void {
+  for (const [name, value] of Object.entries(settings)) {
+    if (typeof value !== "number") continue;
+    checkWholeNumber(`blockchain.${name}`, value, name === "finalityDepth" ? 0 : 1);
+    if (IN_SECONDS.has(name) && value % 1000 !== 0) {
+      throw new RangeError(
+        `blockchain.${name} is ${value}, but must be a multiple of 1000, because timestamps count seconds`,
+      );
+    }
   }
 }

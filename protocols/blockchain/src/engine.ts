@@ -138,7 +138,7 @@ export type EngineRequest =
   | { readonly type: "propose" }
   /**
    * Tells the engine that there are transactions for the block of this height, so that it does not wait out
-   * `emptyPeriodS`. The request is ignored unless that block is the next one, so repeat it after each `head`.
+   * `emptyPeriodMs`. The request is ignored unless that block is the next one, so repeat it after each `head`.
    */
   | { readonly type: "wanted"; readonly height: number }
   /**

@@ -1,6 +1,6 @@
 /** Hashes of blocks. They cover all fields of the header but the proof, and the payload through `payloadHash`. */
 
-import { type Codec, encode, struct, text, uint } from "@quorate/kernel";
+import { checkOptionNames, type Codec, encode, type OptionNames, struct, text, uint } from "@quorate/kernel";
 
 import type { Block, Header } from "./block.ts";
 import type { Crypto, Hash } from "./crypto.ts";
@@ -40,7 +40,11 @@ export interface First {
  * Creates the genesis block of a chain.
  * @param seal - The engine's initial settings, such as the first validators.
  */
-export function genesisBlock(crypto: Crypto, seal: Seal, { timestamp, payload }: First): Block {
+const FIRST_FIELDS: OptionNames<First> = { timestamp: true, payload: true };
+
+export function genesisBlock(crypto: Crypto, seal: Seal, first: First): Block {
+  checkOptionNames(first, FIRST_FIELDS);
+  const { timestamp, payload } = first;
   return {
     parent: "",
     height: 0,

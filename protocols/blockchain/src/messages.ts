@@ -18,7 +18,7 @@ export type Message =
   | { readonly type: "blocks"; readonly blocks: readonly Block[]; readonly height: number }
   /**
    * The sender has a transaction or a vote for the block of this height, so the receiver should not wait out
-   * `emptyPeriodS`.
+   * `emptyPeriodMs`.
    */
   | { readonly type: "wanted"; readonly height: number }
   /** Proof of stake: the sender's proposal for a round (Tendermint's PROPOSAL). */

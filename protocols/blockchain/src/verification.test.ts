@@ -37,7 +37,7 @@ const ENGINES: { readonly [name: string]: (self: string, checkpoint?: ChainCheck
     new ProofOfWork({
       ...common(self, checkpoint),
       genesis: workGenesis(fakeCrypto, BITS, FIRST),
-      difficulty: { blockS: 1, periodBlocks: 5, limitBits: BITS },
+      difficulty: { blockMs: 1000, periodBlocks: 5, limitBits: BITS },
       work: () => 0n,
     }),
 };

@@ -13,7 +13,7 @@
  *   write-ahead rule (K4) holds back later effects until this record is durable.
  */
 
-import { type Codec, invariant, MalformedInput, struct, uint, union } from "@quorate/kernel";
+import { checkWholeNumber, type Codec, MalformedInput, struct, uint, union, withDefaults } from "@quorate/kernel";
 
 import { type Actor, actorCodec, compareActors } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
@@ -81,10 +81,11 @@ export class HybridClock {
    */
   ceiling = 0;
 
-  constructor(actor: Actor, options: HybridOptions = HYBRID_DEFAULTS) {
-    invariant(options.reserveMs >= 1, "a clock reserves at least a millisecond");
+  constructor(actor: Actor, options: Partial<HybridOptions> = {}) {
     this.actor = actor;
-    this.options = options;
+    this.options = Object.freeze(withDefaults(HYBRID_DEFAULTS, options));
+    checkWholeNumber("maxAheadMs", options.maxAheadMs, 0);
+    checkWholeNumber("reserveMs", options.reserveMs, 1);
   }
 
   /** Restores the clock from a record after a restart, so that every new stamp is later than all earlier ones. */
@@ -143,7 +144,8 @@ export class HybridClock {
 }
 
 function wall(ms: number): number {
-  invariant(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER, "wall clocks count milliseconds from 1970");
+  if (!(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER))
+    throw new RangeError(`wallMs is ${ms}, but must be milliseconds since 1970`);
   return Math.floor(ms);
 }
 

@@ -7,7 +7,7 @@
  * comparing and merging take linear time, and the encoding is canonical. Actors with counter 0 are omitted.
  */
 
-import { type Codec, invariant, MalformedInput, uint } from "@quorate/kernel";
+import { type Codec, MalformedInput, uint } from "@quorate/kernel";
 
 import { type Actor, actorCodec, counterCodec, type Order, orderOf } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
@@ -38,7 +38,8 @@ export class VersionVector {
   static of(entries: Iterable<readonly [actor: Actor, counter: number]>): VersionVector {
     const highest = new Map<Actor, number>();
     for (const [actor, counter] of entries) {
-      invariant(Number.isSafeInteger(counter) && counter >= 0, "counters are unsigned integers");
+      if (!Number.isSafeInteger(counter) || counter < 0)
+        throw new RangeError(`a counter is ${counter}, but must be an unsigned integer`);
       if (counter > (highest.get(actor) ?? 0)) highest.set(actor, counter);
     }
     const actors = [...highest.keys()].toSorted();

@@ -11,7 +11,7 @@
  * On the fast path, acceptors send the accepted values directly to the participants, which saves a message delay.
  */
 
-import { demand, MalformedInput, type NodeId } from "@quorate/kernel";
+import { demand, MalformedInput, type NodeId, withDefaults } from "@quorate/kernel";
 
 import { Acceptor } from "./acceptor.ts";
 import type { Outcome, TxId } from "./outcome.ts";
@@ -69,8 +69,9 @@ export class PaxosCommit extends CommitNode {
   private readonly leads: Map<TxId, Lead> = new Map();
 
   constructor(config: Partial<PaxosCommitConfig> & Pick<PaxosCommitConfig, "acceptors">) {
-    const { acceptors, fast, ...common } = { ...PAXOS_COMMIT_DEFAULTS, ...config };
+    const { acceptors, fast, ...common } = withDefaults(PAXOS_COMMIT_DEFAULTS, config, { acceptors: true });
     super(common);
+    if (!Array.isArray(acceptors)) throw new TypeError("acceptors must be an array with the names of 2F+1 nodes");
     if (acceptors.length % 2 === 0) {
       throw new RangeError(`commit.acceptors has ${acceptors.length} nodes but must have 2F+1`);
     }

@@ -9,7 +9,7 @@
  * minority of the participants.
  */
 
-import type { NodeId } from "@quorate/kernel";
+import { type NodeId, withDefaults } from "@quorate/kernel";
 
 import type { Outcome, TxId } from "./outcome.ts";
 import { type Branch, CommitNode, type Ctx, isPending, type Parties } from "./commit-node.ts";
@@ -51,7 +51,7 @@ export class ThreePhaseCommit extends CommitNode {
   private readonly leads: Map<TxId, Lead> = new Map();
 
   constructor(config: Partial<ThreePhaseConfig> = {}) {
-    const { quorum, ...common } = { ...THREE_PHASE_DEFAULTS, ...config };
+    const { quorum, ...common } = withDefaults(THREE_PHASE_DEFAULTS, config);
     super(common);
     this.quorum = quorum;
   }

@@ -15,7 +15,7 @@
  * uses presumed abort, and replicates the coordinator's decisions so that one crash blocks nothing.
  */
 
-import type { NodeId } from "@quorate/kernel";
+import { type NodeId, shownValue, withDefaults } from "@quorate/kernel";
 
 import type { Outcome, TxId } from "./outcome.ts";
 import { type Branch, CommitNode, type Ctx } from "./commit-node.ts";
@@ -39,6 +39,8 @@ export interface TwoPhaseConfig extends CommitConfig {
   readonly cooperative: boolean;
 }
 
+const PRESUMPTIONS: readonly Presumption[] = ["nothing", "abort", "commit"];
+
 export const TWO_PHASE_DEFAULTS: TwoPhaseConfig = { ...COMMIT_DEFAULTS, presumption: "abort", cooperative: false };
 
 /**
@@ -52,8 +54,13 @@ export class TwoPhaseCommit extends CommitNode {
   private readonly cooperative: boolean;
 
   constructor(config: Partial<TwoPhaseConfig> = {}) {
-    const { presumption, cooperative, ...common } = { ...TWO_PHASE_DEFAULTS, ...config };
+    const { presumption, cooperative, ...common } = withDefaults(TWO_PHASE_DEFAULTS, config);
     super(common);
+    if (!PRESUMPTIONS.includes(presumption)) {
+      throw new RangeError(
+        `commit.presumption is ${shownValue(presumption)} but must be one of: ${PRESUMPTIONS.join(", ")}`,
+      );
+    }
     this.presumption = presumption;
     this.cooperative = cooperative;
   }

@@ -1,5 +1,5 @@
 export { LIMITS, type Limits, Replica } from "./replica.ts";
-export { applyChanges, type Change } from "./observe/changes.ts";
+export { applyChanges, type ValueChange } from "./observe/changes.ts";
 export { type ChangeListener, type Connection } from "./observe/audience.ts";
 export { type Crdt } from "./crdt.ts";
 export { CrdtError, type CrdtErrorCode } from "./errors.ts";

@@ -13,7 +13,7 @@
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
-import { invariant } from "@quorate/kernel";
+import { checkWholeNumber, shownValue, withDefaults } from "@quorate/kernel";
 
 import { type CausalContext, CausalContext as Context } from "./causal/context.ts";
 import { Cursor } from "./causal/cursor.ts";
@@ -72,9 +72,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    invariant(actor !== "" && wellFormed(actor) === actor, "an actor has a non-empty name without unpaired surrogates");
-    this.limits = { ...LIMITS, ...limits };
-    invariant(this.limits.actors <= INDEXES, "a replica has at most 65,536 actors");
+    if (typeof actor !== "string" || actor === "" || wellFormed(actor) !== actor) {
+      throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
+    }
+    this.limits = withDefaults(LIMITS, limits, {}, "limits");
+    checkWholeNumber("limits.actors", limits.actors, 1, INDEXES);
     this.type = type;
     this.stored = type;
     this.state = new State(actor, emptyStore(type));
@@ -236,7 +238,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   stable(frontier: VersionVector): number {
     const { state } = this;
     const upTo = state.actors.map((actor) => frontier.get(actor));
-    invariant(state.version.includes(frontier), "the stable version was merged here");
+    if (!state.version.includes(frontier))
+      throw new RangeError("the stable version has changes that this replica lacks; merge them first");
     const stability: Stability = {
       isStable: (dot) => counterOf(dot) <= upTo[indexOf(dot)]!,
       quiet: frontier.includes(state.version) && this.gaps === 0,

@@ -7,7 +7,7 @@
  * of its stored data, and can then merge and forward them like any other field.
  */
 
-import { invariant, MalformedInput, type Reader, text, uint, type Writer } from "@quorate/kernel";
+import { MalformedInput, type Reader, text, uint, type Writer } from "@quorate/kernel";
 
 import { type Key } from "./causal/stores.ts";
 import { CrdtError } from "./errors.ts";
@@ -73,7 +73,7 @@ function kindOf(type: AnyType): readonly [kind: (typeof KINDS)[number], inner?: 
 export function writeSchema(writer: Writer, type: AnyType, used: UsedFields): void {
   const [kind, contained] = kindOf(type);
   const byte = KINDS.indexOf(kind);
-  invariant(byte >= 0, "a schema consists of this package's types");
+  if (byte < 0) throw new TypeError("a schema must consist of the types of quorate/crdt");
   writer.byte(byte);
   if (contained !== undefined) writeSchema(writer, contained, used);
   if (kind !== "map") return;

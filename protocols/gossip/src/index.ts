@@ -9,7 +9,7 @@ export { ln } from "./logarithm.ts";
 export { PHI_DEFAULTS, PhiAccrual, type PhiVocabulary } from "./phi/phi.ts";
 export { plainWire } from "./plain-wire.ts";
 export type { BroadcastVocabulary } from "./plumtree/messages.ts";
-export { Plumtree, PLUMTREE_DEFAULTS, type PlumtreeConfig } from "./plumtree/plumtree.ts";
+export { Plumtree, type PlumtreeConfig } from "./plumtree/plumtree.ts";
 export { type SerfConfig, serfDefaults, swimConfig } from "./serf/config.ts";
 export {
   type JoinIntent,
@@ -18,7 +18,7 @@ export {
   type LeaveIntent,
   type LTime,
   LTIME_MAX,
-  type Member,
+  type SerfMember,
   type MemberStatus,
   type PastEvents,
   type Query,

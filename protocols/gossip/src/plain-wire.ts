@@ -20,7 +20,7 @@ import {
 
 import type { Versions } from "./swim/member.ts";
 import type { Part } from "./swim/messages.ts";
-import type { KeyAnswer, Member, SerfMessage, Tags } from "./serf/messages.ts";
+import type { KeyAnswer, SerfMember, SerfMessage, Tags } from "./serf/messages.ts";
 import type { Wire } from "./wire.ts";
 
 /** Size in bytes of each message type without its names and payloads, measured on memberlist's messages. */
@@ -82,7 +82,7 @@ function partBytes(part: Part): number {
 
 const tagsCodec = list(struct<{ tag: string; value: string }>({ tag: text, value: text }));
 const versionsCodec = list(uint);
-type FlatMember = Omit<Member, "tags" | "versions"> & {
+type FlatMember = Omit<SerfMember, "tags" | "versions"> & {
   readonly tags: Uint8Array;
   readonly versions: readonly number[];
 };
@@ -131,8 +131,8 @@ export const plainWire: Wire = Object.freeze({
       return undefined;
     }
   },
-  packConflict: (member: Member) => encode(memberCodec, { ...member, tags: packTags(member.tags) }),
-  unpackConflict(payload: Uint8Array): Member | undefined {
+  packConflict: (member: SerfMember) => encode(memberCodec, { ...member, tags: packTags(member.tags) }),
+  unpackConflict(payload: Uint8Array): SerfMember | undefined {
     const flat = attempt(memberCodec, payload);
     if (flat?.versions.length !== 6) return undefined;
     // The cast is safe because the list was just checked to have six numbers.

@@ -5,7 +5,7 @@
  * length of a message, how tags are packed into SWIM's opaque metadata, and the payloads of Serf's internal queries.
  */
 
-import type { KeyAnswer, Member, Tags } from "./serf/messages.ts";
+import type { KeyAnswer, SerfMember, Tags } from "./serf/messages.ts";
 import type { Part } from "./swim/messages.ts";
 
 export interface Wire {
@@ -20,8 +20,8 @@ export interface Wire {
    */
   find(expression: string, tag: string): boolean | undefined;
   /** Encodes the response to `_serf_conflict` (Serf's message type 6). */
-  packConflict(member: Member): Uint8Array;
-  unpackConflict(payload: Uint8Array): Member | undefined;
+  packConflict(member: SerfMember): Uint8Array;
+  unpackConflict(payload: Uint8Array): SerfMember | undefined;
   /** Encodes the request of a key operation (Serf's message type 7). For `_serf_list-keys` the key is empty. */
   packKey(key: Uint8Array): Uint8Array;
   unpackKey(payload: Uint8Array): Uint8Array | undefined;

@@ -10,7 +10,7 @@
  * the source with the lowest name among those that have recently sent a marked message.
  */
 
-import { type BroadcastVocabulary, Plumtree, PLUMTREE_DEFAULTS } from "@quorate/gossip";
+import { type BroadcastVocabulary, Plumtree } from "@quorate/gossip";
 import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/kernel";
 
 import { batches, type Change } from "./change.ts";
@@ -86,8 +86,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.pacing = new Pacing(intervalMs);
     this.patience = new Patience(intervalMs);
     this.tree = new Plumtree({
-      ...PLUMTREE_DEFAULTS,
-      view: { ...PLUMTREE_DEFAULTS.view, keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
+      view: { keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
       // Message ids are announced late and in large batches, because they are only needed after a failure. After an
       // announcement, a member waits `graftMs` for the message itself. That is longer than pacing can delay a change on
       // its way through the tree, so a slow link is not mistaken for a broken one.

@@ -65,7 +65,7 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
     const { faulty = 0, attack = 0, emptyPeriodS = 1 } = settings;
     const founders = nodes.slice(0, -CANDIDATES).map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, founders, FIRST);
-    const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodS };
+    const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodMs: emptyPeriodS * 1000 };
     const isFaulty = nodes.slice(0, faulty).includes(common.signer?.address ?? "");
     const planted = bftBugs.find((each) => each.bug.name === bug);
     const engine = isFaulty

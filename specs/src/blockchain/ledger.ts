@@ -89,7 +89,7 @@ export interface LedgerNodeSettings {
   readonly executionMs?: number;
   /** The Unix time to which the node sets its clock at each start, for runs in which no client sets it. */
   readonly unixMs?: number;
-  /** Whether the node tells the engine when it has transactions, which an engine with `emptyPeriodS` needs. */
+  /** Whether the node tells the engine when it has transactions, which an engine with `emptyPeriodMs` needs. */
   readonly reportsDemand?: boolean;
 }
 

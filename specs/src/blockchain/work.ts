@@ -15,7 +15,7 @@ const LIMIT_BITS = 0x1f00ffff;
 /** Number of nonces that all miners together try in 50 ms, chosen so that they find a block every 2 s on average. */
 const SPEED = 1_639;
 
-const DIFFICULTY: Difficulty = { blockS: 2, periodBlocks: 10, limitBits: LIMIT_BITS };
+const DIFFICULTY: Difficulty = { blockMs: 2000, periodBlocks: 10, limitBits: LIMIT_BITS };
 
 export const proofOfWork: Subject<LedgerVocabulary, Ledger<ProofOfWork>> = chainSubject<ProofOfWork>({
   name: "proof-of-work",

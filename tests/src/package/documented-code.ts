@@ -41,10 +41,10 @@ export function crdtGuide(): string {
   return blocks.filter((code) => !code.includes("WebSocket")).join("\n");
 }
 
-/** Returns an example from the guides for each library, keyed by the file name under which it is to be saved. */
+/** Returns the examples of the libraries from the guides, keyed by file names such as `clocks-1.mjs`. */
 export function guideExamples(): ReadonlyMap<string, string> {
   const blocks = [...blocksOf("docs/guides/libraries.md"), crdtGuide()];
-  return new Map(blocks.map((code) => [`${/quorate\/(\w+)/.exec(code)![1]}.mjs`, withChecks(code)]));
+  return new Map(blocks.map((code, i) => [`${/quorate\/(\w+)/.exec(code)![1]}-${i}.mjs`, withChecks(code)]));
 }
 
 /** The files of a recipe: the code blocks of a page that begin with their path in a comment, keyed by that path. */

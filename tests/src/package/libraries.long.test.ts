@@ -49,8 +49,8 @@ function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
 
 test("the guide has an example that runs for each library", async () => {
   const examples = guideExamples();
-  const files = LIBRARIES.map((name) => `${name}.mjs`);
-  assert.deepEqual([...examples.keys()].toSorted(), files);
+  const files = [...examples.keys()];
+  assert.deepEqual(new Set(files.map((file) => file.split("-")[0])), new Set(LIBRARIES));
   for (const [file, code] of examples) {
     assert.match(code, /^expectSame/m, file);
     installed.write(file, code);

@@ -36,6 +36,25 @@ describe("the guide's example works", { concurrency: 2 }, () => {
     await a.prints(/b failed/, COMMAND_MS);
   });
 
+  test("membership only", async (t) => {
+    const start = save(t, exampleOf("Membership only", PROCESSES));
+    const a = start("a");
+    await a.prints(/a join/);
+    start("b");
+    await a.prints(/b join/);
+  });
+
+  test("broadcast", async (t) => {
+    const start = save(t, exampleOf("Broadcast", PROCESSES));
+    const a = start("a");
+    a.write("up\n");
+    await a.prints(/up/);
+    const b = start("b");
+    // A broadcast reaches only those who have joined, and the example does not say when that is.
+    const typing = setInterval(() => b.write("hello\n"), 100);
+    await a.prints(/hello/).finally(() => clearInterval(typing));
+  });
+
   test("two-phase commit", async (t) => {
     // Raise the vote timeout, because on a busy machine the members may start further apart than the default allows.
     const code = exampleOf("Two-phase commit", PROCESSES).replace(

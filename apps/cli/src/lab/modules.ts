@@ -40,5 +40,10 @@ export async function loadModule(
   const name = file
     .replaceAll(path.sep, "/")
     .replaceAll(/[ -,;-?[-^`{-~]/g, (character) => `%${character.codePointAt(0)!.toString(16).toUpperCase()}`);
-  return { name, definition: defineProtocol(exported.default) };
+  try {
+    // The module may export a plain object, which nothing has checked yet.
+    return { name, definition: defineProtocol(exported.default) };
+  } catch (error) {
+    throw new RunError(`cannot load ${file}: ${reasonOf(error)}`);
+  }
 }

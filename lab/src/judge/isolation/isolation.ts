@@ -4,7 +4,9 @@
  * order of elements that were never read.
  */
 
-import type { Limits } from "../history.ts";
+import { withDefaults } from "@quorate/kernel";
+
+import { LIMITS, type ReadOptions } from "../history.ts";
 import { cycle, type Graph, graphOf, knots } from "./cycles.ts";
 import { dependencies, type Dependency, type Edge } from "./dependencies.ts";
 import { readTransactions, type Transaction } from "./transactions.ts";
@@ -63,7 +65,8 @@ const LEVELS: readonly Level[] = [
  * const txn = { client: "a", type: "txn", value: [["append", "k", 1]], call: 0, ret: 1, status: "ok" };
  * const verdict = judgeIsolation(JSON.stringify(txn));
  */
-export function judgeIsolation(history: string | readonly Transaction[], limits?: Limits): IsolationVerdict {
+export function judgeIsolation(history: string | readonly Transaction[], options: ReadOptions = {}): IsolationVerdict {
+  const { limits } = withDefaults({ limits: LIMITS }, options);
   const transactions = readTransactions(history, limits);
   const observed = observe(transactions);
   const anomalies: Anomaly[] = observed.findings.map(({ type, transactions, text, key }) => ({

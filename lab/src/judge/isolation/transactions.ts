@@ -26,7 +26,7 @@ export interface Transaction extends Omit<Timing, "key"> {
  *
  * @throws HistoryError that names the line and the field.
  */
-export function readTransactions(input: unknown, limits: Limits = LIMITS): readonly Transaction[] {
+export function readTransactions(input: unknown, limits: Partial<Limits> = LIMITS): readonly Transaction[] {
   const appended = new Set<string>();
   return readEach(input, limits, (value, place) => {
     const transaction = checkTransaction(value, place);

@@ -36,11 +36,11 @@ function start(config: Partial<AuthorityConfig>) {
 }
 
 test("signers keep the block period", () => {
-  assert.equal(start({ periodS: 5 }).after(52_000).head.height, 10);
+  assert.equal(start({ periodMs: 5000 }).after(52_000).head.height, 10);
 });
 
 test("idle signers wait for the long period, unless a transaction or a vote needs a block", () => {
-  const { ask, after } = start({ emptyPeriodS: 100 });
+  const { ask, after } = start({ emptyPeriodMs: 100_000 });
   assert.equal(after(250_000).head.height, 2);
   // This signer has signed the last block, so it has to wake another one.
   ask("c", { type: "wanted", height: 3 });

@@ -10,7 +10,7 @@
 import { endsEpoch, isUseful, nextVote, withOwnVote } from "../ballots.ts";
 import type { Entry } from "../block-tree.ts";
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
-import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
+import { CHAIN_DEFAULTS, type ChainConfig, checkedSettings } from "../config.ts";
 import type { EngineRequest, EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
 import type { Address, Crypto, Hash } from "../crypto.ts";
@@ -20,8 +20,8 @@ import { AuthorityRules, isInTurn, maySign } from "./rules.ts";
 import type { AuthorityState } from "../state.ts";
 
 export interface AuthorityConfig extends ChainConfig {
-  /** Least time between two blocks, in seconds. */
-  readonly periodS: number;
+  /** Least time between two blocks. It must be a multiple of 1000, because timestamps count seconds. */
+  readonly periodMs: number;
   /**
    * Extra delay before an out-of-turn signer proposes. A random delay of up to `wiggleMs` per signer is added on top. A
    * lower value replaces a missing signer sooner, but if it is too low, the blocks of several signers compete.
@@ -34,8 +34,13 @@ export interface AuthorityConfig extends ChainConfig {
   readonly epochBlocks: number;
 }
 
-export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS & Pick<AuthorityConfig, "periodS" | "wiggleMs" | "epochBlocks"> =
-  { ...CHAIN_DEFAULTS, periodS: 1, wiggleMs: 500, epochBlocks: 30_000 };
+export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS &
+  Pick<AuthorityConfig, "periodMs" | "wiggleMs" | "epochBlocks"> = {
+  ...CHAIN_DEFAULTS,
+  periodMs: 1000,
+  wiggleMs: 500,
+  epochBlocks: 30_000,
+};
 
 type Given = Pick<AuthorityConfig, "crypto" | "genesis" | "peers"> & Partial<AuthorityConfig>;
 type Built = Extract<EngineRequest, { readonly type: "built" }>;
@@ -64,8 +69,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   private held: { readonly built: Built; readonly untilMs: number } | undefined;
 
   constructor(config: Given) {
-    const all = { ...AUTHORITY_DEFAULTS, ...config };
-    checkSettings(all);
+    const all = checkedSettings(AUTHORITY_DEFAULTS, config);
     super(all, new AuthorityRules(all));
   }
 
@@ -79,7 +83,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
 
   protected schedule(ctx: Ctx): void {
     ctx.cancelTimer("propose");
-    const { periodS, wiggleMs } = this.config;
+    const { periodMs, wiggleMs } = this.config;
     const signer = this.proposerOfNext(ctx);
     if (signer === undefined) return;
     const { hash, state, block } = this.tree.head;
@@ -87,7 +91,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     if (this.held !== undefined) {
       return ctx.setTimer("propose", Math.max(0, this.held.untilMs - ctx.now));
     }
-    const due = this.untilNext(ctx, periodS);
+    const due = this.untilNext(ctx, periodMs);
     if (isInTurn(state, block.height + 1, signer)) ctx.setTimer("propose", due);
     else ctx.setTimer("propose", due + wiggleMs, state.signers.length * wiggleMs);
   }
@@ -129,7 +133,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     const proposer = this.proposerOfNext(ctx);
     if (proposer === undefined) return;
     const { hash: parent, block } = this.tree.head;
-    const earliest = block.timestamp + this.config.periodS;
+    const earliest = block.timestamp + this.config.periodMs / 1000;
     const timestamp = Math.max(earliest, Math.floor(this.unixMs(ctx)! / 1000));
     const height = block.height + 1;
     if (this.building?.parent !== parent) this.building = { parent, sinceMs: ctx.now };

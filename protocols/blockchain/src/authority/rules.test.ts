@@ -12,7 +12,7 @@ import { AuthorityRules } from "./rules.ts";
  * to add C, `A-C` has a vote to remove C, and `A` has no vote.
  */
 function after(signers: string, blocks: string, epochBlocks = 30_000): string {
-  const rules = new AuthorityRules({ crypto: fakeCrypto, periodS: 1, epochBlocks });
+  const rules = new AuthorityRules({ crypto: fakeCrypto, periodMs: 1000, epochBlocks });
   const header = (height: number, proposer: string, seal: Header["seal"]): Header => ({
     parent: "",
     height,

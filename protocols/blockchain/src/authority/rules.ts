@@ -15,7 +15,7 @@ import type { AuthorityState } from "../state.ts";
 export interface AuthorityRulesConfig {
   readonly crypto: Crypto;
   /** Least time between two blocks, in seconds. */
-  readonly periodS: number;
+  readonly periodMs: number;
   /** Length of an epoch in blocks. The block that ends an epoch discards pending votes and lists all signers. */
   readonly epochBlocks: number;
 }
@@ -23,8 +23,8 @@ export interface AuthorityRulesConfig {
 export class AuthorityRules implements Rules<AuthorityState> {
   private readonly config: AuthorityRulesConfig;
 
-  constructor({ crypto, periodS, epochBlocks }: AuthorityRulesConfig) {
-    this.config = Object.freeze({ crypto, periodS, epochBlocks });
+  constructor({ crypto, periodMs, epochBlocks }: AuthorityRulesConfig) {
+    this.config = Object.freeze({ crypto, periodMs, epochBlocks });
   }
 
   initial({ seal, timestamp }: Header): AuthorityState {
@@ -39,7 +39,7 @@ export class AuthorityRules implements Rules<AuthorityState> {
     if (seal.type !== "authority") return "authority-R1: the block is of another engine";
     if (!signers.includes(proposer)) return `authority-R1: ${proposer} is no signer`;
     if (recent.includes(proposer)) return `authority-R2: ${proposer} has signed a recent block`;
-    if (timestamp < before.timestamp + this.config.periodS) {
+    if (timestamp < before.timestamp + this.config.periodMs / 1000) {
       return "authority-R3: the block is too soon after its parent";
     }
     const isLast = endsEpoch(height, this.config.epochBlocks);

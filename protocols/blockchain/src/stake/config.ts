@@ -13,8 +13,8 @@ export interface StakeConfig extends ChainConfig {
    * on every node.
    */
   readonly epochBlocks: number;
-  /** Least time between two blocks, in seconds. */
-  readonly periodS: number;
+  /** Least time between two blocks. It must be a multiple of 1000, because timestamps count seconds. */
+  readonly periodMs: number;
   /**
    * How long validators wait for a proposal in the first round (Tendermint's timeoutPropose), not counting the time to
    * execute it. If it is too low, rounds end without a block.
@@ -49,7 +49,7 @@ export const STAKE_DEFAULTS: Omit<StakeConfig, "crypto" | "signer" | "genesis" |
   finalityDepth: 0,
   hasStakes: true,
   epochBlocks: 30_000,
-  periodS: 1,
+  periodMs: 1000,
   proposeMs: 3_000,
   voteMs: 1_000,
   growthMs: 500,

@@ -194,7 +194,7 @@ test("a validator that votes twice on its last block is expelled", () => {
 
 /** Starts four validators without stakes, which wait 300 s for an empty block, and lets 10 s pass. */
 function idleChain(): Validators {
-  const config = { hasStakes: false, emptyPeriodS: 300 };
+  const config = { hasStakes: false, emptyPeriodMs: 300_000 };
   const validators = new Validators(["a", "b", "c", "d"], config);
   validators.simulation.runFor(10_000);
   return validators;

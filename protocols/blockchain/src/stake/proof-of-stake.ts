@@ -20,7 +20,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import { nextVote, withOwnVote } from "../ballots.ts";
 import { ChainNode, type Ctx, type OwnRequest, type OwnTimer, type Verdict } from "../chain-node.ts";
-import { checkSettings } from "../config.ts";
+import { checkedSettings } from "../config.ts";
 import type { EngineResponse } from "../engine.ts";
 import type { Block, Header } from "../block.ts";
 import type { Address, Hash } from "../crypto.ts";
@@ -93,8 +93,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private draft: StakeSeal | undefined;
 
   constructor(config: Given) {
-    const all = { ...STAKE_DEFAULTS, ...config, finalityDepth: 0 };
-    checkSettings(all);
+    const all = { ...checkedSettings(STAKE_DEFAULTS, config), finalityDepth: 0 };
     const chain = hashOf(all.crypto, all.genesis);
     super(all, new StakeRules({ ...all, chain }));
     this.chain = chain;
@@ -106,7 +105,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (this.unixMs(ctx) === undefined || this.tree.isWaiting) return;
     this.enter(this.tree.head.block.height + 1);
     if (this.step !== "waiting") return;
-    ctx.setTimer("propose", this.untilNext(ctx, this.config.periodS));
+    ctx.setTimer("propose", this.untilNext(ctx, this.config.periodMs));
     for (const { from, message } of this.early.take()) this.onHeightMessage(ctx, from, message);
   }
 
@@ -366,7 +365,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (voter === undefined || this.draft !== undefined) return;
     const { hash: parent, block } = this.tree.head;
     const now = Math.floor(this.unixMs(ctx)! / 1000);
-    const timestamp = Math.max(block.timestamp + this.config.periodS, now);
+    const timestamp = Math.max(block.timestamp + this.config.periodMs / 1000, now);
     this.draft = this.nextSeal();
     const offenders = offendersOf(this.draft);
     // Output eagerly, without waiting for the disk, because this request depends on no log record.

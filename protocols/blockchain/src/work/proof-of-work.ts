@@ -7,8 +7,10 @@
  * simulation, in virtual time.
  */
 
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
-import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
+import { CHAIN_DEFAULTS, type ChainConfig, checkedSettings, checkNumbers } from "../config.ts";
 import type { EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
 import type { Crypto, Hash } from "../crypto.ts";
@@ -31,6 +33,8 @@ export const WORK_DEFAULTS: Omit<ChainConfig, "crypto" | "signer" | "genesis" | 
   maxAheadMs: 2 * 3_600_000,
 };
 
+const DIFFICULTY_SETTINGS: OptionNames<Difficulty> = { blockMs: true, periodBlocks: true, limitBits: true };
+
 type Given = Pick<WorkConfig, "crypto" | "genesis" | "peers" | "work" | "difficulty"> & Partial<WorkConfig>;
 
 /** A block that is being mined, and the hash of its header with nonce 0. */
@@ -46,7 +50,7 @@ interface Draft {
  * @example
  * const { createHash } = await import("node:crypto");
  * const work = (header, nonce) => BigInt(`0x${createHash("sha256").update(header + nonce).digest("hex")}`);
- * const difficulty = { blockS: 10, periodBlocks: 100, limitBits: 0x2000ffff };
+ * const difficulty = { blockMs: 10_000, periodBlocks: 100, limitBits: 0x2000ffff };
  * const genesis = workGenesis(fakeCrypto, 0x2000ffff, { timestamp: 0, payload: new Uint8Array() });
  * new ProofOfWork({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: [], work, difficulty });
  */
@@ -54,9 +58,10 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
   private draft: Draft | undefined;
 
   constructor(config: Given) {
-    const all = Object.freeze({ ...WORK_DEFAULTS, ...config });
+    const all = Object.freeze(checkedSettings(WORK_DEFAULTS, config, { work: true, difficulty: true }));
     const { crypto, difficulty, work } = all;
-    checkSettings(all);
+    checkOptionNames(difficulty, DIFFICULTY_SETTINGS, "difficulty");
+    checkNumbers(difficulty);
     super(all, new WorkRules({ difficulty, work, hashOf: (header) => hashOf(crypto, header) }));
   }
 

@@ -31,15 +31,15 @@ export function bitsOf(target: bigint): number {
 
 /** How often the target changes, and its highest value. The same on every node. */
 export interface Difficulty {
-  /** Intended time between two blocks. */
-  readonly blockS: number;
+  /** Intended time between two blocks. It must be a multiple of 1000, because timestamps count seconds. */
+  readonly blockMs: number;
   /** The target is adjusted after so many blocks. */
   readonly periodBlocks: number;
   /** The highest target, in compact form. */
   readonly limitBits: number;
 }
 
-export const BITCOIN: Difficulty = { blockS: 600, periodBlocks: 2_016, limitBits: 0x1d00ffff };
+export const BITCOIN: Difficulty = { blockMs: 600_000, periodBlocks: 2_016, limitBits: 0x1d00ffff };
 
 /**
  * Computes the target for the next difficulty period, so that it takes the intended time. The target changes by at most
@@ -48,8 +48,8 @@ export const BITCOIN: Difficulty = { blockS: 600, periodBlocks: 2_016, limitBits
  *   the period has blocks.
  */
 export function adjusted(bits: number, tookS: number, difficulty: Difficulty): number {
-  const { blockS, periodBlocks, limitBits } = difficulty;
-  const intendedS = blockS * periodBlocks;
+  const { blockMs, periodBlocks, limitBits } = difficulty;
+  const intendedS = (blockMs / 1000) * periodBlocks;
   const countedS = Math.min(Math.max(tookS, Math.floor(intendedS / 4)), intendedS * 4);
   const target = (targetOf(bits)! * BigInt(countedS)) / BigInt(intendedS);
   const limit = targetOf(limitBits)!;

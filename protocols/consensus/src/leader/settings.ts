@@ -1,5 +1,7 @@
 /** The settings of a log with a leader. */
 
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+
 import type { InitialMembers } from "../membership/changes.ts";
 import { fitsVoters, type Hierarchy } from "../membership/hierarchy.ts";
 
@@ -57,6 +59,28 @@ export interface LeaderSettings {
   readonly hierarchy?: Hierarchy | undefined;
 }
 
+const MEMBER_LISTS: OptionNames<InitialMembers> = {
+  voters: true,
+  outgoing: true,
+  learners: true,
+  promotable: true,
+  removed: true,
+  traits: true,
+};
+const SETTINGS: OptionNames<LeaderSettings> = {
+  initial: true,
+  electionMs: true,
+  heartbeatMs: true,
+  appendBytes: true,
+  inflightMessages: true,
+  inflightBytes: true,
+  uncommittedBytes: true,
+  leaseReads: true,
+  clockDriftPermille: true,
+  breaksTies: true,
+  hierarchy: true,
+};
+
 /** Default election timeout and heartbeat interval. Operators can change both. */
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
@@ -72,6 +96,7 @@ export const QUICK_ROUNDS = 20;
  * const config = { ...raftDefaults({ voters: ["a", "b", "c"] }), electionMs: 1000 };
  */
 export function leaderDefaults(initial: InitialMembers): LeaderSettings {
+  checkOptionNames(initial, MEMBER_LISTS);
   return {
     initial,
     ...LEADER_TIMES,
@@ -88,9 +113,12 @@ export function leaderDefaults(initial: InitialMembers): LeaderSettings {
 /**
  * Validates the settings.
  * @param engine - The engine's name, for the error message.
- * @throws RangeError that names the invalid setting and the reason.
+ * @param own - An object with a key for each setting that only this engine has.
+ * @throws TypeError if a setting is unknown, or RangeError that names the invalid setting and the reason.
  */
-export function checkSettings(config: LeaderSettings, engine: string): void {
+export function checkSettings(config: LeaderSettings, engine: string, own: object = {}): void {
+  checkOptionNames(config, { ...SETTINGS, ...own });
+  checkOptionNames(config.initial, MEMBER_LISTS, "initial");
   const wrong = (field: keyof LeaderSettings, must: string): never => {
     throw new RangeError(`${engine}.${field} is ${JSON.stringify(config[field])} but must ${must}`);
   };

@@ -132,8 +132,9 @@ export class State {
 
   /** Begins a change. */
   begin(wallMs: number): void {
-    invariant(this.wallMs === undefined, "changes are not nested");
-    invariant(wallMs >= 0 && wallMs < MAX_MS, "wall clocks count milliseconds from 1970");
+    if (this.wallMs !== undefined) throw new TypeError("mutate cannot be called within mutate");
+    if (!(wallMs >= 0 && wallMs < MAX_MS))
+      throw new RangeError(`wallMs is ${wallMs}, but must be milliseconds since 1970`);
     this.wallMs = Math.floor(wallMs);
     this.minted = 0;
     this.changed = false;
@@ -222,7 +223,7 @@ export class State {
   }
 
   private mustChange(): void {
-    invariant(this.wallMs !== undefined, "replicas are only edited within mutate");
+    if (this.wallMs === undefined) throw new TypeError("a replica can only be edited within mutate");
   }
 }
 

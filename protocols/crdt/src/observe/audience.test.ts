@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import {
   applyChanges,
-  type Change,
+  type ValueChange,
   type Connection,
   counter,
   list,
@@ -52,7 +52,7 @@ test("a change has the path of the part that changed, at the author and after a 
   const [here, there] = [new Replica(type, "here"), new Replica(type, "there")];
   const heard: unknown[] = [];
   for (const replica of [here, there]) replica.observe((changes, { local }) => heard.push([local, changes]));
-  const expect = (edit: (root: typeof here.root) => void, ...changes: Change[]): void => {
+  const expect = (edit: (root: typeof here.root) => void, ...changes: ValueChange[]): void => {
     here.mutate(edit);
     there.merge(here.encode(there.version));
     assert.deepEqual(heard.splice(0), [

@@ -12,12 +12,12 @@ import { MalformedInput, Reader, Writer } from "@quorate/kernel";
 import { type State } from "../causal/state.ts";
 import { CrdtError } from "../errors.ts";
 import { type AnyType } from "../types/type.ts";
-import { type Change } from "./changes.ts";
+import { type ValueChange } from "./changes.ts";
 import { type View } from "./view.ts";
 import { stopRecording, viewOf } from "./views.ts";
 
 /** Receives the changes of a replica's value. `local` is true for the replica's own edits, and false for merges. */
-export type ChangeListener = (changes: readonly Change[], origin: { readonly local: boolean }) => void;
+export type ChangeListener = (changes: readonly ValueChange[], origin: { readonly local: boolean }) => void;
 
 /** One side of a connection between two replicas, as returned by `Replica.sync`. */
 export interface Connection {
@@ -158,7 +158,7 @@ export class Audience {
         this.calls.push(() => this.send(peer, message));
       }
     }
-    const changes: Change[] = [];
+    const changes: ValueChange[] = [];
     this.view?.(this.state.root, [], changes);
     for (const entry of this.listeners) {
       this.calls.push(() => this.listeners.has(entry) && entry.listener(changes, { local }));

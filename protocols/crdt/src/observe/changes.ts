@@ -11,7 +11,7 @@ import { type Path } from "../types/json.ts";
  * - `remove`: the element, node or key at `path` is gone. A move is reported as a `remove` and an `insert`.
  * - `add` and `delete`: the set at `path` has gained or lost the element `value`.
  */
-export type Change =
+export type ValueChange =
   | { readonly type: "set" | "insert"; readonly path: Path; readonly value: unknown }
   | { readonly type: "remove"; readonly path: Path }
   | { readonly type: "add" | "delete"; readonly path: Path; readonly value: string | number };
@@ -28,7 +28,7 @@ export type Change =
  * replica.mutate((cart) => cart.at("milk").increment(2));
  * view; // { milk: 2 }
  */
-export function applyChanges<Value>(value: Value, changes: readonly Change[]): Value {
+export function applyChanges<Value>(value: Value, changes: readonly ValueChange[]): Value {
   // With the value in an array, the root has a parent like every other part.
   const top = [value];
   const copies = new Set<unknown>();
@@ -46,7 +46,7 @@ export function applyChanges<Value>(value: Value, changes: readonly Change[]): V
   return top[0]!;
 }
 
-function applyTo(parent: object, key: string | number, change: Change): void {
+function applyTo(parent: object, key: string | number, change: ValueChange): void {
   if (change.type === "set") put(parent, key, change.value);
   else if (change.type === "add") (parent as Set<unknown>).add(change.value);
   else if (change.type === "delete") (parent as Set<unknown>).delete(change.value);

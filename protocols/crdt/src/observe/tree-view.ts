@@ -9,7 +9,7 @@ import { type Key, type Leaf, type Node, type Store } from "../causal/stores.ts"
 import { type Path } from "../types/json.ts";
 import { MOVES, type NodeName, ROOT, type TreeNode, type TreeType, VALUE } from "../types/tree.ts";
 import { type AnyType } from "../types/type.ts";
-import { type Change } from "./changes.ts";
+import { type ValueChange } from "./changes.ts";
 import { changedKeys, partOf, type View } from "./view.ts";
 
 /** A node of the tree as observers know it. */
@@ -31,7 +31,7 @@ export function treeView(type: TreeType<AnyType>, state: State, viewOf: (value: 
    */
   const moves = new Map<Key, string>();
 
-  function reshape(store: Store | undefined, path: Path, changes: Change[] | undefined): void {
+  function reshape(store: Store | undefined, path: Path, changes: ValueChange[] | undefined): void {
     const outline = type.outline(store as Node | undefined, state);
     visible = new Map();
     // A new node is reported as one `insert` with its whole subtree. So its descendants are added to `into`, the

@@ -2,13 +2,13 @@
 
 import { type Key, type Node, type Store } from "../causal/stores.ts";
 import { type Path } from "../types/json.ts";
-import { type Change } from "./changes.ts";
+import { type ValueChange } from "./changes.ts";
 
 /**
  * Compares `store` with what the view remembers, appends the differences to `changes`, and remembers the new content.
  * @param path - The place of this part in the replica's value.
  */
-export type View = (store: Store | undefined, path: Path, changes: Change[] | undefined) => void;
+export type View = (store: Store | undefined, path: Path, changes: ValueChange[] | undefined) => void;
 
 export function partOf(store: Store | undefined, key: Key): Store | undefined {
   return (store as Node | undefined)?.children.get(key);
@@ -22,7 +22,7 @@ export function partOf(store: Store | undefined, key: Key): Store | undefined {
 export function changedKeys(
   store: Store | undefined,
   shown: { keys(): Iterable<Key> },
-  changes: Change[] | undefined,
+  changes: ValueChange[] | undefined,
 ): Set<Key> {
   const node = store as Node | undefined;
   if (node === undefined) return new Set(shown.keys());

@@ -11,7 +11,7 @@
  */
 
 import { type Actor, actorCodec } from "@quorate/clocks";
-import { invariant, list, struct, uint } from "@quorate/kernel";
+import { list, struct, uint } from "@quorate/kernel";
 
 import { indexOf } from "../causal/dots.ts";
 import { type State } from "../causal/state.ts";
@@ -94,7 +94,7 @@ class BoundedCounterHandle extends Handle<number> {
   }
 
   private write(row: Row): void {
-    invariant(Number.isSafeInteger(row.added), "counters stay below 2^53");
+    if (!Number.isSafeInteger(row.added)) throw new RangeError("a counter must stay below 2^53");
     const leaf = this.cursor.peekLeaf();
     const at = leaf?.dots.findIndex((dot) => indexOf(dot) === 0) ?? -1;
     if (at >= 0 && this.cursor.state.isUnsent(leaf!.dots[at]!)) return this.cursor.amend(at, row);
@@ -104,7 +104,8 @@ class BoundedCounterHandle extends Handle<number> {
 }
 
 function checkAmount(amount: number): void {
-  invariant(Number.isSafeInteger(amount) && amount >= 0, "counters accept unsigned integers");
+  if (!Number.isSafeInteger(amount) || amount < 0)
+    throw new RangeError(`the amount is ${amount}, but must be an unsigned integer`);
 }
 
 /** A counter that never falls below zero. Value: a number. */

@@ -11,7 +11,7 @@
  * removed from a map, an actor that increments it concurrently keeps its whole total.
  */
 
-import { bool, type Codec, invariant, struct, uint } from "@quorate/kernel";
+import { bool, type Codec, struct, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { indexOf } from "../causal/dots.ts";
@@ -117,12 +117,13 @@ class CounterHandle extends GrowCounterHandle {
 
 function added(to: Amounts, plus: number, minus: number): Amounts {
   const sum = { plus: to.plus + plus, minus: to.minus + minus };
-  invariant(Number.isSafeInteger(sum.plus) && Number.isSafeInteger(sum.minus), "counters stay below 2^53");
+  if (!Number.isSafeInteger(sum.plus) || !Number.isSafeInteger(sum.minus))
+    throw new RangeError("a counter must stay below 2^53");
   return sum;
 }
 
 function unsigned(by: number): number {
-  invariant(Number.isSafeInteger(by) && by >= 0, "counters accept unsigned integers");
+  if (!Number.isSafeInteger(by) || by < 0) throw new RangeError(`the amount is ${by}, but must be an unsigned integer`);
   return by;
 }
 

@@ -9,8 +9,6 @@
  * plain values the last writer wins.
  */
 
-import { invariant } from "@quorate/kernel";
-
 import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Key, type Node, type Store } from "../causal/stores.ts";
@@ -98,13 +96,13 @@ class JsonHandle extends Handle<Json | undefined> {
 
   /** Sets the value at a path. Missing objects on the path are created. */
   set(path: Path, value: Json): void {
-    invariant(path.length < MAX_NESTING, `JSON nests at most ${MAX_NESTING} deep`);
+    if (path.length >= MAX_NESTING) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
     this.find(path, true)!.assign(value, MAX_NESTING - path.length);
   }
 
   /** Removes a value from its object or array. */
   remove(path: Path): void {
-    invariant(path.length > 0, "the document itself cannot be removed; set it instead");
+    if (path.length === 0) throw new RangeError("the document itself cannot be removed; set it instead");
     const parent = this.find(path.slice(0, -1), false);
     const key = path.at(-1)!;
     if (typeof key === "number") parent?.elements().remove(key);
@@ -114,7 +112,7 @@ class JsonHandle extends Handle<Json | undefined> {
   /** Inserts a value before an index of an array. */
   insert(path: Path, index: number, value: Json): void {
     const array = this.find(path, false);
-    invariant(array?.kind === "array", "insert needs an array");
+    if (array?.kind !== "array") throw new TypeError("insert needs an array");
     array
       .elements()
       .insert(index)
@@ -124,7 +122,7 @@ class JsonHandle extends Handle<Json | undefined> {
   /** Moves an element of an array so that its new index is `to`. */
   move(path: Path, from: number, to: number): void {
     const array = this.find(path, false);
-    invariant(array?.kind === "array", "move needs an array");
+    if (array?.kind !== "array") throw new TypeError("move needs an array");
     array.elements().move(from, to);
   }
 
@@ -143,7 +141,7 @@ class JsonHandle extends Handle<Json | undefined> {
   private element(index: number, make: boolean): JsonHandle | undefined {
     const array = this.elements();
     const within = this.kind === "array" && index >= 0 && index < array.length;
-    invariant(within || !make, "the index is out of range");
+    if (make && !within) throw new RangeError("the index is out of range");
     return within ? array.at(index) : undefined;
   }
 
@@ -154,7 +152,7 @@ class JsonHandle extends Handle<Json | undefined> {
   }
 
   private assign(value: Json, depth: number): void {
-    invariant(depth > 0, `JSON nests at most ${MAX_NESTING} deep`);
+    if (depth <= 0) throw new RangeError(`JSON nests at most ${MAX_NESTING} deep`);
     if (value === null || typeof value !== "object") {
       this.clearBut(PLAIN);
       return this.plain().set(value);

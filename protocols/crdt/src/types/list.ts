@@ -7,7 +7,7 @@
  * then returns with only the edited part.
  */
 
-import { type Codec, invariant, MalformedInput, text } from "@quorate/kernel";
+import { type Codec, MalformedInput, text } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
@@ -134,7 +134,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
 
   /** Inserts a new element without content before the one at `index`, or at the end. */
   insert(index: number): HandleOf<T> {
-    invariant(index >= 0 && index <= this.length, "the index of an insertion is out of range");
+    if (!(index >= 0 && index <= this.length)) throw new RangeError("the index of an insertion is out of range");
     const own = this.order()?.own ?? new Map<string, Extent>();
     const place = this.placeFor(index, own);
     this.cursor.child(place).child(PRESENCE).add();
@@ -153,7 +153,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   /** Moves the element at `from` so that its new index is `to`. */
   move(from: number, to: number): void {
     const key = this.keyAt(from);
-    invariant(to >= 0 && to < this.length, "the index of a move is out of range");
+    if (!(to >= 0 && to < this.length)) throw new RangeError("the index of a move is out of range");
     if (from === to) return;
     const order = this.order()!;
     const place = this.placeFor(to > from ? to + 1 : to, order.own);
@@ -170,7 +170,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
 
   private keyAt(index: number): string {
     const key = this.order()?.elements.at(index)?.key;
-    invariant(key !== undefined, "the index is out of range");
+    if (key === undefined) throw new RangeError("the index is out of range");
     return key;
   }
 
@@ -199,7 +199,7 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
 
   constructor(elements: T) {
     super();
-    invariant(elements.removable, `${elements.name} cannot be in a list`);
+    if (!elements.removable) throw new TypeError(`${elements.name} cannot be in a list`);
     this.name = `list(${elements.name})`;
     this.elements = elements;
     this.element = frozen(new ElementType(elements));

@@ -7,8 +7,6 @@
  * concurrent removal, but does not restore removed content.
  */
 
-import { invariant } from "@quorate/kernel";
-
 import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Key, type Node, type Store } from "../causal/stores.ts";
@@ -143,7 +141,7 @@ export class MapOfType<T extends AnyType> extends Type<{ readonly [key: string]:
 
   constructor(entries: T) {
     super();
-    invariant(entries.removable, `${entries.name} cannot be in a map with removable keys`);
+    if (!entries.removable) throw new TypeError(`${entries.name} cannot be in a map with removable keys`);
     this.entries = entries;
     this.collects = entries.collects;
     this.name = `mapOf(${entries.name})`;

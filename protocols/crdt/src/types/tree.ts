@@ -10,7 +10,7 @@
  * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
 
-import { type Codec, invariant, text, uint } from "@quorate/kernel";
+import { type Codec, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
@@ -35,6 +35,8 @@ export type NodeName = string;
 
 /** The parent of all top-level nodes. */
 export const ROOT: NodeName = "";
+
+const NO_NODE = "the node is not in the tree, or is its root";
 
 /** The parent of removed nodes. Not a valid name of a node. */
 const TRASH: NodeName = "-";
@@ -131,13 +133,13 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
 
   /** The parent of a node of the tree. */
   parent(node: NodeName): NodeName {
-    invariant(node !== ROOT && this.has(node), "the node is in the tree");
+    if (node === ROOT || !this.has(node)) throw new RangeError(NO_NODE);
     return this.outline().at.get(node)!.parent;
   }
 
   /** A handle on the value of a node, to read and edit it. */
   at(node: NodeName): HandleOf<T> {
-    invariant(node !== ROOT && this.has(node), "the node is in the tree");
+    if (node === ROOT || !this.has(node)) throw new RangeError(NO_NODE);
     return this.tree.values.handle(this.cursor.child(node).child(VALUE)) as HandleOf<T>;
   }
 
@@ -159,7 +161,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
    * @param index - Its position among the other children of `parent`; the last if omitted.
    */
   move(node: NodeName, parent: NodeName, index?: number): boolean {
-    invariant(node !== ROOT && this.has(node) && this.has(parent), "the nodes are in the tree");
+    if (node === ROOT || !this.has(node) || !this.has(parent)) throw new RangeError(NO_NODE);
     if (isWithin(this.outline(), parent, node)) return false;
     this.put(node, parent, index);
     return true;
@@ -167,7 +169,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
 
   /** Removes a node and everything below it, permanently. */
   remove(node: NodeName): void {
-    invariant(node !== ROOT && this.has(node), "the node is in the tree");
+    if (node === ROOT || !this.has(node)) throw new RangeError(NO_NODE);
     this.put(node, TRASH, undefined);
   }
 
@@ -176,7 +178,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     const { state } = this.cursor;
     const siblings = (outline.children.get(parent) ?? []).filter((one) => one !== node);
     const at = index ?? siblings.length;
-    invariant(at >= 0 && at <= siblings.length, "the index is out of range");
+    if (!(at >= 0 && at <= siblings.length)) throw new RangeError("the index is out of range");
     const place = between(
       outline.at.get(siblings[at - 1] ?? ROOT)?.place,
       outline.at.get(siblings[at] ?? ROOT)?.place,
@@ -208,7 +210,7 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
 
   constructor(values: T) {
     super();
-    invariant(values.removable, `${values.name} cannot be in a tree`);
+    if (!values.removable) throw new TypeError(`${values.name} cannot be in a tree`);
     this.name = `tree(${values.name})`;
     this.values = values;
     this.node = frozen(new TreeNodeType(values));

@@ -17,6 +17,7 @@ import {
   type Process,
   type RequestId,
   unreachable,
+  withDefaults,
 } from "@quorate/kernel";
 
 import { HyParView } from "../hyparview/hyparview.ts";
@@ -30,7 +31,8 @@ import {
 import type { BroadcastId, BroadcastMessage, BroadcastRequest, BroadcastVocabulary, TreeMessage } from "./messages.ts";
 
 export interface PlumtreeConfig {
-  readonly view: ViewConfig;
+  /** The settings of HyParView, which chooses the neighbours. */
+  readonly view: Partial<ViewConfig>;
   /**
    * Time for which ids are batched before they are sent on lazy links. A longer time saves packets and delays repairs.
    */
@@ -57,7 +59,7 @@ export interface PlumtreeConfig {
   readonly missingMax: number;
 }
 
-export const PLUMTREE_DEFAULTS: PlumtreeConfig = Object.freeze({
+export const PLUMTREE_DEFAULTS: PlumtreeConfig & { readonly view: ViewConfig } = Object.freeze({
   view: VIEW_DEFAULTS,
   lazyMs: 100,
   graftMs: 500,
@@ -111,9 +113,9 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
    */
   private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] = [];
 
-  constructor(config: PlumtreeConfig = PLUMTREE_DEFAULTS) {
-    this.config = Object.freeze({ ...config });
-    this.view = new HyParView(config.view);
+  constructor(config: Partial<PlumtreeConfig> = {}) {
+    this.config = Object.freeze(withDefaults(PLUMTREE_DEFAULTS, config));
+    this.view = new HyParView(Object.freeze(withDefaults(VIEW_DEFAULTS, this.config.view, {}, "view")));
   }
 
   onStart(ctx: Ctx): void {

@@ -8,7 +8,7 @@ import type { Context } from "@quorate/kernel";
 import type { Name } from "../swim/member.ts";
 import type { SerfConfig } from "./config.ts";
 import type { MemberEvent } from "./members.ts";
-import type { Member, UserEvent } from "./messages.ts";
+import type { SerfMember, UserEvent } from "./messages.ts";
 import type { MemberChange, SerfVocabulary } from "./vocabulary.ts";
 
 type Ctx = Context<SerfVocabulary>;
@@ -40,7 +40,7 @@ export class MemberEventCoalescer {
   flush(ctx: Ctx): void {
     ctx.cancelTimer("coalesce");
     ctx.cancelTimer("quiet");
-    const byChange = new Map<MemberChange, Member[]>();
+    const byChange = new Map<MemberChange, SerfMember[]>();
     for (const [name, event] of this.latest) {
       const { member } = event;
       const change = changeSince(this.delivered.get(name), event);
@@ -69,7 +69,7 @@ function changeSince(last: MemberEvent | undefined, { change, member }: MemberEv
   return sameTags(member.tags, last.member.tags) ? undefined : "update";
 }
 
-function sameTags(a: Member["tags"], b: Member["tags"]): boolean {
+function sameTags(a: SerfMember["tags"], b: SerfMember["tags"]): boolean {
   const names = Object.keys(a);
   return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }

@@ -1,6 +1,8 @@
 /** Settings of Serf, on top of those of SWIM. Names and defaults are HashiCorp's. */
 
-import type { SwimConfig } from "../swim/config.ts";
+import { checkOptionNames, withDefaults } from "@quorate/kernel";
+
+import { SWIM_SETTINGS, type SwimConfig } from "../swim/config.ts";
 import type { Tags } from "./messages.ts";
 
 export interface SerfConfig extends SwimConfig {
@@ -80,6 +82,32 @@ export interface SerfConfig extends SwimConfig {
 
 const HOUR_MS = 3_600_000;
 
+const SERF_DEFAULTS: Omit<SerfConfig, keyof SwimConfig> = {
+  tags: {},
+  coalesceMs: 0,
+  quietMs: 0,
+  userCoalesceMs: 0,
+  userQuietMs: 0,
+  eventBuffer: 512,
+  queryBuffer: 512,
+  eventBytes: 512,
+  queryBytes: 1024,
+  responseBytes: 1024,
+  queryTimeoutMult: 16,
+  queriesMax: 1024,
+  reapMs: 15_000,
+  reconnectTimeoutMs: 24 * HOUR_MS,
+  tombstoneMs: 24 * HOUR_MS,
+  reconnectMs: 30_000,
+  intentMs: 5 * 60_000,
+  intentsMax: 4096,
+  leaveBroadcastMs: 5000,
+  resolveConflicts: true,
+  coordinates: true,
+  snapshot: false,
+  rejoinAfterLeave: false,
+};
+
 /**
  * Returns Serf's default settings on top of a SWIM profile, with `changed` applied.
  * @param swim - One of SWIM's profiles.
@@ -87,36 +115,16 @@ const HOUR_MS = 3_600_000;
  * const config = serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } });
  */
 export function serfDefaults(swim: SwimConfig, changed: Partial<SerfConfig> = {}): SerfConfig {
-  return {
-    ...swim,
-    tags: {},
-    coalesceMs: 0,
-    quietMs: 0,
-    userCoalesceMs: 0,
-    userQuietMs: 0,
-    eventBuffer: 512,
-    queryBuffer: 512,
-    eventBytes: 512,
-    queryBytes: 1024,
-    responseBytes: 1024,
-    queryTimeoutMult: 16,
-    queriesMax: 1024,
-    reapMs: 15_000,
-    reconnectTimeoutMs: 24 * HOUR_MS,
-    tombstoneMs: 24 * HOUR_MS,
-    reconnectMs: 30_000,
-    intentMs: 5 * 60_000,
-    intentsMax: 4096,
-    leaveBroadcastMs: 5000,
-    resolveConflicts: true,
-    coordinates: true,
-    snapshot: false,
-    rejoinAfterLeave: false,
-    ...changed,
-  };
+  return withDefaults({ ...swim, ...SERF_DEFAULTS }, changed);
 }
 
-/** Derives the settings of the SWIM node inside a Serf node. Serf's tags become SWIM's metadata. */
-export function swimConfig(config: SerfConfig): SerfConfig {
-  return { ...config, meta: config.wire.packTags(config.tags) };
+/**
+ * Derives the settings of the SWIM node inside a Serf node. Serf's tags become SWIM's metadata.
+ * @throws TypeError if a setting is neither Serf's nor SWIM's.
+ */
+export function swimConfig(config: SerfConfig): SwimConfig {
+  checkOptionNames(config, { ...SWIM_SETTINGS, ...SERF_DEFAULTS });
+  const settings = Object.entries(config).filter(([name]) => name in SWIM_SETTINGS);
+  // `SWIM_SETTINGS` has exactly the keys of `SwimConfig`.
+  return { ...(Object.fromEntries(settings) as unknown as SwimConfig), meta: config.wire.packTags(config.tags) };
 }

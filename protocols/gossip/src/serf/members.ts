@@ -15,14 +15,14 @@ import {
   type LeaveIntent,
   type LTime,
   LTIME_MAX,
-  type Member,
+  type SerfMember,
   type MemberStatus,
 } from "./messages.ts";
 import type { MemberChange } from "./vocabulary.ts";
 
 export interface MemberEvent {
   readonly change: MemberChange;
-  readonly member: Member;
+  readonly member: SerfMember;
 }
 
 interface Entry {
@@ -116,7 +116,7 @@ export class MemberList {
     return this.entries.get(name)?.status;
   }
 
-  all(): readonly Member[] {
+  all(): readonly SerfMember[] {
     return [...this.entries.values()].map((entry) => this.memberOf(entry));
   }
 
@@ -128,7 +128,7 @@ export class MemberList {
     return records;
   }
 
-  private memberOf({ record, status }: Entry): Member {
+  private memberOf({ record, status }: Entry): SerfMember {
     const { name, address, meta, versions } = record;
     return { name, address, tags: this.config.wire.unpackTags(meta), status, versions };
   }

@@ -95,7 +95,7 @@ export type Tags = { readonly [tag: string]: string };
 /** `leaving`: has announced its leave; `left`: has left or was removed; `failed`: stopped without a leave. */
 export type MemberStatus = "alive" | "leaving" | "left" | "failed";
 
-export interface Member {
+export interface SerfMember {
   readonly name: Name;
   readonly address: Address;
   readonly tags: Tags;

@@ -34,7 +34,7 @@ import {
   packKeyAnswer,
 } from "./internal-queries.ts";
 import { type IntentResult, type MemberEvent, MemberList } from "./members.ts";
-import type { JoinIntent, KeyOperation, LeaveIntent, Member, Query, SerfMessage, SerfState } from "./messages.ts";
+import type { JoinIntent, KeyOperation, LeaveIntent, SerfMember, Query, SerfMessage, SerfState } from "./messages.ts";
 import type {
   QueryRequest,
   SerfNote,
@@ -86,7 +86,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     return this.config.name;
   }
 
-  memberList(): readonly Member[] {
+  memberList(): readonly SerfMember[] {
     return this.members.all();
   }
 

@@ -3,7 +3,7 @@
 import type { VocabularyOf } from "@quorate/kernel";
 import type { Address, Name } from "../swim/member.ts";
 import type { Message, SwimNote, SwimRequest, SwimResponse, SwimTimer } from "../swim/messages.ts";
-import type { LTime, UserEvent, QueryFilter, Query, Tags, Member, KeyOperation, KeyAnswer } from "./messages.ts";
+import type { LTime, UserEvent, QueryFilter, Query, Tags, SerfMember, KeyOperation, KeyAnswer } from "./messages.ts";
 
 export type SerfRequest =
   | Exclude<SwimRequest, { readonly type: "setMeta" }>
@@ -58,7 +58,7 @@ export type MemberChange = "join" | "leave" | "failed" | "update" | "reap";
 
 export type SerfOutput =
   /** Reports a change of one member, or of several if changes are coalesced. */
-  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly Member[] }
+  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly SerfMember[] }
   | { readonly type: "userEvent"; readonly event: UserEvent }
   /** A query that this node may answer by `respond` before it times out. */
   | { readonly type: "query"; readonly query: Query }

@@ -4,6 +4,8 @@
  * the number of members in the table, those that died or left included.
  */
 
+import { checkOptionNames, type OptionNames, withDefaults } from "@quorate/kernel";
+
 import { META_BYTES, type Name, VERSIONS, type Versions } from "./member.ts";
 import type { InitialMembers } from "./member-table.ts";
 import type { Wire } from "../wire.ts";
@@ -145,42 +147,47 @@ export interface SwimConfig {
 /** The settings that have no default, plus any others to override. */
 export type SwimIdentity = Pick<SwimConfig, "name" | "wire"> & Partial<SwimConfig>;
 
+const LAN: Omit<SwimConfig, "name" | "wire"> = {
+  meta: new Uint8Array(0),
+  versions: VERSIONS,
+  probeIntervalMs: 1000,
+  probeTimeoutMs: 500,
+  indirectChecks: 3,
+  streamPings: true,
+  gossipNodes: 3,
+  gossipIntervalMs: 200,
+  gossipToTheDeadMs: 30_000,
+  deadMemoryMs: 300_000,
+  retransmitMult: 4,
+  retransmitExtra: 4,
+  broadcastsMax: 16_384,
+  suspicionMult: 4,
+  suspicionMaxMult: 6,
+  awarenessMax: 8,
+  buddySystem: true,
+  pushPullMs: 30_000,
+  repairByPing: true,
+  noticesStalls: true,
+  streamTimeoutMs: 10_000,
+  deadNodeReclaimMs: 0,
+  leavePropagationMs: 1000,
+  membersMax: 65_536,
+  admission: { type: "any" },
+  packetBytes: 1400,
+  initialMembers: undefined,
+};
+const REQUIRED: OptionNames<Pick<SwimConfig, "name" | "wire">> = { name: true, wire: true };
+
+/** Has a key for each setting. */
+export const SWIM_SETTINGS: Readonly<Record<keyof SwimConfig, unknown>> = { ...REQUIRED, ...LAN };
+
 /**
  * The profile for members on one local network. A crash is detected within 6 to 9 s.
  * @example
  * const config = lan({ name: "a", wire: plainWire, probeIntervalMs: 2000 });
  */
 export function lan(identity: SwimIdentity): SwimConfig {
-  return {
-    meta: new Uint8Array(0),
-    versions: VERSIONS,
-    probeIntervalMs: 1000,
-    probeTimeoutMs: 500,
-    indirectChecks: 3,
-    streamPings: true,
-    gossipNodes: 3,
-    gossipIntervalMs: 200,
-    gossipToTheDeadMs: 30_000,
-    deadMemoryMs: 300_000,
-    retransmitMult: 4,
-    retransmitExtra: 4,
-    broadcastsMax: 16_384,
-    suspicionMult: 4,
-    suspicionMaxMult: 6,
-    awarenessMax: 8,
-    buddySystem: true,
-    pushPullMs: 30_000,
-    repairByPing: true,
-    noticesStalls: true,
-    streamTimeoutMs: 10_000,
-    deadNodeReclaimMs: 0,
-    leavePropagationMs: 1000,
-    membersMax: 65_536,
-    admission: { type: "any" },
-    packetBytes: 1400,
-    initialMembers: undefined,
-    ...identity,
-  };
+  return withDefaults(LAN, identity, REQUIRED);
 }
 
 /**
@@ -189,8 +196,8 @@ export function lan(identity: SwimIdentity): SwimConfig {
  * const config = wan({ name: "a", wire: plainWire });
  */
 export function wan(identity: SwimIdentity): SwimConfig {
-  return {
-    ...lan(identity),
+  const profile = {
+    ...LAN,
     probeIntervalMs: 5000,
     probeTimeoutMs: 3000,
     gossipNodes: 4,
@@ -199,14 +206,14 @@ export function wan(identity: SwimIdentity): SwimConfig {
     suspicionMult: 6,
     pushPullMs: 60_000,
     streamTimeoutMs: 30_000,
-    ...identity,
   };
+  return withDefaults(profile, identity, REQUIRED);
 }
 
 /** The profile for members on one machine. */
 export function local(identity: SwimIdentity): SwimConfig {
-  return {
-    ...lan(identity),
+  const profile = {
+    ...LAN,
     probeTimeoutMs: 200,
     indirectChecks: 1,
     gossipIntervalMs: 100,
@@ -215,15 +222,16 @@ export function local(identity: SwimIdentity): SwimConfig {
     suspicionMult: 3,
     pushPullMs: 15_000,
     streamTimeoutMs: 1000,
-    ...identity,
   };
+  return withDefaults(profile, identity, REQUIRED);
 }
 
 /**
  * Validates the settings.
- * @throws RangeError that names an invalid setting and the reason.
+ * @throws TypeError if a setting is unknown, or RangeError that names an invalid setting and the reason.
  */
 export function checkConfig(config: SwimConfig): void {
+  checkOptionNames(config, SWIM_SETTINGS);
   const wrong = (field: keyof SwimConfig, must: string): never => {
     throw new RangeError(`gossip.${field} is ${JSON.stringify(config[field])} but must ${must}`);
   };

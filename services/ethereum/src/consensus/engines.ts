@@ -59,8 +59,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const { epochBlocks, requestTimeoutSeconds } = timing;
   const signed = {
     ...config,
-    periodS,
-    ...(emptyPeriodS > periodS && { emptyPeriodS }),
+    periodMs: periodS * 1000,
+    ...(emptyPeriodS > periodS && { emptyPeriodMs: emptyPeriodS * 1000 }),
     ...(epochBlocks && { epochBlocks }),
   };
   const byzantine = {
@@ -68,7 +68,7 @@ export function createEngine(options: EngineOptions): CreatedEngine {
     ...(requestTimeoutSeconds && { proposeMs: requestTimeoutSeconds * 1000 }),
     ...(downtimeBlocks && { downtimeBlocks }),
   };
-  const difficulty = { ...DIFFICULTY, blockS: periodS };
+  const difficulty = { ...DIFFICULTY, blockMs: periodS * 1000 };
   const engines = {
     bft: () => new ProofOfStake({ ...byzantine, hasStakes: false }),
     "proof-of-authority": () => new ProofOfAuthority(signed),

@@ -7,7 +7,7 @@ import {
   type JoinFailure,
   type KeyOperation,
   type KeyOutcome,
-  type Member,
+  type SerfMember,
   type MemberStatus,
   type SerfOutput,
   type QueryRequest,
@@ -164,11 +164,11 @@ export class Agent {
   }
 
   /** All known members, this node included. */
-  members(): readonly Member[] {
+  members(): readonly SerfMember[] {
     return this.running?.process.memberList() ?? [];
   }
 
-  self(): Member {
+  self(): SerfMember {
     const self = this.members().find(({ name }) => name === this.config.name);
     if (self === undefined) throw new AgentError("the agent is stopped");
     return self;

@@ -1,6 +1,6 @@
 /** Events for handlers and clients, and their filters, as in Serf. */
 
-import type { Member, MemberChange } from "@quorate/gossip";
+import type { SerfMember, MemberChange } from "@quorate/gossip";
 
 /** A received query that this node may respond to. */
 export interface PendingQuery {
@@ -13,7 +13,7 @@ export interface PendingQuery {
 }
 
 export type AgentEvent =
-  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly Member[] }
+  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly SerfMember[] }
   | {
       readonly type: "user";
       readonly ltime: number;

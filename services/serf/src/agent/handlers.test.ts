@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
 
-import type { Member } from "@quorate/gossip";
+import type { SerfMember } from "@quorate/gossip";
 import { NEEDS_SHELL } from "@quorate/testkit/platform";
 import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
@@ -14,7 +14,7 @@ import { pino } from "pino";
 import type { AgentEvent, PendingQuery } from "./event.ts";
 import { EventHandlers, parseHandler } from "./handlers.ts";
 
-const self: Member = {
+const self: SerfMember = {
   name: "me",
   address: "10.0.0.1:7946",
   tags: { role: "web", "data-center": "east" },
@@ -86,7 +86,7 @@ test("a script receives a user event in its environment and its input", NEEDS_SH
 
 test("a script receives one line per member, with tabs", NEEDS_SHELL, async (t) => {
   const { handlers, lines } = rig(t, "member-join=cat >> FILE");
-  const other: Member = { ...self, name: "o\tther", address: "[fe80::2]:1", tags: {} };
+  const other: SerfMember = { ...self, name: "o\tther", address: "[fe80::2]:1", tags: {} };
   handlers.handle({ type: "members", change: "join", members: [self, other] });
   await until("it ran", () => lines().length === 2);
   assert.deepEqual(lines(), ["me\t10.0.0.1\tweb\trole=web,data-center=east", "o\\tther\tfe80::2\t\t"]);

@@ -6,7 +6,7 @@
 
 import { spawn } from "node:child_process";
 
-import type { Member } from "@quorate/gossip";
+import type { SerfMember } from "@quorate/gossip";
 import type { Logger } from "@quorate/net/logging";
 
 import { type AgentEvent, type EventFilter, eventName, parseFilters, type PendingQuery, matches } from "./event.ts";
@@ -45,7 +45,7 @@ function isWebhook(action: string): boolean {
 
 export interface EventHandlersOptions {
   readonly logger: Logger;
-  readonly self: () => Member;
+  readonly self: () => SerfMember;
   readonly respond: (query: PendingQuery, payload: Uint8Array) => void;
 }
 
@@ -117,7 +117,7 @@ export class EventHandlers {
 }
 
 /** Returns the output of a shell command. @throws Error if it fails. */
-function runScript(command: string, self: Member, event: AgentEvent): Promise<Uint8Array> {
+function runScript(command: string, self: SerfMember, event: AgentEvent): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, {
       // As in Serf, the shell is `/bin/sh`, or `cmd.exe` on Windows.
@@ -143,7 +143,7 @@ function runScript(command: string, self: Member, event: AgentEvent): Promise<Ui
   });
 }
 
-function environment(self: Member, event: AgentEvent): Readonly<Record<string, string>> {
+function environment(self: SerfMember, event: AgentEvent): Readonly<Record<string, string>> {
   const variables: Record<string, string> = {
     SERF_EVENT: eventName(event),
     SERF_SELF_NAME: self.name,
@@ -173,7 +173,7 @@ function input(event: AgentEvent): Uint8Array {
   return Buffer.concat([payload, Buffer.from("\n")]);
 }
 
-function memberLine({ name, address, tags }: Member): string {
+function memberLine({ name, address, tags }: SerfMember): string {
   const pairs = Object.entries(tags).map(([tag, value]) => `${tag}=${value}`);
   const fields = [name, ipText(endpointOf(address).ip), tags["role"] ?? "", pairs.join(",")];
   return `${fields.map(clean).join("\t")}\n`;
@@ -184,7 +184,7 @@ function clean(field: string): string {
 }
 
 /** Posts an event as JSON. Returns the body of the answer. @throws Error if the status is not 2xx. */
-async function callWebhook(url: string, self: Member, event: AgentEvent): Promise<Uint8Array> {
+async function callWebhook(url: string, self: SerfMember, event: AgentEvent): Promise<Uint8Array> {
   const answer = await fetch(url, {
     method: "POST",
     headers: { "content-type": "application/json" },

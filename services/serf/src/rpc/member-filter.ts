@@ -1,6 +1,6 @@
 /** Filters of `serf members`: regular expressions that must match completely, as in Serf. */
 
-import type { Member } from "@quorate/gossip";
+import type { SerfMember } from "@quorate/gossip";
 import { RE2JS } from "re2js";
 
 import { AgentError } from "../agent/files.ts";
@@ -13,7 +13,7 @@ export function memberFilter(request: {
   readonly tags: ReadonlyMap<string, string>;
   readonly status: string;
   readonly name: string;
-}): (member: Member) => boolean {
+}): (member: SerfMember) => boolean {
   const tags = [...request.tags].map(([tag, expression]) => [tag, complete(expression)] as const);
   const status = request.status === "" ? undefined : complete(request.status);
   const name = request.name === "" ? undefined : complete(request.name);

@@ -5,7 +5,7 @@
  * subscription are further replies to its request.
  */
 
-import type { Coordinate, Member } from "@quorate/gossip";
+import type { Coordinate, SerfMember } from "@quorate/gossip";
 
 import {
   bool,
@@ -146,7 +146,7 @@ const wireMember = record<WireMember>({
   delegateCur: ["DelegateCur", u8],
 });
 
-function toWire({ name, address, tags, status, versions }: Member): WireMember {
+function toWire({ name, address, tags, status, versions }: SerfMember): WireMember {
   const [protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur] = versions;
   return {
     name,
@@ -163,7 +163,7 @@ function toWire({ name, address, tags, status, versions }: Member): WireMember {
 }
 
 /** A list of members. It can only be encoded, because agents never receive replies. */
-const members: Pack<readonly Member[]> = mapped<readonly Member[], readonly WireMember[]>(
+const members: Pack<readonly SerfMember[]> = mapped<readonly SerfMember[], readonly WireMember[]>(
   list(wireMember),
   (values) => values.map(toWire),
   () => [],
@@ -172,7 +172,7 @@ const members: Pack<readonly Member[]> = mapped<readonly Member[], readonly Wire
 /** Bodies of replies. */
 interface Replies {
   readonly join: { readonly num: number };
-  readonly members: { readonly members: readonly Member[] };
+  readonly members: { readonly members: readonly SerfMember[] };
   readonly keys: {
     readonly messages: ReadonlyMap<string, string>;
     readonly keys: ReadonlyMap<string, number>;
@@ -182,7 +182,7 @@ interface Replies {
   };
   readonly stats: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly coordinate: { readonly coord: Coordinate; readonly ok: boolean };
-  readonly memberEvent: { readonly event: string; readonly members: readonly Member[] };
+  readonly memberEvent: { readonly event: string; readonly members: readonly SerfMember[] };
   readonly userEvent: {
     readonly event: string;
     readonly ltime: number;

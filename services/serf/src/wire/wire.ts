@@ -1,6 +1,6 @@
 /** The encodings that the protocol needs (see `Wire` in @quorate/gossip). */
 
-import type { KeyAnswer, Member, MemberStatus, Tags, Wire } from "@quorate/gossip";
+import type { KeyAnswer, SerfMember, MemberStatus, Tags, Wire } from "@quorate/gossip";
 import { MalformedInput, Reader } from "@quorate/kernel";
 
 import {
@@ -83,7 +83,7 @@ interface WireMember {
 }
 
 /** Go's `serf.Member`. */
-const member: Pack<Member> = mapped<Member, WireMember>(
+const member: Pack<SerfMember> = mapped<SerfMember, WireMember>(
   record<WireMember>({
     name: ["Name", text],
     ip: ["Addr", bytes],

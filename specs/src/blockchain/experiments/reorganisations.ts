@@ -48,7 +48,7 @@ export function measureReorganisations(delay: number, blocks: number, seed: numb
         genesis,
         peers,
         work: () => 0n,
-        difficulty: { blockS: 1, periodBlocks: Number.MAX_SAFE_INTEGER, limitBits: BITS },
+        difficulty: { blockMs: 1000, periodBlocks: Number.MAX_SAFE_INTEGER, limitBits: BITS },
       });
       const speed = Math.round((ATTEMPTS * MINE_MS) / BLOCK_MS / NODES.length);
       return new Ledger(engine, new Execution(genesis), { peers, speed });

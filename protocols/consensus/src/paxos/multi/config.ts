@@ -1,5 +1,7 @@
 /** Settings of Multi-Paxos. */
 
+import { checkOptionNames } from "@quorate/kernel";
+
 import { checkSettings, type LeaderSettings, leaderDefaults } from "../../leader/settings.ts";
 import type { InitialMembers } from "../../membership/changes.ts";
 import type { QuorumSizes } from "./quorums.ts";
@@ -36,12 +38,13 @@ export function multiPaxosDefaults(initial: InitialMembers): MultiPaxosConfig {
 
 /** @throws RangeError that contains the invalid setting and the reason. */
 export function checkConfig(config: MultiPaxosConfig): void {
-  checkSettings(config, "paxos");
+  checkSettings(config, "paxos", { window: true, quorums: true });
   const { window, quorums, initial } = config;
   if (!(Number.isSafeInteger(window) && window > 0)) {
     throw new RangeError(`paxos.window is ${window} but must be a positive integer`);
   }
   if (quorums === undefined) return;
+  checkOptionNames(quorums, { prepare: true, accept: true }, "quorums");
   const { prepare, accept } = quorums;
   const count = initial.voters.length;
   for (const [field, size] of Object.entries({ prepare, accept })) {

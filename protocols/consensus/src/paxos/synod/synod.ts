@@ -7,7 +7,15 @@
  * there is one.
  */
 
-import { type Context, invariant, type NodeId, type Process, type RequestId, unreachable } from "@quorate/kernel";
+import {
+  checkOptionNames,
+  type Context,
+  invariant,
+  type NodeId,
+  type Process,
+  type RequestId,
+  unreachable,
+} from "@quorate/kernel";
 
 import { type Ballot, isHigher, isSame, makeBallot, NO_BALLOT } from "../ballot.ts";
 import type { Message, Proposal, Record, SynodVocabulary } from "./messages.ts";
@@ -65,6 +73,7 @@ export class Synod implements Process<SynodVocabulary> {
   chosen: Uint8Array | undefined;
 
   constructor(config: SynodConfig) {
+    checkOptionNames(config, { acceptors: true, retryMs: true });
     this.config = Object.freeze(config);
   }
 

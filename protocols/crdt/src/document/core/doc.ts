@@ -8,6 +8,8 @@
  * document or apply updates.
  */
 
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+
 import { type Branch, UNOPENED } from "./branch.ts";
 import { freeAll, tidy } from "./collect.ts";
 import { type Mark, markOf, stage, type Staged, withdraw } from "../wire/decode.ts";
@@ -82,6 +84,7 @@ export interface StoredDoc {
 /** The origin of transactions that delete redundant marks after a remote change. */
 export const CLEAN_UP = "clean-up";
 
+const DOC_OPTIONS: OptionNames<DocOptions> = { client: true, collects: true, cleansUp: true, pendingBytes: true };
 const DEFAULT_PENDING_BYTES = 64 * 1024 * 1024;
 
 /**
@@ -116,6 +119,7 @@ export class Doc {
   private isCalling = false;
 
   constructor(options: DocOptions, stored: StoredDoc | null = null) {
+    checkOptionNames(options, DOC_OPTIONS);
     this.stored = stored;
     this.collects = options.collects ?? true;
     this.cleansUp = options.cleansUp ?? true;

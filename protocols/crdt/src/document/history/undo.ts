@@ -6,6 +6,8 @@
  * step too, for redo. Deleted content is kept as long as a step may restore it (see `core/retention.ts`).
  */
 
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+
 import type { Branch } from "../core/branch.ts";
 import { NONE, KEPT } from "../core/items.ts";
 import { addRange, type Ranges, sortRanges, type Span, without } from "../core/changes.ts";
@@ -35,6 +37,8 @@ export interface UndoOptions {
   /** Maximum number of steps that can be undone. Content that only older steps have deleted is freed. Default: no limit. */
   readonly maxSteps?: number;
 }
+
+const UNDO_OPTIONS: OptionNames<UndoOptions> = { scope: true, origins: true, now: true, mergeMs: true, maxSteps: true };
 
 /**
  * Undo restores a deleted shared type as a copy, but other replicas may still write into the original. Their changes
@@ -77,6 +81,10 @@ export class UndoManager implements Tracker {
   private readonly stop: () => void;
 
   constructor(doc: Doc, options: UndoOptions = {}) {
+    checkOptionNames(options, UNDO_OPTIONS);
+    if (options.mergeMs !== undefined && options.now === undefined) {
+      throw new TypeError("mergeMs needs the now option, such as Date.now, because a document has no clock");
+    }
     this.doc = doc;
     this.scope = options.scope === undefined ? null : new Set(options.scope.map((v) => v.branch));
     this.origins = new Set(options.origins ?? [null]);
