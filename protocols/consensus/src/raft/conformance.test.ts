@@ -1,6 +1,6 @@
 /** Raft in the conformance suite of ordered logs. */
 
-import { compareAll, comparedEngineOf, playSuite, raftEngine } from "../conformance/engines.long.test.ts";
+import { compareAll, comparedEngineOf, playSuite, raftEngine } from "../conformance/engines.fixture.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 

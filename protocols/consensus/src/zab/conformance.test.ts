@@ -7,7 +7,7 @@ import {
   playSuite,
   raftEngine,
   zabEngine,
-} from "../conformance/engines.long.test.ts";
+} from "../conformance/engines.fixture.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 

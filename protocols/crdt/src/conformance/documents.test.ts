@@ -7,7 +7,7 @@ import { type Attributes, Nested, SharedArray, SharedMap, SharedText } from "../
 import { DocumentReplica, type Roots, type RootValues, type RootViews } from "../document/sync/replica.fixture.ts";
 import { arrayRoot, mapRoot, type RichTextRun, richTextRoot, textRoot } from "../document/types/roots.fixture.ts";
 import { type Model, type Subject } from "./index.ts";
-import { examine } from "./examine.long.test.ts";
+import { examine } from "./examine.fixture.ts";
 
 /** The suite's replica names. A name's position in this list determines its Yjs client id. */
 const CLIENTS: readonly string[] = ["a", "b", "c", "observer", "victim"];

@@ -26,7 +26,7 @@ import {
   type Type,
   upDownCounter,
 } from "../index.ts";
-import { examine } from "./examine.long.test.ts";
+import { examine } from "./examine.fixture.ts";
 import { type Model } from "./index.ts";
 
 interface Sample<Value, Handle, Edit> {

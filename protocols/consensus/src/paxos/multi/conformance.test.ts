@@ -6,7 +6,7 @@ import {
   paxosEngine,
   playSuite,
   raftEngine,
-} from "../../conformance/engines.long.test.ts";
+} from "../../conformance/engines.fixture.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64, window: 2 };
 
