@@ -1,12 +1,6 @@
 /** Multi-Paxos in the conformance suite of ordered logs. */
 
-import {
-  compareAll,
-  comparedEngineOf,
-  paxosEngine,
-  playSuite,
-  raftEngine,
-} from "../../conformance/engines.fixture.ts";
+import { compareAll, comparedEngineOf, paxosEngine, playSuite, raftEngine } from "../../conformance/engines.fixture.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64, window: 2 };
 
