@@ -88,6 +88,11 @@ const ROWS = {
   },
 };
 
+/**
+ * These files run while no other job does. They keep the processor busy by themselves, and their members must answer each
+ * other in real time.
+ */
+const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/"];
 /** Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job. */
 const FILES_PER_JOB = 30;
 /** The duration that is assumed for a job without a recorded time. */
@@ -100,8 +105,15 @@ export function jobsOf(command, filters) {
     const files = filesOf(rowName, row).filter((file) => matches(`${rowName}:${file}`, filters));
     return [...new Set(files.map(workspaceOf))].flatMap((workspace) => {
       const own = files.filter((file) => workspaceOf(file) === workspace);
-      if (row.kind !== "quick")
-        return own.map((file) => ({ name: `${rowName}:${file}`, row, workspace, files: [file] }));
+      if (row.kind !== "quick") {
+        return own.map((file) => ({
+          name: `${rowName}:${file}`,
+          row,
+          workspace,
+          files: [file],
+          isAlone: matches(file, ALONE),
+        }));
+      }
       return partsOf(own).map((part, i, all) => {
         const name = `${rowName}:${workspace}${all.length > 1 ? ` (part ${i + 1})` : ""}`;
         return { name, row, workspace, files: part };

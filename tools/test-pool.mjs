@@ -21,16 +21,22 @@ export async function runJobs(jobs, settings) {
   for (const row of new Set(jobs.map((job) => job.row))) setups.set(row, await row.prepare?.());
   const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
   const results = [];
-  const queue = jobs.entries();
-  const work = async () => {
-    for (const [i, job] of queue) {
-      const result = await runJob(job, setups.get(job.row) ?? {}, path.join(folder, `${i}.txt`), settings);
+  const work = async (queue) => {
+    for (const job of queue) {
+      const result = await runJob(
+        job,
+        setups.get(job.row) ?? {},
+        path.join(folder, `${jobs.indexOf(job)}.txt`),
+        settings,
+      );
       results.push(result);
       if (settings.isVerbose || !result.hasPassed) process.stdout.write(result.output);
       console.log(`${result.hasPassed ? "ok    " : "FAILED"} ${result.seconds.toFixed(1).padStart(6)} s  ${job.name}`);
     }
   };
-  await Promise.all(Array.from({ length: settings.atOnce }, work));
+  await work(jobs.filter(({ isAlone }) => isAlone));
+  const shared = jobs.filter(({ isAlone }) => !isAlone).values();
+  await Promise.all(Array.from({ length: settings.atOnce }, () => work(shared)));
   rmSync(folder, { recursive: true });
   printSummary(results, (performance.now() - began) / 1000);
   return results;
