@@ -169,6 +169,12 @@ test("a wrong argument is rejected with its name", async () => {
     [q.lock("a", never, { lockDelayMs: 60_001 }), /^RangeError: lockDelayMs/],
     [q.lock("a", wrong), /^TypeError: work is 7/],
     [q.semaphore("a", 2, never, { shared: true } as never), /^TypeError: shared is not an option/],
+    [q.lead("a", never, { shared: true } as never), /^TypeError: shared is not an option/],
+    [q.put("a", "1", AbortSignal.abort() as never), /^TypeError: the options must be an object/],
+    [
+      q.txn((tx) => Reflect.apply(tx.put, tx, ["a", "1", { ttlMs: 5000 }]) as void),
+      /^TypeError: this call takes no options/,
+    ],
     [q.every("a", 1000, never, { timeoutMs: 5 } as never), /^TypeError: timeoutMs is not an option/],
     [q.list({ prefix: "a", limit: 5 } as never), /^TypeError: keys.limit is not an option/],
     [q.delete({} as never), /^TypeError: prefix is undefined/],
@@ -180,6 +186,8 @@ test("a wrong argument is rejected with its name", async () => {
     assert.match(await call, message);
   }
   assert.throws(() => connect("a:1", { tls: { cacert: "" } as never }), /tls.cacert is not an option/);
+  assert.throws(() => connect("a:1", { tls: { ca: "ca.pem" } }), /TypeError.*contents of PEM files/);
+  assert.throws(() => connect("a:1", { password: "a" }), /password needs the user option/);
   assert.throws(() => connect("a:1", { username: "" } as never), /username is not an option/);
   assert.throws(() => connect({ timeoutMs: 5 } as never), /options go into the second argument/);
 });

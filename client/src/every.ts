@@ -8,10 +8,10 @@ import { hasCode, pause, QuorateError } from "@quorate/calls";
 import type { OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
-import { lead } from "./lead.ts";
+import { lead, REFUSED_MS } from "./lead.ts";
 import { HOLDER_OPTIONS, isStillHeld, type Lock, type Locking, type LockOptions, type LockSettings } from "./lock.ts";
 import type { Schedule } from "./schedule.ts";
-import { isAbortOf } from "./trouble.ts";
+import { isAbortOf, Trouble } from "./trouble.ts";
 import { lostLock } from "./validity.ts";
 
 export interface EveryOptions extends Omit<LockOptions, "shared" | "signal" | "timeoutMs"> {
@@ -61,6 +61,7 @@ const RETRY_MS = 200;
 export async function every(locking: Locking, job: Job, settings: LockSettings): Promise<void> {
   const { name, schedule, repeatInterrupted } = job;
   const joinedAt = Date.now();
+  const refusals = new Trouble(locking.logger, `the job ${name}`);
   const key = `${name}.schedule/last-run`;
   /**
    * The last run that this client knows of. We keep it in memory because restoring the cluster from a backup may bring
@@ -69,7 +70,7 @@ export async function every(locking: Locking, job: Job, settings: LockSettings):
   let last: LastRun | undefined;
   const runAll = async (leader: Lock): Promise<never> => {
     const { signal } = leader;
-    const stored = parse(key, await persist(leader, () => leader.txn((tx) => tx.get(key))));
+    const stored = await persist(leader, refusals, async () => parse(key, await leader.txn((tx) => tx.get(key))));
     if (last === undefined || (stored !== undefined && stored.due >= last.due)) last = stored;
     for (let repeats = repeatInterrupted && last?.hasEnded === false; ; repeats = false) {
       if (last === undefined || !repeats) {
@@ -77,10 +78,10 @@ export async function every(locking: Locking, job: Job, settings: LockSettings):
           // A new or changed schedule owes no run for the time before it was deployed. Record when it began, so that its
           // first run is made up even if all instances are down at that time.
           last = { due: Math.max(joinedAt, last?.due ?? 0), missed: 0, hasEnded: true, cron: schedule.cron };
-          await save(leader, key, last);
+          await save(leader, refusals, key, last);
         }
         const next = await nextRun(last, schedule, signal);
-        await save(leader, key, next);
+        await save(leader, refusals, key, next);
         last = next;
       }
       // The process may have been paused since the server accepted the record. Another leader may then be running a
@@ -90,7 +91,7 @@ export async function every(locking: Locking, job: Job, settings: LockSettings):
       await runOnce(job, { ...leader, due, missed }, locking.logger);
       if (!signal.aborted) {
         last = { ...last, hasEnded: true };
-        await save(leader, key, last);
+        await save(leader, refusals, key, last);
       }
     }
   };
@@ -136,8 +137,8 @@ async function nextRun(last: LastRun | undefined, schedule: Schedule, signal: Ab
  * Records a run of the job in `key`. The transaction reads the key first, which makes the write conditional. A delayed
  * attempt therefore cannot overwrite a later record.
  */
-function save(leader: Lock, key: string, run: LastRun): Promise<void> {
-  return persist(leader, () =>
+function save(leader: Lock, refusals: Trouble, key: string, run: LastRun): Promise<void> {
+  return persist(leader, refusals, () =>
     leader.txn(async (tx) => {
       await tx.get(key);
       tx.put(key, JSON.stringify(run));
@@ -145,15 +146,19 @@ function save(leader: Lock, key: string, run: LastRun): Promise<void> {
   );
 }
 
-/** Retries a call after outages and conflicts, until the leader's signal aborts. */
-async function persist<T>({ signal }: Lock, call: () => Promise<T>): Promise<T> {
+/** Retries a call after outages, conflicts and refusals, until the leader's signal aborts. */
+async function persist<T>({ signal }: Lock, refusals: Trouble, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
-      return await call();
+      const result = await call();
+      refusals.succeeded();
+      return result;
     } catch (error) {
-      if (!hasCode(error, "unavailable", "conflict")) throw error;
+      const isRefused = error instanceof QuorateError && error.code === "refused";
+      if (isRefused) refusals.failed(error);
+      else if (!hasCode(error, "unavailable", "conflict")) throw error;
+      await pause(isRefused ? REFUSED_MS : RETRY_MS, { signal });
     }
-    await pause(RETRY_MS, { signal });
     signal.throwIfAborted();
   }
 }

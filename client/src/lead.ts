@@ -1,20 +1,33 @@
 /** Leader election, implemented as a lock that is requested again whenever it is lost. */
 
-import { hasCode, pause } from "@quorate/calls";
+import { hasCode, pause, type QuorateError } from "@quorate/calls";
 
 import { Holder, type Locking, type LockSettings, type Work } from "./lock.ts";
 import { type Settled, settled } from "./settled.ts";
-import { isAbortOf } from "./trouble.ts";
+import { isAbortOf, Trouble } from "./trouble.ts";
 
 const RETRY_MS = 200;
+/** The pause after a refusal, such as that of a full store. It is longer, because only an operator can remove the cause. */
+export const REFUSED_MS = 1000;
 
 /**
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
  * run's result, or throws its error.
  */
 export async function lead<T>(locking: Locking, name: string, work: Work<T>, settings: LockSettings): Promise<T> {
+  const refusals = new Trouble(locking.logger, `the election ${name}`);
+  const leading: Work<T> = (leader) => {
+    refusals.succeeded();
+    return work(leader);
+  };
   for (;;) {
-    const term = await elected(locking, name, work, settings);
+    // A refusal must not end the campaign. All instances get the same one, so nobody would be left once its cause is gone.
+    const term = await elected(locking, name, leading, settings).catch(async (error: unknown) => {
+      if (!hasCode(error, "refused")) throw error;
+      refusals.failed(error as QuorateError);
+      await pause(REFUSED_MS, { signal: locking.stop });
+      return undefined;
+    });
     if (term?.type === "ended") return term.value;
     if (term?.type === "failed") throw term.error;
     locking.wait.isBusy = false;

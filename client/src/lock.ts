@@ -129,6 +129,10 @@ export interface LockSettings {
 export const HOLDER_OPTIONS = { ttlMs: true, lockDelayMs: true, value: true } as const;
 export const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLDER_OPTIONS, shared: true, ...CALL_OPTIONS };
 
+/** The options of `lead` and `semaphore`: those of a lock, except that it cannot be shared. */
+export type ExclusiveOptions = Omit<LockOptions, "shared">;
+export const EXCLUSIVE_OPTIONS: OptionNames<ExclusiveOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
+
 const MOST_DELAY_MS = 60_000;
 const RETRY_MS = 200;
 /**

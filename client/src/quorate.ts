@@ -6,7 +6,6 @@ import {
   atMost,
   type CallOptions,
   checkCall,
-  checkClientTls,
   checkTimeout,
   type ClientTls,
   closed,
@@ -14,7 +13,7 @@ import {
   closeTimeout,
   Limit,
 } from "@quorate/calls";
-import { warnOfUnknownVariables } from "@quorate/calls/node";
+import { checkTls, warnOfUnknownVariables } from "@quorate/calls/node";
 import type { Dial } from "@quorate/grpc/client";
 import { checkOptionNames, type OptionNames } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
@@ -28,6 +27,8 @@ import { lead } from "./lead.ts";
 import { type Lease, LEASE_OPTIONS, leaseOf, type LeaseOptions } from "./lease.ts";
 import { type Following, LiveMap, type OnChange } from "./live-map.ts";
 import {
+  EXCLUSIVE_OPTIONS,
+  type ExclusiveOptions,
   Holder,
   type Lock,
   LOCK_OPTIONS,
@@ -42,7 +43,7 @@ import {
 import { isData } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
 import { type CronSchedule, readSchedule } from "./schedule.ts";
-import { acquirePermit, SEMAPHORE_OPTIONS, type SemaphoreOptions } from "./semaphore.ts";
+import { acquirePermit } from "./semaphore.ts";
 import type { ClusterMember, LockStatus, Service, Session } from "./service.ts";
 import { serviceAt } from "./services.ts";
 import { withLimit } from "./signals.ts";
@@ -107,13 +108,15 @@ const SIMULATION_LOG: Log = {
 export function connect(addresses?: string | readonly string[], options: ConnectOptions = {}): Quorate {
   checkOptionNames(options, CONNECT_OPTIONS);
   const { tls, user, password, timeoutMs = TIMEOUT_MS, logger = consoleLog } = options;
-  checkClientTls(tls);
+  checkTls(tls);
   if (user !== undefined) checkText("user", user);
   // The message must not show the value, because it is a secret.
   if (password !== undefined && typeof password !== "string") throw new TypeError("password must be a string");
   checkTimeout(timeoutMs);
   checkLogger(logger);
   const cluster = readAddresses(addresses);
+  const isUserNeeded = password !== undefined && cluster.protocol !== "chubby";
+  if (isUserNeeded && user === undefined) throw new TypeError("password needs the user option");
   warnOfUnknownVariables(logger);
   return new Quorate(serviceAt(cluster, { tls, user, password, timeoutMs }), timeoutMs, logger, cluster);
 }
@@ -346,9 +349,9 @@ export class Quorate {
     name: string,
     permits: number,
     work: (permit: Lock) => T | Promise<T>,
-    options: SemaphoreOptions = {},
+    options: ExclusiveOptions = {},
   ): Promise<T> {
-    return this.hold(name, work, options, SEMAPHORE_OPTIONS, (locking, settings) =>
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, settings) =>
       this.spans.lock("semaphore", name, work, async (held) => {
         return (await patiently(locking, () => acquirePermit(locking, name, permits, settings))).run(held);
       }),
@@ -361,16 +364,16 @@ export class Quorate {
    *
    * The call resolves once `work` returns without having lost the leadership. To step down, abort `options.signal`. The
    * next leader is elected when `work` has returned.
-   * @throws the error of `work`, or QuorateError `cancelled`, `refused` or `closed`. An outage or a lost leadership is not an
-   *   error: the client logs the outage, and campaigns again.
+   * @throws the error of `work`, or QuorateError `cancelled` or `closed`. An outage, a refusal by the cluster or a lost
+   *   leadership is not an error: the client logs it, and campaigns again.
    * @throws QuorateError `busy` or `unavailable` if this client is not elected for the first time within `timeoutMs`.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
    *   while (!signal.aborted) await sendNextMail();
    * });
    */
-  lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(name, work, options, LOCK_OPTIONS, (locking, settings) =>
+  lead<T>(name: string, work: (leader: Lock) => T | Promise<T>, options: ExclusiveOptions = {}): Promise<T> {
+    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, (locking, settings) =>
       this.campaign(`the election ${name}`, locking, (own) => lead(own, name, this.spans.term(work), settings)),
     );
   }
@@ -385,8 +388,8 @@ export class Quorate {
    *   since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron schedule
    *   waits for its next due time.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
-   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone.
-   * @throws QuorateError `refused` if a node rejects a request. An outage is not an error: the client logs it, and keeps trying.
+   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone. An outage or a
+   *   refusal by the cluster is not an error: the client logs it, and keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    * await q.every("report", { cron: "0 4 * * *", timeZone: "Europe/Berlin" }, sendReport);
@@ -599,6 +602,7 @@ export class Quorate {
   }
 
   private async end(timeoutMs: number): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
     for (const session of this.leases) void session.end();
     // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
     if (this.running.size > 0 && !(await atMost(timeoutMs, Promise.allSettled(this.running)))) {
@@ -607,6 +611,7 @@ export class Quorate {
         this.logger.warn(`close has stopped waiting for running work after ${timeoutMs} ms; ${consequence}`);
     }
     this.isDisconnected = true;
-    await this.service.close();
+    // If the cluster is silent, the backend keeps trying to end its sessions for a moment. `close` does not wait for that.
+    await atMost(Math.max(0, endMs - performance.now()), this.service.close());
   }
 }

@@ -4,15 +4,9 @@
  * them.
  */
 
-import { CALL_OPTIONS } from "@quorate/calls";
-import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
+import { checkWholeNumber } from "@quorate/kernel";
 
-import { Holder, HOLDER_OPTIONS, type Locking, type LockOptions, type LockSettings } from "./lock.ts";
-
-/** The options of a lock, except for `shared`. They apply to the permit. */
-export type SemaphoreOptions = Omit<LockOptions, "shared">;
-
-export const SEMAPHORE_OPTIONS: OptionNames<SemaphoreOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
+import { Holder, type Locking, type LockSettings } from "./lock.ts";
 
 /**
  * Upper limit on the number of permits. While all permits are taken, the first waiting client queues for every one of

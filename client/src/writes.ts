@@ -1,6 +1,7 @@
 /** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
 import { type CallOptions, type Limit, type QuorateError } from "@quorate/calls";
+import { refuseOptions } from "@quorate/kernel";
 
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkFunction, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
@@ -129,6 +130,8 @@ export class Writes {
   }
 }
 
+const ADVICE = "pass signal and timeoutMs to txn itself";
+
 /** One execution of a transaction's function. */
 class Attempt implements Transaction {
   private readonly service: Service;
@@ -144,7 +147,8 @@ class Attempt implements Transaction {
     this.service = service;
   }
 
-  readonly get = async (key: string): Promise<string | undefined> => {
+  readonly get = async (key: string, ...more: never[]): Promise<string | undefined> => {
+    refuseOptions(more, ADVICE);
     checkKey(key);
     if (this.written.has(key)) {
       const value = this.written.get(key);
@@ -162,13 +166,15 @@ class Attempt implements Transaction {
     return observed.value;
   };
 
-  readonly put = (key: string, value: string | Uint8Array): void => {
+  readonly put = (key: string, value: string | Uint8Array, ...more: never[]): void => {
+    refuseOptions(more, ADVICE);
     checkKey(key);
     bytesOfValue(value);
     this.written.set(key, value);
   };
 
-  readonly delete = (key: string): void => {
+  readonly delete = (key: string, ...more: never[]): void => {
+    refuseOptions(more, ADVICE);
     checkKey(key);
     this.written.set(key, undefined);
   };

@@ -43,7 +43,14 @@ export { type Broken, type Invariant, InvariantChecker } from "./invariants.ts";
 export { type Json, jsonCopy } from "./json-copy.ts";
 export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
-export { checkOptionNames, checkWholeNumber, type OptionNames, shownValue, withDefaults } from "./options.ts";
+export {
+  checkOptionNames,
+  checkWholeNumber,
+  type OptionNames,
+  refuseOptions,
+  shownValue,
+  withDefaults,
+} from "./options.ts";
 export { PendingMap } from "./pending-map.ts";
 export type { Checkpoint, Context, NodeId, Position, Process, RequestId, VocabularyOf, Vocabulary } from "./process.ts";
 export { Random } from "./random.ts";

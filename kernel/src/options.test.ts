@@ -17,7 +17,7 @@ test("an unknown option is a TypeError that suggests the nearest name", () => {
 });
 
 test("options that are not an object are a TypeError", () => {
-  for (const options of [5, "a", null, [], undefined]) {
+  for (const options of [5, "a", null, [], undefined, AbortSignal.abort(), new Map()]) {
     assert.throws(() => checkOptionNames(options, KNOWN), { name: "TypeError", message: /must be an object/ });
   }
 });

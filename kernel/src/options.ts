@@ -15,7 +15,8 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
  * @throws TypeError that names the unknown option, suggests the nearest known one, and lists them all.
  */
 export function checkOptionNames(options: unknown, known: object, owner?: string): void {
-  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+  // This also rejects built-in objects, such as a signal that was passed in place of `{ signal }`.
+  if (!isRecord(options)) {
     const names = Object.keys(known).join(", ");
     throw new TypeError(`${owner ?? "the options"} must be an object; its properties are: ${names}`);
   }
@@ -67,4 +68,18 @@ export function shownValue(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "function") return "a function";
   return typeof value === "object" && value !== null ? "an object" : String(value);
+}
+
+/**
+ * Rejects options that were passed to a call which has none, although its neighbours do.
+ * @param extra - The arguments after the call's last parameter. Those that `Array.map` adds are no options, and pass.
+ * @throws TypeError that ends with `advice`.
+ */
+export function refuseOptions(extra: readonly unknown[], advice: string): void {
+  if (extra.some(isRecord)) throw new TypeError(`this call takes no options: ${advice}`);
+}
+
+function isRecord(value: unknown): value is object {
+  const tag = Object.prototype.toString.call(value);
+  return tag === "[object Object]" || tag === "[object Module]";
 }

@@ -154,8 +154,6 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.deepEqual(logger.errors, [failure, failure]);
     assert.match(logger.lines[0]!, /^error: the job print, due at .*Z, has thrown an error/);
     await assert.rejects(q.every("print", 0.5, work), RangeError);
-    await q.put("print.schedule/last-run", "yesterday");
-    await assert.rejects(q.every("print", 20, work), /does not contain the record of a scheduled run/);
   },
 
   async "discover follows registrations, with each address once"({ client }) {

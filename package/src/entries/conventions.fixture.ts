@@ -293,6 +293,12 @@ export function testConventions(): void {
       await checkOptions("leader", (options) => simulated.leader(options));
       await host("a", (self) => checkOptions("call", (options) => self.call("a", 1, options))).done;
     }));
+  void test("the mesh rejects an unknown event, and options for a call that has none", async () => {
+    await using mesh = await OPENERS["Mesh.join"]({});
+    assert.throws(() => mesh.on("chnage" as "change", work), /TypeError.*did you mean change/);
+    assert.throws(() => mesh.counter("a", { ttlMs: 5 } as never), /TypeError.*takes no options/);
+    assert.throws(() => mesh.publish("a", 1, { ttlMs: 5 } as never), /TypeError.*takes no options/);
+  });
   for (const [name, each] of Object.entries(OBJECTS)) {
     void test(`${name} follows the conventions`, async (t) => {
       t.after(async () => {

@@ -1,6 +1,6 @@
 /** Starts and stops a node within a program. */
 
-import { type CallOptions, QuorateError } from "@quorate/calls";
+import { type CallOptions, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
 import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { publicError } from "@quorate/host";
 import { consoleLog, type Log } from "@quorate/net/log";
@@ -27,9 +27,6 @@ interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
   /** Called once, when the node has stopped or failed. */
   readonly afterStop?: () => unknown;
 }
-
-/** The longest delay that `setTimeout` accepts. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class Embedded {
   readonly settings: CompleteSettings;
@@ -101,7 +98,7 @@ export class Embedded {
 
   close(timeoutMs: number): Promise<void> {
     this.stopping.abort();
-    return (this.closing ??= this.stop(Math.min(timeoutMs, MAX_TIMER_MS)));
+    return (this.closing ??= this.stop(Math.min(timeoutMs, LONGEST_TIMER_MS)));
   }
 
   private async run(additions: Additions): Promise<void> {

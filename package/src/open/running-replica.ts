@@ -8,6 +8,7 @@ import {
   type CloseOptions,
   closeTimeout,
   pause,
+  LONGEST_TIMER_MS,
   QuorateError,
   waitFor,
 } from "@quorate/calls";
@@ -30,8 +31,6 @@ export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedByte
 
 /** Pause before a membership change or a leadership transfer is retried. */
 const RETRY_MS = 100;
-/** The longest delay that `setTimeout` accepts. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export interface ReadOptions extends CallOptions {
   /**
@@ -352,7 +351,7 @@ export class RunningReplica<M extends SomeMachine> {
   private async administer<T>(options: CallOptions = {}, request: (timeoutMs: number) => Promise<T>): Promise<T> {
     checkCall(options);
     const { signal, timeoutMs = this.timeoutMs } = options;
-    const deadlineMs = performance.now() + Math.min(timeoutMs, MAX_TIMER_MS);
+    const deadlineMs = performance.now() + Math.min(timeoutMs, LONGEST_TIMER_MS);
     for (;;) {
       if (this.closing !== undefined) throw this.closedError("never");
       try {

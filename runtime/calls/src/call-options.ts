@@ -28,7 +28,7 @@ export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true, timeoutMs:
 const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true };
 
 /** The longest delay that `setTimeout` supports, about 25 days. It treats a longer one as no delay at all. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+export const LONGEST_TIMER_MS: number = 2 ** 31 - 1;
 
 /**
  * Checks a call's options, and whether its signal has already aborted. Call it before the call has any effect.

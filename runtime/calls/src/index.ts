@@ -7,6 +7,7 @@ export {
   checkTimeout,
   type CloseOptions,
   closeTimeout,
+  LONGEST_TIMER_MS,
   startTimer,
   waitFor,
 } from "./call-options.ts";
@@ -16,5 +17,5 @@ export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 export { attemptMs, LEAVE_MS, Limit, limited, requestMs } from "./limit.ts";
 export { notify } from "./notify.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
-export { checkClientTls, type ClientTls } from "./tls.ts";
+export type { ClientTls } from "./tls.ts";
 export { type Attributes, isTracing, markFailed, type Span, traced } from "./tracing.ts";

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 
 import { atMost, type CallOptions, checkCall, type CloseOptions, closeTimeout, waitFor } from "@quorate/calls";
 import { publicError } from "@quorate/host/public-error";
-import { checkWholeNumber } from "@quorate/kernel";
+import { checkWholeNumber, didYouMean, refuseOptions } from "@quorate/kernel";
 import {
   collectionOf,
   DATA_TYPES,
@@ -63,6 +63,15 @@ export interface MeshEvents {
   error: [error: Error];
 }
 
+const EVENTS: Readonly<Record<keyof MeshEvents, true>> = {
+  change: true,
+  join: true,
+  leave: true,
+  update: true,
+  missed: true,
+  pruned: true,
+  error: true,
+};
 const REPLICATE_MS = 10_000;
 /** How long a closing member tries by default to hand over its last writes. */
 const HANDOVER_MS = 5000;
@@ -95,6 +104,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
 
   private constructor(settings: MeshSettings) {
     super();
+    (this as EventEmitter).on("newListener", checkEventName);
     this.settings = settings;
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
@@ -193,7 +203,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * mesh.publish("invalidate", { key: "user/7" });
    */
-  publish(topic: string, message: unknown): void {
+  publish(topic: string, message: unknown, ...more: never[]): void {
+    refuseOptions(more, "a message is delivered at once, and is not stored");
     this.member.write({ type: "publish", ...publicationOf(topic, message) });
   }
 
@@ -204,7 +215,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * const unsubscribe = mesh.subscribe("invalidate", ({ key }) => cache.delete(key));
    */
-  subscribe<T = Json>(topic: string, subscriber: Subscriber<T>): () => void {
+  subscribe<T = Json>(topic: string, subscriber: Subscriber<T>, ...more: never[]): () => void {
+    refuseOptions(more, "to unsubscribe, call the function that subscribe returns");
     if (this.member.closed !== undefined) throw this.member.closed;
     return this.topics.subscribe(topic, subscriber);
   }
@@ -215,7 +227,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * mesh.counter("visits").increment();
    */
-  counter(name: string): MeshCounter {
+  counter(name: string, ...more: never[]): MeshCounter {
+    refuseOptions(more, "pass ttlMs with each write");
     return new MeshCounter(this.place("counter", name));
   }
 
@@ -224,7 +237,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * mesh.set("beta-users").add("u7");
    */
-  set(name: string): MeshSet {
+  set(name: string, ...more: never[]): MeshSet {
+    refuseOptions(more, "pass ttlMs with each write");
     return new MeshSet(this.place("set", name));
   }
 
@@ -233,7 +247,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * mesh.register("cart/7").set({ pens: 3 });
    */
-  register<T = Json>(name: string): MeshRegister<T> {
+  register<T = Json>(name: string, ...more: never[]): MeshRegister<T> {
+    refuseOptions(more, "pass ttlMs with each write");
     return new MeshRegister(this.place("register", name));
   }
 
@@ -242,7 +257,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * @example
    * mesh.presence("room/1").track("u7", {});
    */
-  presence<T = Json>(name: string): MeshPresence<T> {
+  presence<T = Json>(name: string, ...more: never[]): MeshPresence<T> {
+    refuseOptions(more, "pass ttlMs with each write");
     return new MeshPresence(this.place("presence", name));
   }
 
@@ -391,4 +407,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);
   }
+}
+
+/** @throws TypeError for the name of an event that a mesh never emits. */
+function checkEventName(name: string | symbol): void {
+  if (typeof name === "symbol" || Object.hasOwn(EVENTS, name) || /^(new|remove)Listener$/.test(name)) return;
+  const names = Object.keys(EVENTS);
+  throw new TypeError(`${name} is not an event${didYouMean(name, names)}; the events are: ${names.join(", ")}`);
 }

@@ -41,9 +41,10 @@ for (const [protection, optionsOf] of Object.entries(PROTECTIONS)) {
       instances[at] = await start(name);
       assert.deepEqual(await instances[at].counter.read(), { n: at + 1 });
     }
-    // On a busy machine, the nodes may rightly warn that they are slow or have waited long.
+    // On a busy machine, the nodes may rightly warn that they are slow or have waited long. And a member that is
+    // closed just as it connects to another one leaves that handshake.
     assert.deepEqual(
-      lines.filter((line) => !/slow|no quorum|waits until|serves no client/.test(line)),
+      lines.filter((line) => !/slow|no quorum|has no leader|waits until|serves no client|during the TLS handshake"/.test(line)),
       [],
     );
 

@@ -4,8 +4,8 @@
  */
 
 import { scryptSync } from "node:crypto";
-import { createSecureContext } from "node:tls";
 
+import { checkTls } from "@quorate/calls/node";
 import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quorate/net";
 import { forwardingLogger } from "@quorate/net/logging";
 import { DataDirectory } from "@quorate/storage";
@@ -142,14 +142,7 @@ export function tcpOptions(settings: Pick<Settings, "name" | "members" | "listen
   }
   if (tls) {
     check(Boolean(tls.cert && tls.key && tls.ca), "`tls` needs `cert`, `key` and `ca` in PEM format");
-    try {
-      createSecureContext(tls);
-    } catch (cause) {
-      throw new TypeError(
-        `\`tls\` needs the contents of PEM files, and a key that fits its certificate (${String(cause)})`,
-        { cause },
-      );
-    }
+    checkTls(tls);
     return { members, listen, tls };
   }
   check(

@@ -8,13 +8,13 @@ import {
   CALL_OPTIONS,
   type CallOptions,
   checkCall,
-  checkClientTls,
   checkTimeout,
   type CloseOptions,
   closeTimeout,
   type Limit,
   notify,
 } from "@quorate/calls";
+import { checkTls } from "@quorate/calls/node";
 import { checkOptionNames, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import {
   type Acl,
@@ -139,7 +139,7 @@ export class Chubby {
     checkOptionNames(options, CHUBBY_OPTIONS);
     const { onEvent, settings = SESSION_DEFAULTS, timeoutMs, logger = consoleLog, ...master } = options;
     if (!Array.isArray(master.endpoints)) throw new TypeError('endpoints must be an array, such as ["10.0.0.1:7500"]');
-    checkClientTls(master.tls);
+    checkTls(master.tls);
     checkOptionNames(settings, SETTINGS, "settings");
     checkTimeout(timeoutMs);
     checkLogger(logger);

@@ -10,12 +10,12 @@ import {
   type CallOptions,
   cancelled,
   checkCall,
-  checkClientTls,
   type ClientTls,
   closed,
   type CloseOptions,
   closeTimeout,
 } from "@quorate/calls";
+import { checkTls } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
 import { DATABASE_LEDGERS, isOfLedger, parseTxId } from "@quorate/commit/ledger";
 import { checkOptionNames, checkWholeNumber, type OptionNames, shownValue } from "@quorate/kernel";
@@ -308,7 +308,7 @@ function checkOptions(options: TransactionsOptions): void {
   if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((each) => typeof each === "string"))) {
     throw new TypeError('endpoints must be a list of addresses, such as ["10.0.0.1:7500"]');
   }
-  checkClientTls(tls);
+  checkTls(tls);
   if (tls !== undefined && endpoints === undefined) {
     throw new TypeError("tls is for the nodes at endpoints; a database's TLS settings belong in its URL");
   }

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { QuorateError } from "./errors.ts";
+import { NodeFailure } from "./failover.ts";
+import { Limit } from "./limit.ts";
+
+test("a cancelled write has an unknown outcome unless its attempt certainly had no effect", async () => {
+  for (const [failure, outcome] of [
+    [new NodeFailure("unknown", "the connection broke"), "unknown"],
+    [new QuorateError("unavailable", "no answer", "unknown"), "unknown"],
+    [new NodeFailure("rejected", "no leader"), "never"],
+    [new QuorateError("refused", "too large"), "never"],
+  ] as const) {
+    const stop = new AbortController();
+    const call = new Limit({ signal: stop.signal }).run(async (limit) => {
+      await assert.rejects(limit.attempt(true, () => Promise.reject(failure)));
+      stop.abort();
+    });
+    await assert.rejects(call, { code: "cancelled", outcome });
+  }
+});
