@@ -11,8 +11,13 @@ import { counter, Doc, list, load, Replica, save, UndoManager } from "./entries/
 import { lan, plainWire, Plumtree, Serf, serfDefaults, Swim, wan } from "./entries/gossip.ts";
 import * as lab from "./entries/lab.ts";
 
+class Idle {
+  onStart() {}
+  onMessage() {}
+}
+
 const voters = ["a"];
-const create = () => ({ onStart() {}, onMessage() {} });
+const create = () => new Idle();
 const simulation = { seed: 1, nodes: voters, create };
 const model = { nodes: voters, create, network: "bag" } as const;
 const identity = { name: "a", wire: plainWire };
@@ -107,6 +112,7 @@ test("a caller's other mistakes are a TypeError or a RangeError", () => {
     [RangeError, () => running.runFor(-1)],
     [TypeError, () => running.start("a")],
     [RangeError, () => lab.check({ ...model, network: "fifo" as never })],
+    [TypeError, () => lab.check({ ...model, create: () => ({ onStart() {}, onMessage() {} }) })],
     [RangeError, () => lab.defineProtocol({ create, nodes: 0 })],
     [TypeError, () => new Replica(counter, "")],
     [TypeError, () => new Replica(counter, "a").root.increment()],

@@ -370,7 +370,7 @@ test("a search can begin at the end of a run", () => {
 });
 
 test("nodes with different requests are not symmetric", () => {
-  assert.throws(() => check(model({ symmetry: { nodes: ["a", "b"] } })), /b has the same requests/);
+  assert.throws(() => check(model({ symmetry: { nodes: ["a", "b"] } })), /b must have the same requests/);
 });
 
 test("symmetry reduction is exact with many nodes as with few", () => {

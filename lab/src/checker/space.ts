@@ -3,7 +3,7 @@
  * decodes states for the invariants. The steps between states are in {@link ./steps.ts}.
  */
 
-import { checkWholeNumber, invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
+import { checkWholeNumber, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
 import type { Action } from "./action.ts";
 import { Observations } from "./observations.ts";
@@ -68,7 +68,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     for (const [node, id] of this.model.nodes.entries()) {
       states = states.flatMap(({ states, history, packets, actions }) =>
         this.locals.outcomesOf(blanks[node]!, KIND.start, 0, 0).map((outcome) => {
-          invariant(outcome.failure === undefined, `${id} does not start: ${outcome.failure}`);
+          if (outcome.failure !== undefined) throw new TypeError(`${id} does not start: ${outcome.failure}`);
           const { choices, seen, sent, next } = outcome;
           const chosen = choices.length === 0 ? {} : { choices };
           return {

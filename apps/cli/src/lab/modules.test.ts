@@ -77,8 +77,8 @@ test("invariants are checked by both tools, and `eventually` by the simulator", 
 
 test("a mistake in a module is an error that names it, and never a pass", async (t) => {
   const mistakes: readonly (readonly [string, string, RegExp])[] = [
-    ["invariant: {}", "", /no option `invariant`, only .*invariants/],
-    ["invariants: [() => true]", "", /`invariants` must be an object/],
+    ["invariant: {}", "", /invariant is not an option \(did you mean invariants/],
+    ["invariants: [() => true]", "", /invariants must be an object/],
     ["invariants: { safe() {} }", "", /"safe" returned nothing/],
     ["invariants: { safe: async () => true }", "", /safe is async/],
     ["invariants: { safe: () => Promise.resolve(true) }", "", /safe is async/],

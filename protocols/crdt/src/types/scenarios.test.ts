@@ -356,7 +356,7 @@ test("a time above the maximum, or later than the latest time in the header, is 
   const b = new Replica(lww.string, "b");
   const late = [2, ...Array<number>(7).fill(0xff), 0x01, 0, 0, 0];
   assert.throws(() => b.merge(Uint8Array.from(late)), CrdtError);
-  assert.throws(() => b.mutate((r) => r.set("x"), 2 ** 48), /wall clocks/);
+  assert.throws(() => b.mutate((r) => r.set("x"), 2 ** 48), /RangeError: wallMs/);
   const c = new Replica(lww.string, "c");
   edit(c, (r) => r.set("w"), 100);
   edit(c, (r) => r.set("x"), 100);
