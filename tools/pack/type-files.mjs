@@ -148,8 +148,8 @@ function publicText(text, { start, end }, { type, body }) {
     const withComment = text.slice(all[i - 1]?.end ?? body.start + 1, member.end);
     const isPublic = member.accessibility === null && !withComment.includes("@internal");
     if (member.kind !== "constructor") return isPublic ? withComment : [];
-    // A class that declares no constructor would seem to have a public one.
-    return withComment.includes("@internal") ? "\n    private constructor();" : withComment;
+    // A class that declares no constructor would seem to have a public one. A private one would forbid subclasses.
+    return withComment.includes("@internal") ? "\n    protected constructor();" : withComment;
   });
   return `${text.slice(start, body.start)}{${members.join("")}\n}`;
 }
