@@ -4,18 +4,8 @@
  * nothing else.
  */
 
-import {
-  counter,
-  DeltaSync,
-  type HandleOf,
-  map,
-  set,
-  SYNC_DEFAULTS,
-  type SyncVocabulary,
-  type ValueOf,
-} from "@quorate/crdt";
-import { type NodeId, unreachable } from "@quorate/kernel";
-import { play, runOfSeed, Simulation, type Spectator } from "@quorate/lab";
+import { unreachable } from "@quorate/kernel";
+import { play, runOfSeed, type Spectator } from "@quorate/lab";
 import { subjectNamed } from "@quorate/specs";
 
 import { crowd } from "./gossip-crowd.ts";
@@ -53,9 +43,6 @@ function measure({ workload, events }: MemoryJob): readonly number[] {
     case "crowd":
       runOn(crowd(workload.nodes), last, samples);
       break;
-    case "crdt":
-      runOn(replicas(), last, samples);
-      break;
     default:
       unreachable(workload);
   }
@@ -88,51 +75,6 @@ function runOn(simulation: { readonly steps: number; step(): boolean }, last: nu
     simulation.step();
     samples.after(simulation.steps);
   }
-}
-
-const board = map({ votes: counter, names: set.string });
-type Board = HandleOf<typeof board>;
-type TestVocabulary = SyncVocabulary<number, ValueOf<typeof board>>;
-
-const REPLICAS: readonly NodeId[] = ["a", "b", "c", "d"];
-const CONFIG = { ...SYNC_DEFAULTS, gossipMs: 100, recentBytes: 1_500 };
-
-/**
- * Applies a command to a replica's data. The object is frozen, so that copies of a simulated process share it instead
- * of cloning it.
- */
-const editor = Object.freeze({
-  apply({ votes, names }: Board, command: number): void {
-    votes.increment(command);
-    const name = `name ${command % 20}`;
-    if (command % 2 === 0) names.add(name);
-    else names.remove(name);
-  },
-});
-
-/** Replicas that are edited during the whole run. Their memory must stay bounded. */
-function replicas(): { readonly steps: number; step(): boolean } {
-  const simulation = new Simulation<TestVocabulary, DeltaSync<ValueOf<typeof board>, Board, number>>({
-    seed: 1,
-    nodes: REPLICAS,
-    create: (id) => new DeltaSync(board, editor, id, REPLICAS, CONFIG),
-    latencyMs: [1, 30],
-    syncMs: [1, 5],
-    lossPermille: 20,
-  });
-  const { random } = simulation;
-  return {
-    get steps() {
-      return simulation.steps;
-    },
-    step() {
-      if (random.chance(1, 10)) {
-        const id = REPLICAS[random.below(REPLICAS.length)]!;
-        simulation.request(id, { type: "edit", command: random.below(1_000), wallMs: simulation.now });
-      }
-      return simulation.step();
-    },
-  };
 }
 
 const job = JSON.parse(process.argv[2] ?? "") as MemoryJob; // `memoryOf` passes the job as JSON.

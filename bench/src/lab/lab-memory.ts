@@ -17,9 +17,7 @@ export type Workload =
       readonly settings: { readonly [name: string]: number };
     }
   /** The minimal gossip protocol, in a cluster of `nodes`. */
-  | { readonly type: "crowd"; readonly nodes: number }
-  /** Replicas of a counter and a set that are edited without end. */
-  | { readonly type: "crdt" };
+  | { readonly type: "crowd"; readonly nodes: number };
 
 export interface MemoryJob {
   readonly workload: Workload;
@@ -55,7 +53,7 @@ export function everyWorkload(): readonly Workload[] {
       settings: SETTINGS[subject] ?? { nodes: 5 },
     })),
   );
-  return [...subjects, { type: "crowd", nodes: 1_000 }, { type: "crowd", nodes: 10_000 }, { type: "crdt" }];
+  return [...subjects, { type: "crowd", nodes: 1_000 }, { type: "crowd", nodes: 10_000 }];
 }
 
 export function workloadText(workload: Workload): string {
@@ -64,8 +62,6 @@ export function workloadText(workload: Workload): string {
       return `${workload.subject}, ${workload.settings["nodes"]} nodes, ${workload.scenario}`;
     case "crowd":
       return `simple gossip, ${workload.nodes.toLocaleString("en")} nodes`;
-    case "crdt":
-      return "crdt, 4 replicas of a counter and a set";
   }
 }
 

@@ -1,8 +1,8 @@
 /**
  * Actors, which are the sources of events, and dots, which identify single events.
  *
- * Every clock in this package assumes that an actor never uses the same counter for two different events. `identity.ts`
- * ensures this across restarts, copied disks and restored backups.
+ * Every clock in this package assumes that an actor never uses the same counter for two different events. So a node
+ * that may have lost its counter, or runs from a copied disk or a restored backup, must take a new actor.
  */
 
 import { type Codec, MalformedInput, struct, text, uint } from "@quorate/kernel";

@@ -14,7 +14,6 @@ export {
   type HybridStamp,
   noDisk,
 } from "./hybrid.ts";
-export { incarnationCodec, type IncarnationRecord, Incarnations, nodeOf } from "./identity.ts";
 export { type Events, type Identity, IntervalStamp } from "./interval-tree.ts";
 export { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
 export { dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";

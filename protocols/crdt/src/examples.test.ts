@@ -3,21 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Simulation } from "@quorate/lab";
-
-import {
-  counter,
-  DeltaSync,
-  type Editor,
-  flag,
-  list,
-  lww,
-  map,
-  mapOf,
-  Replica,
-  set,
-  type SyncVocabulary,
-} from "./index.ts";
+import { counter, flag, list, lww, map, mapOf, Replica, set } from "./index.ts";
 
 test("the counter in the README includes the increments of both replicas", () => {
   const here = new Replica(counter, "alice");
@@ -57,26 +43,6 @@ test("the to-do list in the README is ordered, edited and typed", () => {
   }, Date.now()); // The wall clock, for `lww`.
   const open = todos.value.filter(({ done }) => !done).map(({ title }) => title);
   assert.deepEqual(open, ["write"]);
-});
-
-test("the process in the README keeps replicas equal over an unreliable network", () => {
-  type Likes = ReturnType<typeof counter.handle>;
-  type LikesSync = DeltaSync<number, Likes, number>;
-  const editor: Editor<Likes, number> = Object.freeze({ apply: (likes: Likes, by: number) => likes.increment(by) });
-  const nodes = ["a", "b", "c"];
-  const simulation = new Simulation<SyncVocabulary<number, number>, LikesSync>({
-    seed: 1,
-    nodes,
-    lossPermille: 300,
-    create: (id) => new DeltaSync(counter, editor, id, nodes),
-  });
-  simulation.runFor(5_000);
-  for (const id of nodes) simulation.request(id, { type: "edit", command: 1, wallMs: 0 }, () => {});
-  simulation.runFor(20_000);
-  assert.deepEqual(
-    simulation.processes.map(({ value }) => value),
-    [3, 3, 3],
-  );
 });
 
 test("the restored backup in the README receives what it lacks", () => {

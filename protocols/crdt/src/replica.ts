@@ -8,8 +8,7 @@
  * _join_: a dot survives if both sides have it, or if one side has it and the other has not observed it. Joins are
  * commutative, associative and idempotent, so deltas may arrive in any order and more than once.
  *
- * A replica is plain data (K2), except for its schema, which is frozen, and for its listeners and connections, which a
- * simulated process does not use.
+ * A replica is plain data (K2), except for its schema, which is frozen, and for its listeners and connections.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
@@ -222,17 +221,6 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    */
   sync(send: (message: Uint8Array<ArrayBuffer>) => void): Connection {
     return this.openAudience().connect(send);
-  }
-
-  /**
-   * Merges this actor's own changes from before a restart: deltas from a log, in order.
-   *
-   * @throws CrdtError
-   */
-  recover(bytes: Uint8Array): void {
-    this.take(this.read(bytes));
-    this.state.markPublished();
-    this.audience?.merged(bytes);
   }
 
   stable(frontier: VersionVector): number {

@@ -1,15 +1,6 @@
 /** A shop as a replicated data type: a cart and a counter of visits. */
 
-import {
-  counter,
-  type DeltaSync,
-  type Editor,
-  type HandleOf,
-  map,
-  set,
-  type SyncVocabulary,
-  type Type,
-} from "@quorate/crdt";
+import { growCounter, type HandleOf, map, set, type Type } from "@quorate/crdt";
 
 export interface Shop {
   readonly cart: ReadonlySet<string>;
@@ -18,23 +9,18 @@ export interface Shop {
 
 export interface ShopHandle {
   readonly cart: HandleOf<typeof set.string>;
-  readonly visits: HandleOf<typeof counter>;
+  readonly visits: HandleOf<typeof growCounter>;
 }
 
-export const shop: Type<Shop, ShopHandle> = map({ cart: set.string, visits: counter });
+export const shop: Type<Shop, ShopHandle> = map({ cart: set.string, visits: growCounter });
 
 export type ShopCommand = { readonly type: "add" | "remove"; readonly item: string } | { readonly type: "visit" };
 
-export type ShopVocabulary = SyncVocabulary<ShopCommand, Shop>;
-export type ShopReplica = DeltaSync<Shop, ShopHandle, ShopCommand>;
-
-export const editor: Editor<ShopHandle, ShopCommand> = Object.freeze({
-  apply({ cart, visits }: ShopHandle, command: ShopCommand): void {
-    if (command.type === "visit") visits.increment();
-    else if (command.type === "add") cart.add(command.item);
-    else cart.remove(command.item);
-  },
-});
+export function applyCommand({ cart, visits }: ShopHandle, command: ShopCommand): void {
+  if (command.type === "visit") visits.increment();
+  else if (command.type === "add") cart.add(command.item);
+  else cart.remove(command.item);
+}
 
 export function commandText(command: ShopCommand): string {
   return command.type === "visit" ? "visit" : `${command.type} ${command.item}`;

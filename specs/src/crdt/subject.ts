@@ -1,31 +1,16 @@
-/** Describes CRDTs to the simulator, using a shopping cart and a counter with the production anti-entropy protocol. */
+/** Describes CRDTs to the simulator: replicas of a shopping cart and a counter, connected by `Replica.sync`. */
 
-import { DeltaSync, SYNC_DEFAULTS } from "@quorate/crdt";
 import { type Context, type Format, type NodeId, plainText, type RequestId } from "@quorate/kernel";
 import { ForwardingContext, type Subject } from "@quorate/lab";
 
 import { type Planted, planted } from "../log/planted.ts";
-import {
-  commandText,
-  editor,
-  type Shop,
-  shop,
-  type ShopCommand,
-  type ShopHandle,
-  type ShopReplica,
-  shopText,
-  type ShopVocabulary,
-} from "./shop.ts";
+import { ShopReplica, type ShopVocabulary } from "./shop-replica.ts";
+import { commandText, type ShopCommand, shopText } from "./shop.ts";
 import { CrdtWorkload, INVARIANTS, MARKS } from "./workload.ts";
 
 interface ReplicaSettings {
-  readonly self: NodeId;
   readonly nodes: readonly NodeId[];
-  readonly gossipMs: number;
-}
-
-function replicaAt({ self, nodes, gossipMs }: ReplicaSettings): ShopReplica {
-  return new DeltaSync(shop, editor, self, nodes, { ...SYNC_DEFAULTS, gossipMs });
+  readonly heartbeatMs: number;
 }
 
 /** A context for a planted bug: it answers clients before their edits are on disk. */
@@ -35,9 +20,9 @@ class EagerReplies extends ForwardingContext<ShopVocabulary> {
   }
 }
 
-class AcknowledgesBeforeDurable extends DeltaSync<Shop, ShopHandle, ShopCommand> {
-  override onIdle(ctx: Context<ShopVocabulary>): void {
-    super.onIdle(new EagerReplies(ctx));
+class AcknowledgesBeforeDurable extends ShopReplica {
+  override onRequest(ctx: Context<ShopVocabulary>, id: RequestId, command: ShopCommand): void {
+    super.onRequest(new EagerReplies(ctx), id, command);
   }
 }
 
@@ -47,34 +32,31 @@ const BUGS: readonly Planted<ReplicaSettings, ShopReplica>[] = [
     "edits that a node acknowledges are durable (crdt-Y2)",
     ["crdt-Y2"],
     ["crash-unsynced"],
-    ({ self, nodes, gossipMs }) => {
-      const config = { ...SYNC_DEFAULTS, gossipMs };
-      return new AcknowledgesBeforeDurable(shop, editor, self, nodes, config);
-    },
+    ({ nodes, heartbeatMs }) => new AcknowledgesBeforeDurable(nodes, heartbeatMs),
   ),
 ];
 
 const format: Format<ShopVocabulary, ShopReplica> = {
   message: (message) => {
-    if (message.type === "digest") return `digest ${plainText(message.version)}`;
-    return message.type === "changes" ? `${message.deltas.length} changes` : message.type;
+    const place = message.type === "heartbeat" ? `${message.sent} sent` : `message ${message.number}`;
+    return `${message.type} (channel ${message.channel}, ${place})`;
   },
-  record: ({ type }) => type,
-  request: (request) => (request.type === "edit" ? commandText(request.command) : request.type),
-  response: ({ type }) => type,
-  output: ({ type }) => type,
+  record: () => "replica",
+  request: commandText,
+  response: () => "edited",
+  output: (output) => output,
   note: plainText,
   state: ({ value }) => shopText(value),
 };
 
 export const crdt: Subject<ShopVocabulary, ShopReplica> = {
   name: "crdt",
-  version: 1,
-  summary: "replicated data types with anti-entropy: a set and a counter",
+  version: 2,
+  summary: "replicated data types connected by sync: a set and a counter",
   parameters: {
     nodes: { summary: "number of replicas", fallback: 3, min: 1, max: 9, swarm: [2, 3, 5] },
-    gossipMs: {
-      summary: "interval between comparisons with other replicas",
+    heartbeatMs: {
+      summary: "interval between the heartbeats that reveal a lost message",
       fallback: 200,
       min: 10,
       max: 60_000,
@@ -85,20 +67,20 @@ export const crdt: Subject<ShopVocabulary, ShopReplica> = {
   marks: MARKS,
   bugs: BUGS.map(({ bug }) => bug),
   format,
-  open({ nodes: count = 3, gossipMs = 200 }, bug) {
+  open({ nodes: count = 3, heartbeatMs = 200 }, bug) {
     const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`);
-    const make = BUGS.find((each) => each.bug.name === bug)?.make ?? replicaAt;
+    const make = BUGS.find((each) => each.bug.name === bug)?.make;
     return {
       nodes,
-      // All but two replicas may be lost. A replica needs just one peer, from which it gets its initial state, and can
-      // serve alone after that. Clocks only drive timeouts, so they may drift and jump.
-      tolerates: { lost: Math.max(0, count - 2), driftPermille: 100, clockSteps: true, wipe: false },
+      // A replica serves alone, so all others may be lost. Clocks only drive heartbeats, so they may drift and jump.
+      tolerates: { lost: count - 1, driftPermille: 100, clockSteps: true, wipe: false },
       releases: 1,
       recoveryMs: 20_000,
-      create: (self) => make({ self, nodes, gossipMs }),
+      create: () => make?.({ nodes, heartbeatMs }) ?? new ShopReplica(nodes, heartbeatMs),
       workload: (run) => new CrdtWorkload(run),
     };
   },
 };
 
-export { commandText, type ShopReplica, type ShopVocabulary } from "./shop.ts";
+export type { ShopMessage, ShopReplica, ShopVocabulary } from "./shop-replica.ts";
+export { commandText } from "./shop.ts";

@@ -7,7 +7,8 @@ import { VersionVector } from "@quorate/clocks";
 import { BoundedMap, type Broken, type Invariant, type NodeId, type Position, type Random } from "@quorate/kernel";
 import { type Mark, RunError, type RunView, type Settled, type Workload } from "@quorate/lab";
 
-import { type ShopCommand, type ShopReplica, shopText, type ShopVocabulary } from "./shop.ts";
+import type { ShopReplica, ShopVocabulary } from "./shop-replica.ts";
+import { type ShopCommand, shopText } from "./shop.ts";
 
 const SAME_VALUE: Invariant<unknown> = { name: "crdt-P3", sentence: "replicas with equal versions have equal values" };
 
@@ -17,8 +18,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [SAME_VALUE, DURABLE];
 
 export const MARKS: readonly Mark[] = [
   { name: "edited", text: "an edit is acknowledged" },
-  { name: "joining", text: "a replica without a state refuses an edit" },
-  { name: "collected", text: "changes that all replicas have are combined" },
+  { name: "reconnected", text: "a replica has missed a message, and opens a new channel" },
 ];
 
 const ITEMS = ["bread", "milk", "tea"];
@@ -44,18 +44,25 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   /** For each replica, the log position of the last change that it has persisted in its current step. */
   private readonly changed: Map<NodeId, Position> = new Map();
   private readonly unsynced: Map<NodeId, readonly Unsynced[]> = new Map();
+  /** For each replica, the version of its latest durable record. */
+  private readonly stored: Map<NodeId, VersionVector> = new Map();
 
   constructor(run: RunView<ShopVocabulary, ShopReplica>) {
     this.run = run;
   }
 
-  persisted(node: NodeId, { type }: ShopVocabulary["Record"], position: Position): void {
-    if (type === "merged") this.changed.set(node, position);
+  persisted(node: NodeId, _record: ShopVocabulary["Record"], position: Position): void {
+    this.changed.set(node, position);
   }
 
   durable(node: NodeId, upTo: Position): void {
-    const rest = this.unsynced.get(node)?.filter(({ position }) => position > upTo) ?? [];
-    this.unsynced.set(node, rest);
+    const records = this.unsynced.get(node) ?? [];
+    const last = records.findLast(({ position }) => position <= upTo);
+    if (last !== undefined) this.stored.set(node, last.version);
+    this.unsynced.set(
+      node,
+      records.filter(({ position }) => position > upTo),
+    );
   }
 
   /**
@@ -67,10 +74,7 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     if (lost > 0) this.values = new BoundedMap(VERSIONS);
   }
 
-  /**
-   * Checks that replicas with equal versions have equal values. A replica's value is only checked once it has persisted
-   * its latest edits, because it advances its version only then, once for the whole batch.
-   */
+  /** Checks that replicas with equal versions have equal values, after each step in which one has saved itself. */
   stepped(node: NodeId, replica: ShopReplica): Broken | undefined {
     const position = this.changed.get(node);
     if (position === undefined) return undefined;
@@ -86,33 +90,27 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 
   noted(_node: NodeId, { type }: ShopVocabulary["Note"]): void {
-    if (type === "collected") this.run.mark(type);
+    this.run.mark(type);
   }
 
   ask(op: number, random: Random, node: NodeId, words?: readonly string[]): ShopVocabulary["Request"] {
     this.asked.set(op, node);
-    if (words !== undefined) return { type: "edit", command: commandOf(words), wallMs: 0 };
+    if (words !== undefined) return commandOf(words);
     const item = ITEMS[random.below(ITEMS.length)]!;
     const draw = random.below(3);
-    const command =
-      draw === 0 ? ({ type: "visit" } as const) : ({ type: draw === 1 ? "add" : "remove", item } as const);
-    return { type: "edit", command, wallMs: 0 };
+    return draw === 0 ? { type: "visit" } : { type: draw === 1 ? "add" : "remove", item };
   }
 
   abandoned(op: number): void {
     this.asked.delete(op);
   }
 
-  answered(op: number, response: ShopVocabulary["Response"]): Settled {
+  answered(op: number, version: VersionVector): Settled {
     const node = this.asked.get(op)!;
     this.asked.delete(op);
-    if (response.type !== "edited") {
-      this.run.mark("joining");
-      return { type: "refused", elsewhere: undefined };
-    }
     this.run.mark("edited");
-    const [first] = this.unsynced.get(node) ?? [];
-    if (first === undefined || !response.version.includes(first.version)) return { type: "served" };
+    const stored = this.stored.get(node) ?? VersionVector.empty;
+    if (stored.includes(version)) return { type: "served" };
     const text = `${node} has acknowledged an edit that is not on its disk yet`;
     return { type: "broken", broken: { invariant: DURABLE.name, text } };
   }

@@ -1,7 +1,13 @@
 /** Replicated data types: a shopping cart and a counter that each replica changes on its own. */
 
 import type { NodeId } from "@quorate/kernel";
-import { commandText, crdt as subject, type ShopReplica, type ShopVocabulary } from "@quorate/specs/crdt";
+import {
+  commandText,
+  crdt as subject,
+  type ShopMessage,
+  type ShopReplica,
+  type ShopVocabulary,
+} from "@quorate/specs/crdt";
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
@@ -39,6 +45,15 @@ const GOALS: readonly Goal<CartView>[] = [
   },
 ];
 
+const EXPLANATIONS: Readonly<Record<ShopMessage["type"], readonly [name: string, text: string]>> = {
+  version: [
+    "what I have",
+    "The sender lists how many changes it has from each replica, so that the receiver can send the rest.",
+  ],
+  changes: ["changes", "The sender passes on changes, which the receiver merges into its own copy."],
+  heartbeat: ["heartbeat", "The sender says how many messages it has sent, so that the receiver notices a lost one."],
+};
+
 export const display: Display<CartView> = {
   subject,
   title: "CRDT: cart and counter",
@@ -50,10 +65,10 @@ export const display: Display<CartView> = {
   messages: {
     legend: [
       ["data", "changes"],
-      ["heartbeat", "version vector"],
+      ["heartbeat", "version vector or heartbeat"],
     ],
-    kindOf: (message) => (typeOf(message) === "digest" ? "heartbeat" : "data"),
-    isReply: (message) => (message as { readonly answer?: boolean }).answer === true,
+    kindOf: (message) => (typeOf(message) === "changes" ? "data" : "heartbeat"),
+    isReply: () => false,
   },
   operations: [
     operation("Add", "a", "An item is added to the cart at the selected replica"),
@@ -61,20 +76,11 @@ export const display: Display<CartView> = {
     operation("Visit", "v", "The counter of visits is increased at the selected replica"),
   ],
   goals: GOALS,
-  explain: (message) =>
-    typeOf(message) === "digest"
-      ? [
-          "what I have",
-          "The sender lists how many changes it has from each replica, so that the receiver can send the rest.",
-        ]
-      : ["changes", "The sender passes on changes, which the receiver merges into its own copy."],
+  explain: (message) => EXPLANATIONS[typeOf(message)],
   view: (process, before) => viewOf(process as unknown as ShopReplica, before),
   stateText: (view) => `${cartText(view)}, ${visitsText(view)}`,
-  request: (request) => ({ text: requestText(request as Request) }),
-  response: (response) => {
-    const isServed = typeOf(response) === "edited";
-    return { text: isServed ? "done" : "refused, because the replica has no data yet", isServed };
-  },
+  request: (request) => ({ text: commandText(request as Request) }),
+  response: () => ({ text: "done", isServed: true }),
   sentence: (node, note) => sentence(node, note as ShopVocabulary["Note"]),
   target: ({ running }, selected) => selected ?? running[0]?.id,
   headline: headlineOf,
@@ -82,17 +88,13 @@ export const display: Display<CartView> = {
 
 function operation(label: string, key: string, hint: string): Operation {
   const accepts = (request: unknown): boolean => {
-    return requestText(request as Request).startsWith(label.toLowerCase());
+    return commandText(request as Request).startsWith(label.toLowerCase());
   };
   return { label, key, hint, accepts };
 }
 
-function typeOf(value: unknown): string {
-  return (value as { readonly type: string }).type;
-}
-
-function requestText(request: Request): string {
-  return request.type === "edit" ? commandText(request.command) : request.type;
+function typeOf(message: unknown): ShopMessage["type"] {
+  return (message as ShopMessage).type;
 }
 
 /**
@@ -102,26 +104,18 @@ function requestText(request: Request): string {
 function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
   const version = JSON.stringify(replica.version);
   if (before?.version === version) return before;
-  // An actor id has the form `node~incarnation`. Add up the counters of each node's incarnations.
+  // An actor id has the form `node~number`, with a new number at each start. Add up the counters of each node.
   const vector = new Map<NodeId, number>();
   for (const actor of replica.version.actors) {
     const node = actor.split("~")[0]!;
     vector.set(node, (vector.get(node) ?? 0) + replica.version.get(actor));
   }
-  if (vector.size === 0) return { cart: [], visits: 0, version, vector };
   const { cart, visits } = replica.value;
   return { cart: [...cart].toSorted(), visits, version, vector };
 }
 
-function sentence(node: NodeId, note: ShopVocabulary["Note"]): Sentence | undefined {
-  switch (note.type) {
-    case "joined":
-      return { text: `${node} has received the current data, and now accepts edits`, isMajor: false };
-    case "gap":
-      return { text: `${node} has missed some of ${note.from}'s changes, and asks for them`, isMajor: true };
-    default:
-      return undefined;
-  }
+function sentence(node: NodeId, { peer }: ShopVocabulary["Note"]): Sentence {
+  return { text: `${node} has missed a message from ${peer}, and reconnects to catch up`, isMajor: true };
 }
 
 function isConverged({ running }: Frame<CartView>): boolean {
