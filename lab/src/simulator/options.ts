@@ -92,7 +92,7 @@ export function checkedConditions<V extends Vocabulary, P extends Process<V>>(
     if (name.endsWith("Permille")) checkWholeNumber(name, value, 0, 1000);
   }
   for (const name of ["latencyMs", "syncMs"] as const) {
-    const range = conditions[name];
+    const range: readonly number[] = conditions[name];
     if (!Array.isArray(range) || range.length !== 2) throw new TypeError(`${name} must be an array [min, max]`);
     checkWholeNumber(`${name}[0]`, range[0], 0);
     checkWholeNumber(`${name}[1]`, range[1], range[0]);
