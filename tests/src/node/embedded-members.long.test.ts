@@ -44,7 +44,9 @@ for (const [protection, optionsOf] of Object.entries(PROTECTIONS)) {
     // On a busy machine, the nodes may rightly warn that they are slow or have waited long. And a member that is
     // closed just as it connects to another one leaves that handshake.
     assert.deepEqual(
-      lines.filter((line) => !/slow|no quorum|has no leader|waits until|serves no client|during the TLS handshake"/.test(line)),
+      lines.filter(
+        (line) => !/slow|no quorum|has no leader|waits until|serves no client|during the TLS handshake"/.test(line),
+      ),
       [],
     );
 
