@@ -14,9 +14,10 @@ export function* guaranteeProblems() {
     if (!/`(quorate simulate|npm (test|run test:peers) --) /.test(commands)) {
       yield [PAGE, `no command checks "${guarantee.trim()}"`];
     }
-    for (const [, peers, filters] of commands.matchAll(/`npm (?:test|run test:(peers)) -- ([^`]+)`/g)) {
+    for (const [, script, filters] of commands.matchAll(/`npm (test|run test:peers) -- ([^`]+)`/g)) {
       for (const filter of filters.split(" ")) {
-        if (jobsOf(peers ?? "quick", [filter]).length === 0) yield [PAGE, `no test matches ${filter}`];
+        if (jobsOf(script === "test" ? "quick" : "peers", [filter]).length === 0)
+          yield [PAGE, `no test matches ${filter}`];
       }
     }
   }

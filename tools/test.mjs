@@ -69,7 +69,7 @@ function chosenJobs() {
 function record(results) {
   for (const { name, hasPassed, seconds } of results) if (hasPassed) times[name] = Math.ceil(seconds);
   const names = Object.keys(EXTRA_JOBS).flatMap((each) => jobsOf(each, []).map(({ name }) => name));
-  const kept = names.toSorted().map((name) => [name, times[name]]);
+  const kept = names.toSorted((a, b) => (a < b ? -1 : 1)).map((name) => [name, times[name]]);
   writeFileSync(TIMES_FILE, `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`);
 }
 
