@@ -100,7 +100,9 @@ test("two versions serve together, a member can go back, and the feature follows
     assert.doesNotMatch(NAMES.map((name) => cluster.log(name)).join(), /differs/);
 
     await replace(cluster, "n3", "present");
-    await shows(cluster, "n3", "/health", /version is 2, but this release supports only 1/);
+    // The node finds the higher version in its own log, so it refuses to start.
+    assert.notEqual(await cluster.process("n3").exited, 0);
+    assert.match(cluster.log("n3"), /version is 2, but this release supports only 1/);
   }));
 
 test("a member stops the service at an unknown command, and continues there after its upgrade", () =>

@@ -35,16 +35,16 @@ import {
 } from "./index.ts";
 
 /** Returns how many seeds to run, starting at seed 1. `QUORATE_SEEDS` overrides the `usual` number. */
-export function seedsOf(usual: number): number {
+function seedsOf(usual: number): number {
   return Number(process.env["QUORATE_SEEDS"] ?? usual);
 }
 
-export function simulate<L extends LogVocabulary>(): MakeSimulation<L> {
+function simulate<L extends LogVocabulary>(): MakeSimulation<L> {
   return (options) => new Simulation<ReplicaVocabulary<L, number>, Replica<L, number>>(options);
 }
 
 /** Adapts an engine's checker for the suite, which sees only the common interface of logs. */
-export function checkerOf<L extends LogVocabulary>(checker: {
+function checkerOf<L extends LogVocabulary>(checker: {
   check(nodes: readonly (readonly [NodeId, never])[]): string | undefined;
 }): InvariantCheck<L> {
   // The cast is safe: the checker and all of these logs come from the same engine.
