@@ -35,9 +35,9 @@ console.log(`Bob sees: ${bob.text.toJSON()}`);
 await cluster.restart("n1");
 await showWhenEqual();
 
-ada.shared.close();
-bob.shared.close();
-await cluster.stop();
+await ada.shared.close();
+await bob.shared.close();
+await cluster.close();
 
 // Prints:
 // both see: milk

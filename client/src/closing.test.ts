@@ -5,6 +5,8 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
+import type { Lock } from "./index.ts";
+import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
@@ -15,16 +17,27 @@ for (const [server, start] of [
   test(`${server}: a lease that is ending when its client is closed ends at once`, async (t) => {
     const { client } = await start(t);
     const q = client();
-    const lease = await q.lease(30);
+    const lease = await q.lease({ ttlMs: 30_000 });
     await lease.put("nodes/a", "1");
-    await Promise.all([lease.end(), q.close()]);
+    await Promise.all([lease.close(), q.close()]);
     assert.equal(await client().get("nodes/a"), undefined);
+  });
+
+  test(`${server}: after close has timed out, the lock stays held, but its holder is disconnected`, async (t) => {
+    const { client } = await start(t);
+    const q = client();
+    const lock = await new Promise<Lock>((resolve) => void q.lock("job", (held) => new Promise(() => resolve(held))));
+    await q.register("web", "a:80");
+    await q.close({ timeoutMs: 0 });
+    await assert.rejects(lock.put("a", "1"), { code: "closed" });
+    assert.equal((await client().locks("job"))[0]?.holders.length, 1);
+    assert.deepEqual(await client().list({ prefix: "web.instances/" }), []);
   });
 
   test(`${server}: a second call of close waits until the leases have ended`, async (t) => {
     const { client } = await start(t);
     const q = client();
-    await (await q.lease(30)).put("nodes/a", "1");
+    await (await q.lease({ ttlMs: 30_000 })).put("nodes/a", "1");
     const ended: string[] = [];
     await Promise.all(["first", "second"].map((call) => q.close().then(() => ended.push(call))));
     assert.deepEqual(ended, ["first", "second"]);
@@ -41,10 +54,10 @@ test("ZooKeeper: a call that is interrupted by close is not reported as refused"
   await Promise.all([closing, assert.rejects(q.get("a"), { code: "closed" })]);
 });
 
-test("work that waits for close keeps its lock, and does not wait for ever", async (t) => {
+test("work that waits for close does not wait for ever, and its lock is not handed over", async (t) => {
   const { client } = await startNode(t);
-  const q = client();
-  await q.lock("job", async () => {
+  const q = client({ logger: new RecordingLogger() });
+  const locked = q.lock("job", async () => {
     const waiting = assert.rejects(
       q.lock("job", () => {}),
       { code: "closed" },
@@ -52,6 +65,7 @@ test("work that waits for close keeps its lock, and does not wait for ever", asy
     await Promise.all([q.close({ timeoutMs: 1 }), waiting]);
     assert.equal((await client().locks("job"))[0]?.holders.length, 1);
   });
+  await assert.rejects(locked, { code: "lost", outcome: "unknown" });
 });
 
 test("a leader that only waits for its signal keeps its process running", async (t) => {
@@ -65,10 +79,6 @@ test("a leader that only waits for its signal keeps its process running", async 
       setTimeout(() => q.close(), 500).unref();
     }));
     console.log("resigned");`;
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--input-type=module",
-    "-e",
-    program,
-  ]);
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
   assert.equal(stdout, "resigned\n");
 });

@@ -283,10 +283,11 @@ export const text: Codec<string> = {
 };
 
 /**
- * A list of values with their number as a prefix. Each item must have at least one byte.
+ * A list of values with their number as a prefix. Each item must have at least one byte. The package exports it as
+ * `array`, because `list` is a CRDT there.
  *
  * @example
- * const names = list(text);
+ * const names = array(text);
  */
 export function list<T>(item: Codec<T>): Codec<readonly T[]> {
   return {
@@ -369,10 +370,7 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
  * const message = union({ ping: [1, { round: uint }], bye: [2, {}] });
  */
 export function union<T extends { readonly type: string }>(members: {
-  readonly [K in T["type"]]: readonly [
-    tag: number,
-    fields: Fields<Omit<Extract<T, { readonly type: K }>, "type">>,
-  ];
+  readonly [K in T["type"]]: readonly [tag: number, fields: Fields<Omit<Extract<T, { readonly type: K }>, "type">>];
 }): Codec<T> {
   interface Member {
     readonly tag: number;

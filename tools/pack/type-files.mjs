@@ -80,18 +80,12 @@ class TypeFiles {
   }
 
   textOf(file, { text, from }) {
-    const relative = text.replaceAll(
-      /(\bfrom |\bimport\()"([^"]+)"(?=;$|\)\.)/g,
-      (all, before, name) => {
-        const target = this.resolve(file, name);
-        if (target === undefined) return all;
-        const place = path.posix.relative(
-          path.posix.dirname(this.placeOf(file)),
-          this.placeOf(target),
-        );
-        return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
-      },
-    );
+    const relative = text.replaceAll(/(\bfrom |\bimport\()"([^"]+)"(?=;$|\)\.)/g, (all, before, name) => {
+      const target = this.resolve(file, name);
+      if (target === undefined) return all;
+      const place = path.posix.relative(path.posix.dirname(this.placeOf(file)), this.placeOf(target));
+      return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
+    });
     // If the user has not installed the optional peer, the error is suppressed and its types become `any`.
     return this.isPeer(from) ? `// @ts-ignore: optional\n${relative}` : relative;
   }
@@ -145,14 +139,17 @@ function partsOf(file) {
 }
 
 /**
- * Returns a declaration's text. A class is stripped of its private and protected members and their comments, so the
- * types that only those members use are not kept either.
+ * Returns a declaration's text. A class is stripped of its private, protected and `@internal` members and their
+ * comments, so the types that only those members use are not kept either.
  */
 function publicText(text, { start, end }, { type, body }) {
   if (type !== "ClassDeclaration") return text.slice(start, end);
   const members = body.body.flatMap((member, i, all) => {
-    const isPublic = member.accessibility === null || member.kind === "constructor";
-    return isPublic ? text.slice(all[i - 1]?.end ?? body.start + 1, member.end) : [];
+    const withComment = text.slice(all[i - 1]?.end ?? body.start + 1, member.end);
+    const isPublic = member.accessibility === null && !withComment.includes("@internal");
+    if (member.kind !== "constructor") return isPublic ? withComment : [];
+    // A class that declares no constructor would seem to have a public one. A private one would forbid subclasses.
+    return withComment.includes("@internal") ? "\n    protected constructor();" : withComment;
   });
   return `${text.slice(start, body.start)}{${members.join("")}\n}`;
 }

@@ -2,6 +2,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 import type { Service, ServiceModule } from "@quorate/service";
+import { packageFault } from "@quorate/service/optional-packages";
 import { ServerError } from "@quorate/service/settings";
 
 import * as listed from "./services.ts";
@@ -16,9 +17,7 @@ export const catalogue: readonly Service[] = [
 ];
 
 /** Services that a node runs by default. */
-export const USUAL_SERVICES: readonly string[] = catalogue
-  .filter(({ isDefault }) => isDefault)
-  .map(({ name }) => name);
+export const USUAL_SERVICES: readonly string[] = catalogue.filter(({ isDefault }) => isDefault).map(({ name }) => name);
 
 /** Returns the service that owns a group, or undefined if the group belongs to an application. */
 export function serviceOfGroup(group: string): Service | undefined {
@@ -29,18 +28,12 @@ export function serviceOfGroup(group: string): Service | undefined {
 
 /**
  * Imports the module that implements a service.
- * @throws ServerError if the service's optional packages are not installed.
+ * @throws ServerError if the service's optional packages are missing, or have versions that do not work.
  */
 export async function load(service: Service): Promise<ServiceModule> {
-  try {
-    return await service.load();
-  } catch (error) {
-    // `import` reports ERR_MODULE_NOT_FOUND, and the packed package's `require` reports MODULE_NOT_FOUND.
-    const isMissing = String((error as NodeJS.ErrnoException).code).endsWith("MODULE_NOT_FOUND");
-    if (!isMissing || service.packages === undefined) throw error;
-    const reason = `${service.name} needs packages that are not installed: npm install ${service.packages.join(" ")}`;
-    throw new ServerError({ code: "settings", reason }, error);
-  }
+  const fault = packageFault(service.packages ?? []);
+  if (fault === undefined) return service.load();
+  throw new ServerError({ code: "settings", reason: `${service.name} needs other packages: ${fault}` });
 }
 
 /** The services with these names, in the order of the catalogue. */
@@ -54,10 +47,7 @@ export function needMajority(names: readonly string[]): boolean {
 }
 
 /** Returns the consensus protocol that replicates a service, or "" if the service is not replicated. */
-export function engineOf(
-  { name, engines }: Service,
-  chosen: ReadonlyMap<string, EngineName>,
-): EngineName | "" {
+export function engineOf({ name, engines }: Service, chosen: ReadonlyMap<string, EngineName>): EngineName | "" {
   return chosen.get(name) ?? engines[0] ?? "";
 }
 

@@ -1,12 +1,4 @@
-export {
-  type Actor,
-  actorCodec,
-  compareActors,
-  counterCodec,
-  type Dot,
-  dotCodec,
-  type Order,
-} from "./actor.ts";
+export { type Actor, actorCodec, compareActors, counterCodec, type Dot, dotCodec, type Order } from "./actor.ts";
 export { type DottedEntry, DottedSet, dottedSetCodec } from "./dotted-set.ts";
 export { ClockError, type ClockErrorCode } from "./errors.ts";
 export {
@@ -22,7 +14,6 @@ export {
   type HybridStamp,
   noDisk,
 } from "./hybrid.ts";
-export { incarnationCodec, type IncarnationRecord, Incarnations, nodeOf } from "./identity.ts";
 export { type Events, type Identity, IntervalStamp } from "./interval-tree.ts";
 export { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
 export { dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";

@@ -11,7 +11,7 @@
  * On the fast path, acceptors send the accepted values directly to the participants, which saves a message delay.
  */
 
-import { demand, MalformedInput, type NodeId } from "@quorate/kernel";
+import { demand, MalformedInput, type NodeId, withDefaults } from "@quorate/kernel";
 
 import { Acceptor } from "./acceptor.ts";
 import type { Outcome, TxId } from "./outcome.ts";
@@ -32,10 +32,7 @@ export interface PaxosCommitConfig extends CommitConfig {
   readonly fast: boolean;
 }
 
-export const PAXOS_COMMIT_DEFAULTS: Omit<PaxosCommitConfig, "acceptors"> = {
-  ...COMMIT_DEFAULTS,
-  fast: false,
-};
+export const PAXOS_COMMIT_DEFAULTS: Omit<PaxosCommitConfig, "acceptors"> = { ...COMMIT_DEFAULTS, fast: false };
 
 /** An in-doubt participant waits longer after each ballot. The wait stops growing after this many ballots. */
 const ROUNDS_MAX = 10;
@@ -72,8 +69,9 @@ export class PaxosCommit extends CommitNode {
   private readonly leads: Map<TxId, Lead> = new Map();
 
   constructor(config: Partial<PaxosCommitConfig> & Pick<PaxosCommitConfig, "acceptors">) {
-    const { acceptors, fast, ...common } = { ...PAXOS_COMMIT_DEFAULTS, ...config };
+    const { acceptors, fast, ...common } = withDefaults(PAXOS_COMMIT_DEFAULTS, config, { acceptors: true });
     super(common);
+    if (!Array.isArray(acceptors)) throw new TypeError("acceptors must be an array with the names of 2F+1 nodes");
     if (acceptors.length % 2 === 0) {
       throw new RangeError(`commit.acceptors has ${acceptors.length} nodes but must have 2F+1`);
     }
@@ -215,8 +213,7 @@ export class PaxosCommit extends CommitNode {
     const { coordinator } = parseTxId(tx)!;
     // Normally a ballot's leader announces the outcome. The first ballot has no leader, so the coordinator does that,
     // and any other node just applies the outcome itself.
-    if (ballot.round === 0 && coordinator !== ctx.self)
-      this.onDecide(ctx, coordinator, tx, outcome);
+    if (ballot.round === 0 && coordinator !== ctx.self) this.onDecide(ctx, coordinator, tx, outcome);
     else this.decide(ctx, tx, outcome, { participants, bound: participants });
   }
 
@@ -278,8 +275,7 @@ export class PaxosCommit extends CommitNode {
     const accepted = this.acceptor.accept(tx, participants, { ballot, prepared });
     if (this.acceptor.latestEpochOf(tx) !== undefined) this.probeLater(ctx, [tx]);
     if (accepted === undefined) return;
-    const isRepeated =
-      before?.prepared.length === accepted.prepared.length && isSameBallot(before.ballot, ballot);
+    const isRepeated = before?.prepared.length === accepted.prepared.length && isSameBallot(before.ballot, ballot);
     if (!isRepeated) this.write(ctx, { type: "accepted", tx, participants, floor, ...accepted });
     const isFirst = ballot.round === 0;
     if (isFirst && accepted.prepared.length < participants.length) return;

@@ -1,5 +1,5 @@
 export { LIMITS, type Limits, Replica } from "./replica.ts";
-export { applyChanges, type Change } from "./observe/changes.ts";
+export { applyChanges, type ValueChange } from "./observe/changes.ts";
 export { type ChangeListener, type Connection } from "./observe/audience.ts";
 export { type Crdt } from "./crdt.ts";
 export { CrdtError, type CrdtErrorCode } from "./errors.ts";
@@ -14,14 +14,3 @@ export { type NodeName, ROOT, tree, type TreeNode } from "./types/tree.ts";
 export { jsonDocument, type Path } from "./types/json.ts";
 export { type HandleOf, type Type, type ValueOf } from "./types/type.ts";
 export { type Json } from "./values.ts";
-export { DeltaSync, type Editor, SYNC_DEFAULTS, type SyncConfig } from "./sync/delta-sync.ts";
-export {
-  type SyncMessage,
-  syncMessageCodec,
-  type SyncNote,
-  type SyncRecord,
-  syncRecordCodec,
-  type SyncRequest,
-  type SyncResponse,
-  type SyncVocabulary,
-} from "./sync/messages.ts";

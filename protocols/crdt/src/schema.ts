@@ -7,7 +7,7 @@
  * of its stored data, and can then merge and forward them like any other field.
  */
 
-import { invariant, MalformedInput, type Reader, text, uint, type Writer } from "@quorate/kernel";
+import { MalformedInput, type Reader, text, uint, type Writer } from "@quorate/kernel";
 
 import { type Key } from "./causal/stores.ts";
 import { CrdtError } from "./errors.ts";
@@ -73,7 +73,7 @@ function kindOf(type: AnyType): readonly [kind: (typeof KINDS)[number], inner?: 
 export function writeSchema(writer: Writer, type: AnyType, used: UsedFields): void {
   const [kind, contained] = kindOf(type);
   const byte = KINDS.indexOf(kind);
-  invariant(byte >= 0, "a schema consists of this package's types");
+  if (byte < 0) throw new TypeError("a schema must consist of the types of quorate/crdt");
   writer.byte(byte);
   if (contained !== undefined) writeSchema(writer, contained, used);
   if (kind !== "map") return;
@@ -89,11 +89,7 @@ export function writeSchema(writer: Writer, type: AnyType, used: UsedFields): vo
  * @param path - The way from the root to this type, for error messages: field names, and `*` for any element or key.
  * @throws CrdtError `wrongType`
  */
-export function readSchema(
-  reader: Reader,
-  known: AnyType | undefined,
-  path: readonly string[] = [],
-): Schema {
+export function readSchema(reader: Reader, known: AnyType | undefined, path: readonly string[] = []): Schema {
   if (path.length > MAX_DEPTH) throw new MalformedInput("a schema is nested too deeply");
   const kind = KINDS[reader.byte()];
   if (kind === undefined) throw new MalformedInput("unknown type");
@@ -124,11 +120,7 @@ function readMap(reader: Reader, known: AnyType | undefined, path: readonly stri
   return { type, fields: [...fields.values()] };
 }
 
-function mismatch(
-  path: readonly string[],
-  here: (typeof KINDS)[number],
-  there: (typeof KINDS)[number],
-): CrdtError {
+function mismatch(path: readonly string[], here: (typeof KINDS)[number], there: (typeof KINDS)[number]): CrdtError {
   const subject = path.length === 0 ? "the value" : `the field "${path.join(".")}"`;
   return new CrdtError(
     "wrongType",

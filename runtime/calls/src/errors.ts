@@ -9,7 +9,10 @@
  * - `busy`: another client holds the lock. See docs/troubleshooting.md#busy
  * - `aborted`: a transaction across databases was aborted. See docs/troubleshooting.md#aborted
  * - `participant`: a database or service of a transaction has failed. See docs/troubleshooting.md#participant
- * - `closed`: the client was closed. See docs/troubleshooting.md#closed
+ * - `storage`: a member's data directory is in use, damaged or failing. See docs/troubleshooting.md#storage
+ * - `address`: a member cannot listen on its address. See docs/troubleshooting.md#address
+ * - `cancelled`: the call's `signal` has aborted. See docs/troubleshooting.md#cancelled
+ * - `closed`: the client or the member was closed. See docs/troubleshooting.md#closed
  */
 export type QuorateErrorCode =
   | "unavailable"
@@ -20,6 +23,9 @@ export type QuorateErrorCode =
   | "busy"
   | "aborted"
   | "participant"
+  | "storage"
+  | "address"
+  | "cancelled"
   | "closed";
 
 /**
@@ -58,10 +64,7 @@ export class QuorateError extends Error {
     outcome: CallOutcome = "never",
     options?: { readonly cause?: unknown },
   ) {
-    super(
-      outcome === "never" ? reason : `${reason}; it is unknown whether it was executed`,
-      options,
-    );
+    super(outcome === "never" ? reason : `${reason}; it is unknown whether it was executed`, options);
     this.summary = reason;
     this.code = code;
     this.outcome = outcome;

@@ -21,10 +21,7 @@ function assertEmpty(mesh: Mesh): void {
   assert.deepEqual(mesh.names("app/"), []);
   assert.deepEqual([set.size, set.values, set.has("u7")], [0, [], false]);
   assert.equal(mesh.counter("app/counter").value, 0);
-  assert.deepEqual(
-    [mesh.register("app/register").values, mesh.presence("app/presence").list],
-    [[], []],
-  );
+  assert.deepEqual([mesh.register("app/register").values, mesh.presence("app/presence").list], [[], []]);
 }
 
 test("another member can list every type by prefix and delete it", async (t) => {
@@ -46,7 +43,7 @@ test("every type expires at the writer's time, on all members and after a restar
   const dataDir = temporaryDirectory(t);
   const first = await member(t, "a", { dataDir });
   writeEachType(first, { ttlMs: HOUR_MS });
-  await first.leave();
+  await first.close();
   const a = await member(t, "a", { dataDir });
   a.presence("app/presence").track("u7", {}, { ttlMs: HOUR_MS });
   const b = await member(t, "b", { seeds: [a.address] });
@@ -55,7 +52,7 @@ test("every type expires at the writer's time, on all members and after a restar
   assert.equal(b.register("app/register").expiresAt, nowMs + HOUR_MS);
   t.mock.timers.tick(1);
   for (const mesh of [a, b]) assertEmpty(mesh);
-  await a.leave();
+  await a.close();
 });
 
 test("later increments do not extend a counter's window, but a later write replaces a time to live", async (t) => {
@@ -104,9 +101,6 @@ test("an invalid time to live is rejected and changes nothing", async (t) => {
     assert.throws(() => writeEachType(a, { ttlMs }), /ttlMs must be a positive/);
   }
   const misspelled = { ttlMs: undefined, ttl: 5 };
-  assert.throws(
-    () => a.set("app/set").add("u7", misspelled),
-    /the only option of a write is ttlMs/,
-  );
+  assert.throws(() => a.set("app/set").add("u7", misspelled), /ttl is not an option/);
   assertEmpty(a);
 });

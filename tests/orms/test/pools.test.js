@@ -27,11 +27,7 @@ const orders = pgPool(transactions, "orders", { max: 1 });
 const stock = mysqlPool(transactions, "stock", { connectionLimit: 1 });
 const POOLS = {
   orders: { pool: orders, callbacks: orders, connect: () => orders.connect() },
-  stock: {
-    pool: stock.promise(),
-    callbacks: stock,
-    connect: () => stock.promise().getConnection(),
-  },
+  stock: { pool: stock.promise(), callbacks: stock, connect: () => stock.promise().getConnection() },
 };
 after(() => Promise.all([orders.end(), stock.promise().end()]));
 
@@ -44,10 +40,7 @@ for (const [name, pool] of Object.entries(POOLS)) {
 
 function routing(name, { pool, callbacks, connect }) {
   test("a query in the callback of another belongs to the same run", async () => {
-    await aborted(
-      () =>
-        new Promise((done) => callbacks.query(insert(1), () => callbacks.query(insert(2), done))),
-    );
+    await aborted(() => new Promise((done) => callbacks.query(insert(1), () => callbacks.query(insert(2), done))));
     assert.deepEqual(await ids(name), []);
   });
 
@@ -69,7 +62,7 @@ function routing(name, { pool, callbacks, connect }) {
   });
 
   test("a connection of a run refuses queries after its end, in any context", async () => {
-    const { value: connection } = await run(connect);
+    const connection = await run(connect);
     await assert.rejects(connection.query(insert(1)), /has ended/);
     await assert.rejects(
       run(() => connection.query(insert(1))),
@@ -94,17 +87,13 @@ function savepoints(name, { pool, connect }) {
   };
 
   test("a transaction that waits for a query outside it commits", async () => {
-    await run(() =>
-      within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"),
-    );
+    await run(() => within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"));
     assert.deepEqual(await ids(name), [1, 2]);
   });
 
   test("its rollback would undo that query, and fails the run", async () => {
     await assert.rejects(
-      run(() =>
-        within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK"),
-      ),
+      run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK")),
       /would undo/,
     );
     assert.deepEqual(await ids(name), []);
@@ -150,12 +139,11 @@ test("the options and settings of a pool of pg hold in the branch, and end with 
   const types = { getTypeParser: () => (text) => `<${text}>` };
   const pool = pgPool(transactions, "orders", { types, options: "-c app.tenant=7" });
   pool.on("connect", (client) => void client.query("SET TIME ZONE 'Asia/Tokyo'"));
-  const sql =
-    "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
+  const sql = "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
   const expected = [{ tenant: "<7>", zone: "<Asia/Tokyo>" }];
-  assert.deepEqual((await run(() => pool.query(sql))).value.rows, expected);
+  assert.deepEqual((await run(() => pool.query(sql))).rows, expected);
   assert.deepEqual((await pool.query(sql)).rows, expected);
-  assert.notEqual((await run(() => orders.query(sql))).value.rows[0].zone, "Asia/Tokyo");
+  assert.notEqual((await run(() => orders.query(sql))).rows[0].zone, "Asia/Tokyo");
   await pool.end();
 });
 
@@ -164,14 +152,11 @@ test("the options and settings of a pool of mysql2 hold in the branch", async ()
   pool.on("connection", (connection) => connection.query("SET time_zone = ?", ["+09:00"]));
   const sql = "SELECT cast(:day AS date) AS day, @@time_zone AS zone";
   for (const method of ["query", "execute"]) {
-    const { value } = await run(() => pool.promise()[method](sql, { day: "2024-03-31" }));
+    const value = await run(() => pool.promise()[method](sql, { day: "2024-03-31" }));
     assert.deepEqual(value[0], [{ day: "2024-03-31", zone: "+09:00" }]);
   }
   await pool.promise().end();
-  assert.throws(
-    () => mysqlPool(transactions, "stock", { multipleStatements: true }),
-    /add \?multipleStatements=true/,
-  );
+  assert.throws(() => mysqlPool(transactions, "stock", { multipleStatements: true }), /add \?multipleStatements=true/);
 });
 
 test("a pool with TLS is refused unless the address gives TLS to the branches, too", async () => {
@@ -195,7 +180,7 @@ test("streams read the rows of their run", async () => {
     await assert.rejects(stock.query("SELECT nothing").stream().toArray(), /nothing/);
     assert.deepEqual(await stock.query(sql).stream().toArray(), [{ id: 2 }]);
   });
-  assert.deepEqual((await run(() => stock.query(sql).stream().toArray())).value, []);
+  assert.deepEqual(await run(() => stock.query(sql).stream().toArray()), []);
 });
 
 test("a deadlock across databases ends if the older transaction waits in a stream", async () => {

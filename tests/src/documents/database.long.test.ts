@@ -58,7 +58,7 @@ async function start(t: TestContext, options: DocumentsOptions) {
   documents.mount(server);
   t.after(() =>
     documents
-      .stop(0)
+      .close({ timeoutMs: 0 })
       .catch(() => {})
       .finally(() => server.close()),
   );
@@ -101,7 +101,7 @@ test("after an unload, open and returning clients show only the new row", async 
   // The node remembers an unloaded document across a restart.
   await until(async () => (await first.documents.undelivered()).length === 0);
   await first.documents.unload("page");
-  await first.documents.stop();
+  await first.documents.close();
   table.set("page", "newer");
   const second = await start(t, options);
   const returned = await second.open("page", away.doc);
@@ -130,8 +130,7 @@ test("a row can be put back to an earlier state of the same document, or be remo
 
 test("a load that began before an unload does not store the replaced row", async (t) => {
   let answer: ((content: { text: string }) => void) | undefined;
-  const load = () =>
-    answer ? { text: "new" } : new Promise<{ text: string }>((resolve) => (answer = resolve));
+  const load = () => (answer ? { text: "new" } : new Promise<{ text: string }>((resolve) => (answer = resolve)));
   const { documents, content } = await start(t, { load, dataDir: newDirectory() });
   const text = content.text("page");
   await until(() => answer !== undefined);
@@ -147,11 +146,11 @@ test("a cluster drops the documents that are closed on all nodes and delivered, 
     return table.hooks.change!(given);
   };
   const hosts = ["n1", "n2", "n3"].map((name) => [name, ownAddress()] as const);
-  const cluster = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7501`]));
+  const members = Object.fromEntries(hosts.map(([name, host]) => [name, `${host}:7501`]));
   const nodes = await Promise.all(
-    hosts.map(([name, host]) => {
-      const flags = { host, documentsUnloadMs: 3000 };
-      return start(t, { ...table.hooks, change, name, cluster, dataDir: newDirectory(), flags });
+    hosts.map(([name]) => {
+      const flags = { documentsUnloadMs: 3000 };
+      return start(t, { ...table.hooks, change, name, members, dataDir: newDirectory(), flags });
     }),
   );
   for (const [at, { open }] of nodes.entries()) {
@@ -197,27 +196,21 @@ test("two instances without disks show each other's stored edits, and an unload 
 test("a graceful stop merges its edits with those that another instance has stored", async (t) => {
   const table = new Table();
   table.set("page", "one");
-  const options = {
-    ...table.hooks,
-    flags: { documentsChangeMs: NEVER, documentsRefreshMs: NEVER },
-  };
+  const options = { ...table.hooks, flags: { documentsChangeMs: NEVER, documentsRefreshMs: NEVER } };
   const [old, next] = [await start(t, options), await start(t, options)];
   await old.content.text("page");
   await next.content.write("page", { text: "zero one" });
   await old.content.write("page", { text: "one two" });
-  await next.documents.stop();
-  await old.documents.stop();
+  await next.documents.close();
+  await old.documents.close();
   assert.equal(table.text("page"), "zero one two");
 });
 
 test("a stop that cannot store an edit says so, and keeps it in a directory", async (t) => {
   const table = new Table();
-  const failing = await start(t, {
-    ...table.hooks,
-    change: () => Promise.reject(new Error("down")),
-  });
+  const failing = await start(t, { ...table.hooks, change: () => Promise.reject(new Error("down")) });
   await failing.content.write("page", { text: "precious" });
-  const { message } = await failing.documents.stop(50).then(
+  const { message } = await failing.documents.close({ timeoutMs: 50 }).then(
     () => assert.fail("stop has resolved"),
     (error: Error) => error,
   );
@@ -225,18 +218,14 @@ test("a stop that cannot store an edit says so, and keeps it in a directory", as
   assert.ok(existsSync(dataDir));
   const rescue = await start(t, { ...table.hooks, dataDir });
   await until(() => table.text("page") === "precious");
-  await rescue.documents.stop();
+  await rescue.documents.close();
   rmSync(dataDir, { recursive: true });
 });
 
 test("a template in JSON appears once, although two instances have loaded it", async (t) => {
   const table = new Table();
-  const load: DocumentsOptions["load"] = ({ document }) =>
-    table.rows.get(document) ?? { text: "Dear " };
-  const [old, next] = [
-    await start(t, { ...table.hooks, load }),
-    await start(t, { ...table.hooks, load }),
-  ];
+  const load: DocumentsOptions["load"] = ({ document }) => table.rows.get(document) ?? { text: "Dear " };
+  const [old, next] = [await start(t, { ...table.hooks, load }), await start(t, { ...table.hooks, load })];
   const editor = await old.open("letter");
   editor.close();
   (await next.open("letter", editor.doc)).text.insert(5, "Bob");
@@ -252,26 +241,14 @@ test("JSON that is written over HTTP keeps an editor's cursor, and is applied on
   await Promise.all([1, 2].map(() => content.write("page", { text: "first two last" })));
   assert.equal(await client.text("page"), "first two last");
   await editor.shows("first two last");
-  assert.equal(
-    Y.createAbsolutePositionFromRelativePosition(cursor, editor.doc)!.index,
-    "first t".length,
-  );
-  await assert.rejects(client.write("page", { text: [] }), {
-    code: "refused",
-    message: /must be a string/,
-  });
+  assert.equal(Y.createAbsolutePositionFromRelativePosition(cursor, editor.doc)!.index, "first t".length);
+  await assert.rejects(client.write("page", { text: [] }), { code: "refused", message: /must be a string/ });
 });
 
 test("options that would lose documents are refused", async () => {
   const { hooks } = new Table();
   await assert.rejects(Documents.start({}), /without a dataDir.*load and change/);
-  await assert.rejects(
-    Documents.start({ ...hooks, cluster: { n1: "127.0.0.1:7501" } }),
-    /cluster.*dataDir/,
-  );
+  await assert.rejects(Documents.start({ ...hooks, members: { n1: "127.0.0.1:7501" } }), /cluster.*dataDir/);
   const flags = { documentsUnloadMs: 1000 };
-  await assert.rejects(
-    Documents.start({ dataDir: newDirectory(), flags }),
-    /needs the load and change hooks/,
-  );
+  await assert.rejects(Documents.start({ dataDir: newDirectory(), flags }), /needs the load and change hooks/);
 });

@@ -28,22 +28,23 @@ const CLUSTER_FILES = ["cluster.json", "kept-settings.json", "addresses.json"];
  * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
-export async function findPlace(
-  given: CompleteSettings,
-  waiting: WaitOptions,
-): Promise<CompleteSettings | undefined> {
-  const request = {
-    timeoutMs: ASK_MS,
-    tls: memberRequestTls(given),
-    tokenFile: given.operatorTokenFile,
-  };
+export async function findPlace(given: CompleteSettings, waiting: WaitOptions): Promise<CompleteSettings | undefined> {
+  const request = { timeoutMs: ASK_MS, tls: memberRequestTls(given), tokenFile: given.operatorTokenFile };
   const mayRejoin = canRejoin(given);
   const settings = mayRejoin ? await readyToRejoin(given, request, waiting) : given;
   if (settings.membership !== "joining") return settings;
-  const { name, host, portOf, join: contacts } = settings;
-  const self = { name, host, port: portOf(PEER) };
+  const { name, host, portOf, join: contacts, peerListener } = settings;
+  const self = { name, host: peerListener?.host ?? host, port: portOf(PEER) };
   const joinAs = settings.joinAs || undefined;
-  const cluster = await join({ self, contacts, request, mayRejoin, joinAs, ...waiting });
+  const cluster = await join({
+    self,
+    contacts,
+    request,
+    mayRejoin,
+    joinAs,
+    sharesPeerPort: peerListener !== undefined,
+    ...waiting,
+  });
   if (cluster === undefined) return undefined;
   const placed = withKept(joined(settings, cluster), cluster.kept, "the cluster");
   if (cluster.hasEntries && isFounderWithJoin(given) && !(await hasData(given))) {
@@ -81,9 +82,7 @@ async function prepareReplacement(
  */
 function isFounderWithJoin(settings: CompleteSettings): boolean {
   const { membership, cluster, listeners } = settings;
-  return (
-    membership === "joining" && cluster.length > 1 && listeners === undefined && canRejoin(settings)
-  );
+  return membership === "joining" && cluster.length > 1 && listeners === undefined && canRejoin(settings);
 }
 
 async function hasData({ dataDir }: CompleteSettings): Promise<boolean> {

@@ -7,13 +7,11 @@ import {
   playSuite,
   raftEngine,
   zabEngine,
-} from "../conformance/engines.long.test.ts";
+} from "../conformance/engines.fixture.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 
-playSuite("Zab", (seed) =>
-  seed % 3 === 0 ? zabEngine("narrow", narrow) : zabEngine("wide", { leaseReads: true }),
-);
+playSuite("Zab", (seed) => (seed % 3 === 0 ? zabEngine("narrow", narrow) : zabEngine("wide", { leaseReads: true })));
 
 compareAll("Zab, wide and narrow, Raft and Multi-Paxos", [
   comparedEngineOf(zabEngine("Zab")),

@@ -8,20 +8,11 @@
  * old blocks deleted.
  */
 
-import {
-  bytes,
-  type Codec,
-  crc32c,
-  MalformedInput,
-  Reader,
-  uint,
-  union,
-  Writer,
-} from "@quorate/kernel";
+import { bytes, type Codec, crc32c, MalformedInput, Reader, uint, union, Writer } from "@quorate/kernel";
 import { soon } from "@quorate/net/turn";
 import type { CheckpointItem, Visitor } from "@quorate/storage";
 
-import { HostError } from "../errors.ts";
+import { HostError } from "../core/errors.ts";
 import type { CheckpointSource, MemberLog, OpenLog } from "./member-log.ts";
 import type { Storage } from "./options.ts";
 
@@ -38,19 +29,9 @@ const SLICE_MS = 3;
  */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
-  | {
-      readonly type: "piece";
-      readonly group: number;
-      readonly begin: number;
-      readonly record: Uint8Array;
-    }
+  | { readonly type: "piece"; readonly group: number; readonly begin: number; readonly record: Uint8Array }
   /** The last entry of a checkpoint, which makes it valid. `keepFrom` is the first block that any group still needs. */
-  | {
-      readonly type: "commit";
-      readonly group: number;
-      readonly begin: number;
-      readonly keepFrom: number;
-    };
+  | { readonly type: "commit"; readonly group: number; readonly begin: number; readonly keepFrom: number };
 
 const entryCodec: Codec<Entry> = union<Entry>({
   record: [1, { group: uint, record: bytes }],
@@ -339,5 +320,5 @@ function checksumOf(index: number, entries: Uint8Array): number {
 
 function damaged(fault: string): HostError {
   const reason = `the storage is damaged: ${fault}. Delete it, and a member of a replicated state machine rejoins with the state of the others`;
-  return new HostError({ code: "configuration", reason });
+  return new HostError({ code: "unusableData", reason });
 }

@@ -6,16 +6,12 @@
 import { createRequire } from "node:module";
 
 import { bytesToBigInt, calculateSigRecovery, ecrecover, setLengthLeft } from "@ethereumjs/util";
+import { packageFault } from "@quorate/service/optional-packages";
 
 export type Recover = typeof ecrecover;
 
 interface Native {
-  ecdsaRecover(
-    signature: Uint8Array,
-    recovery: number,
-    hash: Uint8Array,
-    compressed: boolean,
-  ): Uint8Array;
+  ecdsaRecover(signature: Uint8Array, recovery: number, hash: Uint8Array, compressed: boolean): Uint8Array;
 }
 
 /** Returns the native implementation, or EthereumJS's own if there is no native build for this platform. */
@@ -24,12 +20,14 @@ export function fastestRecovery(): Recover {
   return native === undefined ? ecrecover : nativeRecovery(native);
 }
 
-/** Whether the optional `secp256k1` package is installed, and has a build for this platform. */
+/** Whether the optional `secp256k1` package is installed in a version that works, and has a build for this platform. */
 export function hasNativeRecovery(): boolean {
   return loadNative() !== undefined;
 }
 
 function loadNative(): Native | undefined {
+  // The bindings of other major versions have other functions.
+  if (packageFault(["secp256k1"]) !== undefined) return undefined;
   try {
     // Load the bindings directly, because the package's main module would fall back to a slow JavaScript
     // implementation.

@@ -1,6 +1,6 @@
 /** Events for handlers and clients, and their filters, as in Serf. */
 
-import type { Member, MemberChange } from "@quorate/gossip";
+import type { SerfMember, MemberChange } from "@quorate/gossip";
 
 /** A received query that this node may respond to. */
 export interface PendingQuery {
@@ -13,11 +13,7 @@ export interface PendingQuery {
 }
 
 export type AgentEvent =
-  | {
-      readonly type: "members";
-      readonly change: MemberChange;
-      readonly members: readonly Member[];
-    }
+  | { readonly type: "members"; readonly change: MemberChange; readonly members: readonly SerfMember[] }
   | {
       readonly type: "user";
       readonly ltime: number;
@@ -27,13 +23,7 @@ export type AgentEvent =
     }
   | { readonly type: "query"; readonly query: PendingQuery };
 
-const MEMBER_EVENTS = [
-  "member-join",
-  "member-leave",
-  "member-failed",
-  "member-update",
-  "member-reap",
-] as const;
+const MEMBER_EVENTS = ["member-join", "member-leave", "member-failed", "member-update", "member-reap"] as const;
 
 /** Serf's event names. */
 export type EventName = (typeof MEMBER_EVENTS)[number] | "user" | "query";

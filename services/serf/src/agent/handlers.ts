@@ -6,17 +6,10 @@
 
 import { spawn } from "node:child_process";
 
-import type { Member } from "@quorate/gossip";
+import type { SerfMember } from "@quorate/gossip";
 import type { Logger } from "@quorate/net/logging";
 
-import {
-  type AgentEvent,
-  type EventFilter,
-  eventName,
-  parseFilters,
-  type PendingQuery,
-  matches,
-} from "./event.ts";
+import { type AgentEvent, type EventFilter, eventName, parseFilters, type PendingQuery, matches } from "./event.ts";
 import { endpointOf, ipText } from "../wire/address.ts";
 
 export interface EventHandler {
@@ -52,7 +45,7 @@ function isWebhook(action: string): boolean {
 
 export interface EventHandlersOptions {
   readonly logger: Logger;
-  readonly self: () => Member;
+  readonly self: () => SerfMember;
   readonly respond: (query: PendingQuery, payload: Uint8Array) => void;
 }
 
@@ -80,11 +73,9 @@ export class EventHandlers {
   }
 
   handle(event: AgentEvent): void {
-    if (!this.handlers.some(({ filters }) => filters.some((filter) => matches(filter, event))))
-      return;
+    if (!this.handlers.some(({ filters }) => filters.some((filter) => matches(filter, event)))) return;
     if (this.queue.length >= QUEUE) {
-      if (this.dropped++ === 0)
-        this.options.logger.warn("handlers are too slow: events are dropped");
+      if (this.dropped++ === 0) this.options.logger.warn("handlers are too slow: events are dropped");
       return;
     }
     this.queue.push(event);
@@ -114,10 +105,7 @@ export class EventHandlers {
     try {
       const run = isWebhook(action) ? callWebhook : runScript;
       const output = await run(action, self(), event);
-      logger.debug(
-        { handler: action, event: eventName(event), bytes: output.length },
-        "handler ran",
-      );
+      logger.debug({ handler: action, event: eventName(event), bytes: output.length }, "handler ran");
       if (event.type === "query" && output.length > 0) respond(event.query, output);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -129,7 +117,7 @@ export class EventHandlers {
 }
 
 /** Returns the output of a shell command. @throws Error if it fails. */
-function runScript(command: string, self: Member, event: AgentEvent): Promise<Uint8Array> {
+function runScript(command: string, self: SerfMember, event: AgentEvent): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, {
       // As in Serf, the shell is `/bin/sh`, or `cmd.exe` on Windows.
@@ -155,7 +143,7 @@ function runScript(command: string, self: Member, event: AgentEvent): Promise<Ui
   });
 }
 
-function environment(self: Member, event: AgentEvent): Readonly<Record<string, string>> {
+function environment(self: SerfMember, event: AgentEvent): Readonly<Record<string, string>> {
   const variables: Record<string, string> = {
     SERF_EVENT: eventName(event),
     SERF_SELF_NAME: self.name,
@@ -185,7 +173,7 @@ function input(event: AgentEvent): Uint8Array {
   return Buffer.concat([payload, Buffer.from("\n")]);
 }
 
-function memberLine({ name, address, tags }: Member): string {
+function memberLine({ name, address, tags }: SerfMember): string {
   const pairs = Object.entries(tags).map(([tag, value]) => `${tag}=${value}`);
   const fields = [name, ipText(endpointOf(address).ip), tags["role"] ?? "", pairs.join(",")];
   return `${fields.map(clean).join("\t")}\n`;
@@ -196,16 +184,11 @@ function clean(field: string): string {
 }
 
 /** Posts an event as JSON. Returns the body of the answer. @throws Error if the status is not 2xx. */
-async function callWebhook(url: string, self: Member, event: AgentEvent): Promise<Uint8Array> {
+async function callWebhook(url: string, self: SerfMember, event: AgentEvent): Promise<Uint8Array> {
   const answer = await fetch(url, {
     method: "POST",
     headers: { "content-type": "application/json" },
-    body: JSON.stringify({
-      event: eventName(event),
-      self: self.name,
-      tags: self.tags,
-      ...details(event),
-    }),
+    body: JSON.stringify({ event: eventName(event), self: self.name, tags: self.tags, ...details(event) }),
     signal: AbortSignal.timeout(WEBHOOK_MS),
   });
   if (!answer.ok) throw new Error(`HTTP status ${answer.status}`);
@@ -221,22 +204,11 @@ async function callWebhook(url: string, self: Member, event: AgentEvent): Promis
 function details(event: AgentEvent): Readonly<Record<string, unknown>> {
   switch (event.type) {
     case "members":
-      return {
-        members: event.members.map(({ name, address, tags, status }) => ({
-          name,
-          address,
-          tags,
-          status,
-        })),
-      };
+      return { members: event.members.map(({ name, address, tags, status }) => ({ name, address, tags, status })) };
     case "user":
       return { name: event.name, ltime: event.ltime, payload: base64(event.payload) };
     case "query":
-      return {
-        name: event.query.name,
-        ltime: event.query.ltime,
-        payload: base64(event.query.payload),
-      };
+      return { name: event.query.name, ltime: event.query.ltime, payload: base64(event.query.payload) };
   }
 }
 

@@ -1,6 +1,6 @@
 /** The encodings that the protocol needs (see `Wire` in @quorate/gossip). */
 
-import type { KeyAnswer, Member, MemberStatus, Tags, Wire } from "@quorate/gossip";
+import type { KeyAnswer, SerfMember, MemberStatus, Tags, Wire } from "@quorate/gossip";
 import { MalformedInput, Reader } from "@quorate/kernel";
 
 import {
@@ -64,13 +64,7 @@ function readTags(meta: Uint8Array): Tags {
 }
 
 /** The member statuses. Each one's index is its value on the wire, where 0 means "none". */
-const STATUSES: readonly (MemberStatus | undefined)[] = [
-  undefined,
-  "alive",
-  "leaving",
-  "left",
-  "failed",
-];
+const STATUSES: readonly (MemberStatus | undefined)[] = [undefined, "alive", "leaving", "left", "failed"];
 
 const u8 = uintOf(8);
 
@@ -89,7 +83,7 @@ interface WireMember {
 }
 
 /** Go's `serf.Member`. */
-const member: Pack<Member> = mapped<Member, WireMember>(
+const member: Pack<SerfMember> = mapped<SerfMember, WireMember>(
   record<WireMember>({
     name: ["Name", text],
     ip: ["Addr", bytes],

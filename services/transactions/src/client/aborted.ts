@@ -1,7 +1,8 @@
-/** Errors for aborted transactions. Each message names the participant, states the outcome and suggests a remedy. */
+/** The errors of `Transactions.run`. Each message names the participant, states the outcome and suggests a remedy. */
 
 import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
+import { messageOf } from "@quorate/commit/ledger";
 
 import { ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
@@ -16,26 +17,25 @@ const LONGER = "run it again, or raise timeoutMs";
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
   conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
-  full: (by) =>
-    `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
-  tooLarge: (by) =>
-    `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
+  full: (by) => `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
+  tooLarge: (by) => `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
   noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
-  restricted: (by) =>
-    `${by} has authentication enabled, and transactions have no user: use a key space without it`,
+  restricted: (by) => `${by} has authentication enabled, and transactions have no user: use a key space without it`,
   lost: (by) => `the connection to ${by} was lost: check that it runs, then ${LONGER}`,
   unavailable: () => `the cluster could not answer in time: check quorate status, then ${LONGER}`,
   aborted: () => `recovery or an administrator aborted it: ${LONGER}`,
   expired: () => `its deadline passed before it could commit: ${LONGER}`,
   foreign: () => "the nodes belong to another cluster now: run it again",
-  unknownParticipant: (by) =>
-    `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
+  unknownParticipant: (by) => `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
 };
 const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
+/** The error of a run that was rolled back at all participants. Its `code` is `aborted`. */
 export class TransactionAborted extends QuorateError {
   override readonly name = "TransactionAborted";
+  /** The name of the last attempt. */
   readonly tx: TxId;
+  /** Why it was aborted, such as `conflict` or `expired`. */
   readonly reason: string;
   /** Whether the same work may commit in another attempt. */
   readonly isTemporary: boolean;
@@ -53,17 +53,51 @@ export class TransactionAborted extends QuorateError {
 }
 
 /**
+ * The error of a run whose deciding database or cluster stopped answering during the commit. Either everything is
+ * committed or nothing is. Its `code` is `unavailable`, and its `outcome` is `unknown`.
+ * @example
+ * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
+ */
+export class OutcomeUnknown extends QuorateError {
+  override readonly name = "OutcomeUnknown";
+  /** The transaction's name, for `Transactions.outcome` and `quorate tx show`. */
+  readonly tx: TxId;
+
+  /** @internal */
+  constructor(tx: TxId) {
+    const remedy = "ask transactions.outcome(error.tx), or repeat the run with its key";
+    super("unavailable", `the commit of ${tx} got no answer: ${remedy}`, "unknown");
+    this.tx = tx;
+  }
+}
+
+/** Returns the error for a transaction that is used after its work has ended. */
+export function ended(): QuorateError {
+  return new QuorateError("refused", "the transaction has ended: await each call within run()");
+}
+
+/**
+ * Makes a QuorateError of a failure in our own steps, such as connecting or preparing. A database's lasting objection
+ * to the commit stays the driver's error, because it concerns the application's statements: a deferred constraint, for
+ * example, is checked only then.
+ */
+export function ownFailure(error: unknown, participant: string | undefined): unknown {
+  if (error instanceof QuorateError) return error;
+  const isObjection = error instanceof Error && ("severity" in error || "sqlState" in error) && !isTemporary(error);
+  if (participant === undefined) {
+    return new QuorateError("aborted", `${OUTCOME}: ${messageOf(error)}`, "never", { cause: error });
+  }
+  return isObjection ? error : new ParticipantError(participant, messageOf(error), error);
+}
+
+/**
  * Extends the message of an error that `Transactions.run` is about to throw with the outcome and a remedy. The error
  * keeps its class and code, so the application can still recognise it. Errors from the application and its queries stay
  * unchanged.
  * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
  */
-export function explained(
-  error: unknown,
-  participant: string | undefined,
-  awaited: readonly string[],
-): unknown {
+export function explained(error: unknown, participant: string | undefined, awaited: readonly string[]): unknown {
   if (!(error instanceof Error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
@@ -78,11 +112,7 @@ export function explained(
  * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
  * on the application.
  */
-function stepAfter(
-  error: Error,
-  participant: string | undefined,
-  awaited: readonly string[],
-): string {
+function stepAfter(error: Error, participant: string | undefined, awaited: readonly string[]): string {
   if (error instanceof TimeLimit) {
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
     return `${place}: look for slow queries and held locks, or raise timeoutMs`;
@@ -90,7 +120,5 @@ function stepAfter(
   if (REFUSED.test(error.message)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;
   }
-  return isTemporary(error)
-    ? `: check that ${participant} runs and holds no old locks, then ${LONGER}`
-    : "";
+  return isTemporary(error) ? `: check that ${participant} runs and holds no old locks, then ${LONGER}` : "";
 }

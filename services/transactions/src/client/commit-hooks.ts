@@ -4,7 +4,7 @@
  * of them is a dependency.
  */
 
-import type { Transaction } from "./transaction.ts";
+import type { DistributedTransaction } from "./transaction.ts";
 import type { Transactions } from "./transactions.ts";
 
 interface SequelizeTransaction {
@@ -72,8 +72,7 @@ function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
       const register = transaction.afterCommit.bind(transaction);
       // Register a wrapper with Sequelize, which passes the hook on to `tx` when it runs. Only Sequelize knows whether
       // its own transaction commits.
-      transaction.afterCommit = (hook) =>
-        register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
+      transaction.afterCommit = (hook) => register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
       return transaction;
     };
     const index = args.findIndex((each) => typeof each === "function");
@@ -89,7 +88,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
     const runner = create(...options);
     const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster);
     /** The Quorate transaction in which this query runner's outermost TypeORM transaction began. */
-    let tx: Transaction | undefined;
+    let tx: DistributedTransaction | undefined;
     let isOpen = false;
     runner.broadcaster.broadcast = async (event, ...args) => {
       if (event === "AfterTransactionStart" && !isOpen) tx = transactions.current;
@@ -106,11 +105,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
  * Makes a query runner of TypeORM usable again for the time of a hook. Subscribers may query through it, and often use it
  * as the key of their own state, so it must be the same object as in the transaction.
  */
-async function withRunner(
-  runner: QueryRunner,
-  data: object,
-  hook: () => Promise<void>,
-): Promise<void> {
+async function withRunner(runner: QueryRunner, data: object, hook: () => Promise<void>): Promise<void> {
   await runner.release();
   const unconnected = { databaseConnection: undefined, databaseConnectionPromise: undefined };
   Object.assign(runner, unconnected, { isReleased: false, data });
@@ -128,7 +123,7 @@ function inMikroOrm(transactions: Transactions, { em }: MikroOrm): void {
    * For each MikroORM transaction, the Quorate transaction in which it began. A nested one has that of its outermost
    * transaction.
    */
-  const runs = new WeakMap<object, Transaction | undefined>();
+  const runs = new WeakMap<object, DistributedTransaction | undefined>();
   connection.begin = async (options) => {
     const tx = options?.ctx === undefined ? transactions.current : runs.get(options.ctx);
     const ctx = await begin(options);

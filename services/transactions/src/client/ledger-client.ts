@@ -3,16 +3,10 @@
  * (the cluster's record of decisions), so that a node of another cluster rejects it.
  */
 
-import { type ClientTls, Failover, NodeFailure, QuorateError } from "@quorate/calls";
+import { type ClientTls, closed, Failover, NodeFailure, QuorateError } from "@quorate/calls";
 import { JsonClient } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  type DecidedAnswer,
-  messageOf,
-  parseTxId,
-  PARTICIPANT_TYPES,
-  type Registration,
-} from "@quorate/commit/ledger";
+import { type DecidedAnswer, messageOf, parseTxId, PARTICIPANT_TYPES, type Registration } from "@quorate/commit/ledger";
 import { operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 
@@ -36,11 +30,7 @@ export interface ClusterView {
 export interface KeyWorkRequest {
   readonly reads: readonly (KeyRange & { readonly revision: number })[];
   /** The buffered writes. Each `value` is in Base64. */
-  readonly writes: readonly {
-    readonly key: string;
-    readonly value?: string;
-    readonly lease?: string;
-  }[];
+  readonly writes: readonly { readonly key: string; readonly value?: string; readonly lease?: string }[];
 }
 
 export interface CommitRequest {
@@ -48,6 +38,15 @@ export interface CommitRequest {
   readonly key: string;
   readonly participants: readonly string[];
   readonly keyspaces: Readonly<Record<string, KeyWorkRequest>>;
+}
+
+interface AskOptions {
+  /** The only ledger that can answer, if the request is about a transaction. */
+  readonly ledger?: string;
+  /** Receives the first error of each endpoint that fails. */
+  readonly failures?: Map<string, unknown>;
+  /** Stops the retries. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const clusterSchema = v.object({
@@ -92,10 +91,7 @@ const voteSchema = v.object({ vote: v.string() });
 const branchesSchema = v.object({ txs: v.array(v.string()) });
 const committedSchema = v.object({ tx: v.nullable(v.string()) });
 const valuesSchema = v.union([
-  v.object({
-    revision: v.number(),
-    kvs: v.array(v.object({ key: v.string(), value: v.string() })),
-  }),
+  v.object({ revision: v.number(), kvs: v.array(v.object({ key: v.string(), value: v.string() })) }),
   v.object({ refused: v.string() }),
 ]);
 
@@ -134,12 +130,7 @@ export class LedgerClient {
    * @param onlyLedger - If set, the client never switches to a cluster with another ledger.
    * @param isOwn - Whether to send the operator token. It must not be sent to the cluster of a remote key space.
    */
-  constructor(
-    endpoints: readonly string[],
-    tls: ClientTls | undefined,
-    onlyLedger?: string,
-    isOwn: boolean = false,
-  ) {
+  constructor(endpoints: readonly string[], tls: ClientTls | undefined, onlyLedger?: string, isOwn: boolean = false) {
     this.isOwn = isOwn;
     this.onlyLedger = onlyLedger;
     this.endpoints = endpoints;
@@ -148,11 +139,10 @@ export class LedgerClient {
     this.http = new JsonClient(tls);
   }
 
-  async describe(deadlineMs: number): Promise<ClusterView> {
-    const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs);
+  async describe(deadlineMs: number, signal?: AbortSignal): Promise<ClusterView> {
+    const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs, { signal });
     this.ledger = view.ledger;
-    if (!view.isLeader)
-      void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
+    if (!view.isLeader) void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
     return view;
   }
 
@@ -160,8 +150,8 @@ export class LedgerClient {
    * Describes the cluster, including every participant that was registered before this call. Unlike {@link describe},
    * it needs a quorum.
    */
-  describeLatest(deadlineMs: number): Promise<ClusterView> {
-    return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs);
+  describeLatest(deadlineMs: number, signal?: AbortSignal): Promise<ClusterView> {
+    return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs, { signal });
   }
 
   /**
@@ -217,33 +207,27 @@ export class LedgerClient {
    * Aborts a transaction unless it is decided, and resolves to its outcome.
    * @throws OtherCluster, or Error without an answer in time
    */
-  abort(tx: TxId, deadlineMs: number): Promise<DecidedAnswer> {
-    return this.outcome("/transactions/abort", { tx }, deadlineMs);
+  abort(tx: TxId, deadlineMs: number, signal?: AbortSignal): Promise<DecidedAnswer> {
+    return this.outcome("/transactions/abort", { tx }, deadlineMs, signal);
   }
 
   /**
    * Registers a participant with the cluster. This needs operator rights.
    * @throws BadRequest, or Error if no answer arrives in time
    */
-  async register(candidate: Omit<Registration, "identity">, deadlineMs: number): Promise<void> {
-    await this.ask(REGISTER, candidate, v.unknown(), deadlineMs);
+  async register(candidate: Omit<Registration, "identity">, deadlineMs: number, signal?: AbortSignal): Promise<void> {
+    await this.ask(REGISTER, candidate, v.unknown(), deadlineMs, { signal });
   }
 
-  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+  async committedWith(key: string, deadlineMs: number, signal?: AbortSignal): Promise<TxId | undefined> {
     const path = "/transactions/committed";
-    return (await this.ask(path, { key }, committedSchema, deadlineMs)).tx ?? undefined;
+    return (await this.ask(path, { key }, committedSchema, deadlineMs, { signal })).tx ?? undefined;
   }
 
-  /** @param failures - Receives the first error of each endpoint that fails. */
-  async read(
-    keyspace: string,
-    range: KeyRange,
-    deadlineMs: number,
-    failures?: Map<string, unknown>,
-  ): Promise<KeyAnswer> {
+  async read(keyspace: string, range: KeyRange, deadlineMs: number, options?: AskOptions): Promise<KeyAnswer> {
     const body = { keyspace, ...range };
     const path = "/transactions/read";
-    const answer = await this.ask(path, body, valuesSchema, deadlineMs, this.onlyLedger, failures);
+    const answer = await this.ask(path, body, valuesSchema, deadlineMs, options);
     if ("refused" in answer) throw new QuorateError("refused", `${keyspace}: ${answer.refused}`);
     return answer;
   }
@@ -255,12 +239,7 @@ export class LedgerClient {
    * that arrives after the commit. That would prepare the branch again, and recovery would commit it a second time.
    * @throws BadRequest, OtherCluster, or Error without an answer in time
    */
-  async prepareBranch(
-    keyspace: string,
-    tx: string,
-    work: KeyWorkRequest,
-    deadlineMs: number,
-  ): Promise<string> {
+  async prepareBranch(keyspace: string, tx: string, work: KeyWorkRequest, deadlineMs: number): Promise<string> {
     const { endpoints, onlyLedger } = this;
     const path = "/transactions/branch/prepare";
     const body = { keyspace, tx, work };
@@ -276,38 +255,28 @@ export class LedgerClient {
     // Try each node exactly once. Other requests skip nodes that have timed out before, but here that could keep the
     // loop over the nodes from ending.
     const nodes = new Failover([...new Set([this.failover.current, ...endpoints])]);
-    return nodes.run(attempt, {
-      effect: "once",
-      unavailable: () => new OtherCluster(endpoints, onlyLedger),
-    });
+    return nodes.run(attempt, { effect: "once", unavailable: () => new OtherCluster(endpoints, onlyLedger) });
   }
 
-  async settleBranch(
-    keyspace: string,
-    tx: string,
-    outcome: Outcome,
-    deadlineMs: number,
-  ): Promise<void> {
-    await this.ask(
-      "/transactions/branch/settle",
-      { keyspace, tx, outcome },
-      v.unknown(),
-      deadlineMs,
-    );
+  async settleBranch(keyspace: string, tx: string, outcome: Outcome, deadlineMs: number): Promise<void> {
+    await this.ask("/transactions/branch/settle", { keyspace, tx, outcome }, v.unknown(), deadlineMs);
   }
 
   /** Lists the prepared branches in `keyspace` that belong to another cluster's ledger. */
-  async branchesInDoubt(
-    keyspace: string,
-    ledger: string,
-    deadlineMs: number,
-  ): Promise<readonly string[]> {
+  async branchesInDoubt(keyspace: string, ledger: string, deadlineMs: number): Promise<readonly string[]> {
     const path = "/transactions/branch/in-doubt";
     return (await this.ask(path, { keyspace, ledger }, branchesSchema, deadlineMs)).txs;
   }
 
+  /** Closes the connections. Running requests are retried on new ones. */
   close(): void {
     this.http.close();
+  }
+
+  /** Closes the connections, and makes running and later requests fail. */
+  destroy(): void {
+    this.failover.close();
+    this.close();
   }
 
   /** Repeats a request until a node returns the outcome. */
@@ -315,15 +284,14 @@ export class LedgerClient {
     path: string,
     body: { readonly tx: TxId },
     deadlineMs: number,
+    signal?: AbortSignal,
   ): Promise<DecidedAnswer> {
     const { ledger } = parseTxId(body.tx)!;
-    return this.ask(path, body, decidedSchema, deadlineMs, ledger);
+    return this.ask(path, body, decidedSchema, deadlineMs, { ledger, signal });
   }
 
   /**
    * Sends a request to one node after the other until one answers. The request must be idempotent.
-   *
-   * @param ledger - The only ledger that can answer, if the request is about a transaction.
    * @throws OtherCluster if no endpoint has that ledger
    */
   private async ask<T>(
@@ -331,8 +299,7 @@ export class LedgerClient {
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
     deadlineMs: number,
-    ledger: string | undefined = this.onlyLedger,
-    failures?: Map<string, unknown>,
+    { ledger = this.onlyLedger, failures, signal }: AskOptions = {},
   ): Promise<T> {
     const others = new Set<string>();
     const attempt = async (endpoint: string): Promise<T> => {
@@ -353,7 +320,7 @@ export class LedgerClient {
       }
     };
     const effect = CHANGES.test(path) ? "idempotent" : "none";
-    return this.failover.run(attempt, { effect, deadline: deadlineMs });
+    return this.failover.run(attempt, { effect, deadline: deadlineMs, signal });
   }
 
   private async exchange(
@@ -363,6 +330,7 @@ export class LedgerClient {
     deadlineMs: number,
     ledger: string | undefined = this.ledger,
   ): Promise<unknown> {
+    if (this.failover.isClosed) throw closed();
     const headers = {
       ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
       // Send the operator token, but only to our own cluster. A node includes the participants' addresses in its answer

@@ -6,9 +6,9 @@ import type { ParticipantHealth } from "@quorate/commit/ledger";
 export interface RunCounts {
   /** Runs that have committed. */
   committed: number;
-  /** Runs that have rejected, for example because their function threw. */
+  /** Runs that have rejected and committed nothing, for example because their function threw. */
   aborted: number;
-  /** Runs that have ended with the outcome `unknown`. */
+  /** Runs that have rejected with `OutcomeUnknown`. */
   unknown: number;
   /** Attempts after the first of each run, for example after a conflict or a lost connection. */
   retries: number;
@@ -42,9 +42,7 @@ export function prometheusText(stats: TransactionStats): string {
     metric("runs_total", "Runs that have ended, by outcome.", outcomes),
     metric("retries_total", "Attempts after the first of each run.", [` ${stats.retries}`]),
     metric("recovered_total", "Branches that recovery has ended.", [` ${stats.recovered}`]),
-    metric("oldest_in_doubt_seconds", "Age of the oldest branch in doubt.", [
-      ` ${stats.oldestInDoubtMs / 1000}`,
-    ]),
+    metric("oldest_in_doubt_seconds", "Age of the oldest branch in doubt.", [` ${stats.oldestInDoubtMs / 1000}`]),
     metric(
       "in_doubt",
       "Branches in doubt.",

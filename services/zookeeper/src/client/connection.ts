@@ -28,6 +28,8 @@ export interface SessionKey {
 }
 
 export interface ConnectionOptions {
+  /** Gives up the attempt to connect when it aborts. */
+  readonly signal?: AbortSignal;
   /** The session to resume. Default: a new one. */
   readonly session?: SessionKey | undefined;
   /** The session timeout: the session expires after this long without a connection. */
@@ -35,9 +37,7 @@ export interface ConnectionOptions {
   /** The latest zxid that the client has seen. A server that is behind it does not accept the client. */
   readonly lastZxid: number;
   /** Certificates as PEM, if the port uses TLS. */
-  readonly tls?:
-    | { readonly ca?: string; readonly cert?: string; readonly key?: string }
-    | undefined;
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string } | undefined;
   /** `USER:PASSWORD` for access control lists. */
   readonly login?: string | undefined;
   /** Timeout for connecting and for the handshake. */
@@ -95,6 +95,8 @@ export class ClientConnection {
       if (slowLookup !== undefined) connection.fail(slowLookup.message);
       connection.close();
     });
+    const giveUp = (): void => connection.close();
+    options.signal?.addEventListener("abort", giveUp);
     try {
       const { body } = await connection.greet();
       body.int();
@@ -109,6 +111,7 @@ export class ClientConnection {
       throw error;
     } finally {
       endLimit();
+      options.signal?.removeEventListener("abort", giveUp);
     }
   }
 
@@ -189,13 +192,8 @@ export class ClientConnection {
     });
   }
 
-  private post(
-    xid: number,
-    isBackground: boolean,
-    write: (out: JuteWriter) => void,
-  ): Promise<Reply> {
-    if (!this.isOpen)
-      return Promise.reject(new Error(`${this.endpoint}: the connection is closed`));
+  private post(xid: number, isBackground: boolean, write: (out: JuteWriter) => void): Promise<Reply> {
+    if (!this.isOpen) return Promise.reject(new Error(`${this.endpoint}: the connection is closed`));
     const out = new JuteWriter();
     const start = out.beginPacket();
     write(out);

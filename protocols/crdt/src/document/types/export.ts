@@ -7,25 +7,10 @@
  * an object. `write-json.ts` goes the other way.
  */
 
-import {
-  ARRAY,
-  type Branch,
-  MAP,
-  TEXT,
-  XML_ELEMENT,
-  XML_FRAGMENT,
-  XML_HOOK,
-  XML_TEXT,
-} from "../core/branch.ts";
-import {
-  EMBED,
-  FORMAT,
-  STRING,
-  type Subdocument,
-  SUBDOCUMENT,
-  TYPE,
-  valueAt,
-} from "../core/content.ts";
+import type { Json } from "@quorate/kernel";
+
+import { ARRAY, type Branch, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT } from "../core/branch.ts";
+import { EMBED, FORMAT, STRING, type Subdocument, SUBDOCUMENT, TYPE, valueAt } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import { type Mark, NONE } from "../core/items.ts";
@@ -33,8 +18,7 @@ import type { Store } from "../core/store.ts";
 import type { Value } from "../wire/any.ts";
 import { childTexts, live, MAX_DEPTH } from "./json.ts";
 
-/** What `JSON.parse` returns. */
-export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
+export type { Json } from "@quorate/kernel";
 export type JsonObject = { readonly [key: string]: Json };
 
 /** A node in ProseMirror's JSON. */
@@ -209,27 +193,19 @@ function childrenOf(store: Store, branch: Branch, depth: number): TreeNode[] {
 
 function addText(nodes: TreeNode[], text: string, marks: readonly JsonObject[]): void {
   const last = nodes.at(-1);
-  const isSame =
-    last?.marks === marks || JSON.stringify(last?.marks ?? []) === JSON.stringify(marks);
+  const isSame = last?.marks === marks || JSON.stringify(last?.marks ?? []) === JSON.stringify(marks);
   if (last?.text !== undefined && isSame) last.text += text;
   else nodes.push({ type: "text", text, ...(marks.length > 0 && { marks }) });
 }
 
-function addType(
-  nodes: TreeNode[],
-  store: Store,
-  child: Branch,
-  marks: readonly JsonObject[],
-  depth: number,
-): void {
+function addType(nodes: TreeNode[], store: Store, child: Branch, marks: readonly JsonObject[], depth: number): void {
   if (child.kind === XML_TEXT && keysOf(store, child).length === 0) {
     for (const node of childrenOf(store, child, depth)) nodes.push(node);
     return;
   }
   const node = { ...elementOf(store, child, depth), ...(marks.length > 0 && { marks }) };
   // Lexical stores the attributes of a text in a map that comes before the text.
-  if (child.kind === MAP && node.attrs?.["__type"] !== undefined && !BREAK.test(node.type))
-    node.text = "";
+  if (child.kind === MAP && node.attrs?.["__type"] !== undefined && !BREAK.test(node.type)) node.text = "";
   nodes.push(node);
 }
 
