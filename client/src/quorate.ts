@@ -83,12 +83,14 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
 };
 const TIMEOUT_MS = 10_000;
 /**
- * The default logger in a simulation. It drops warnings, because outages are normal there. It rethrows the error of a job or
- * a listener, so that a failed assertion in one of them fails the run.
+ * The default logger in a simulation. It drops warnings about outages, which are normal there. A refusal by the cluster fails the
+ * run, and so does the error of a job or a listener, such as a failed assertion.
  */
 const SIMULATION_LOG: Log = {
   ...consoleLog,
-  warn() {},
+  warn(facts: string | { readonly code?: string }, text: string = "") {
+    if (typeof facts === "object" && facts.code === "refused") SIMULATION_LOG.error(text);
+  },
   error(facts: string | { readonly err?: unknown }) {
     queueMicrotask(() => {
       throw typeof facts === "string" ? new Error(facts) : facts.err;
