@@ -38,6 +38,9 @@ test("1,000 members count exactly through crashes, a partition and pruning", () 
   // There have been 45 actors (one for each start of a member). The 10 that crashed must be pruned, which leaves 35.
   crowd.runUntil("all have pruned", ({ replica }) => replica.actors.length === 35);
   crowd.runUntil("all know each other", ({ members }) => members.size === SIZE - 5);
+  crowd.runUntil("all have the writes of both sides", ({ replica: { store } }) => {
+    return store.count(VISITS) >= 65 && store.size(ROOM) === 35;
+  });
   for (const { replica } of crowd.members) {
     assert.equal(replica.store.count(VISITS), 65);
     assert.equal(replica.store.size(ROOM), 35);
