@@ -10,7 +10,7 @@ test("a map that is closed while it reads does not change, and reports nothing m
   const closed = new Promise<void>((resolve) => (onClosed = resolve));
   const onChange = (name: string): void => {
     reported.push(name);
-    for (const map of maps) map.close();
+    for (const map of maps) void map.close();
     onClosed();
   };
   const maps = [await q.live("", onChange), await q.live("", onChange)];
@@ -29,7 +29,7 @@ for (const [server, start] of [
 ] as const) {
   test(`${server}: a client that is being closed returns no empty map for existing keys`, async (t) => {
     const q = (await start(t)).client();
-    await (await q.lease(30)).put("nodes/a", "1");
+    await (await q.lease({ ttlMs: 30_000 })).put("nodes/a", "1");
     await q.put("limits/rate", "10");
     await Promise.all([q.close(), assert.rejects(q.live("limits/"), { code: "closed" })]);
   });

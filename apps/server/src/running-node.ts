@@ -19,6 +19,7 @@ import { consensusOperations } from "./consensus-operations.ts";
 import { ClusterView } from "./http/cluster-view.ts";
 import { HttpPorts } from "./http/http-ports.ts";
 import type { RequestOptions } from "./http/requests.ts";
+import { sharesPeerPort } from "./listeners.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { isMemberList, memberList, needsMemberList } from "./members/member-list.ts";
@@ -37,13 +38,7 @@ import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { prepareThread } from "./threads/service-thread.ts";
-import {
-  type Certificates,
-  clientCertificates,
-  type ClientPortTls,
-  memberRequestTls,
-  portTls,
-} from "./tls.ts";
+import { type Certificates, clientCertificates, type ClientPortTls, memberRequestTls, portTls } from "./tls.ts";
 import { version } from "./version.ts";
 
 /** The `host:port` of each port by its name: `http`, `peer` and the services' ports. */
@@ -120,11 +115,7 @@ export class RunningNode {
     const { settings } = options;
     const { name, cluster } = settings;
     if (settings.membership === "joining") {
-      throw new ServerError({
-        code: "node",
-        node: name,
-        reason: "has not joined its cluster: call findPlace first",
-      });
+      throw new ServerError({ code: "node", node: name, reason: "has not joined its cluster: call findPlace first" });
     }
     this.options = options;
     this.clientTls = settings.clientTls;
@@ -157,16 +148,10 @@ export class RunningNode {
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
-      sharesPeerPort: settings.listeners?.sharesPeerPort,
+      sharesPeerPort: sharesPeerPort(settings),
       checksRemovals: settings.checksRemovals,
     });
-    this.reporter = new Reporter(
-      this.node,
-      settings,
-      this.members,
-      this.definitions,
-      this.supervisor,
-    );
+    this.reporter = new Reporter(this.node, settings, this.members, this.definitions, this.supervisor);
     this.http = this.createHttp();
   }
 
@@ -251,9 +236,7 @@ export class RunningNode {
   renewCertificates(renewed: Certificates): void {
     const { clientTls, peerTls, hostTls, listeners } = renewed;
     if ((clientTls ?? peerTls ?? hostTls ?? listeners?.peerTls) === undefined) {
-      return this.logger.info(
-        "no certificates were reloaded from --cert-file or --peer-cert-file: neither is set",
-      );
+      return this.logger.info("no certificates were reloaded from --cert-file or --peer-cert-file: neither is set");
     }
     if (this.clientTls !== undefined && clientTls !== undefined) {
       this.clientTls = clientTls;
@@ -295,8 +278,10 @@ export class RunningNode {
   /**
    * Stops the node. It waits up to `graceMs` for running calls to finish, and up to `graceMs` for its leaderships to be
    * transferred. Safe to call twice.
+   * @param totalMs - The limit for both waits together.
    */
-  async stop(graceMs: number = 0): Promise<void> {
+  async stop(graceMs: number = 0, totalMs: number = Infinity): Promise<void> {
+    const endMs = performance.now() + totalMs;
     this.reporter.phase = "stopping";
     this.history.stop();
     clearInterval(this.upkeep);
@@ -305,7 +290,7 @@ export class RunningNode {
       await this.supervisor.close(graceMs);
     } finally {
       try {
-        await this.node.stop({ graceMs });
+        await this.node.stop({ graceMs: Math.max(0, Math.min(graceMs, endMs - performance.now())) });
       } finally {
         await this.http.close();
       }
@@ -366,11 +351,9 @@ export class RunningNode {
       addressOf: settings.addressOf,
       founders: founders.map((founder) => founder.name),
       listen: {
-        listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],
+        listeners: listeners?.peer ?? [settings.peerListener ?? { host, port: portOf(PEER) }],
         tls: listeners?.peerTls,
-        onHttp: listeners?.sharesPeerPort
-          ? (...args) => this.http.acceptMember(...args)
-          : undefined,
+        onHttp: sharesPeerPort(settings) ? (...args) => this.http.acceptMember(...args) : undefined,
       },
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
@@ -398,9 +381,7 @@ export class RunningNode {
     const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
     const prepare =
       this.options.ownServices?.[name] ??
-      (definition.hasThread === true
-        ? prepareThread.bind(undefined, definition)
-        : (await load(definition)).prepare);
+      (definition.hasThread === true ? prepareThread.bind(undefined, definition) : (await load(definition)).prepare);
     return prepare(
       {
         ...supervision,
@@ -408,10 +389,7 @@ export class RunningNode {
         logger: this.logger.child({ service: name }),
         // When a service restarts after a failure, reuse the port numbers that the operating system assigned at its
         // first start.
-        listenAt: (port) => ({
-          host,
-          port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0),
-        }),
+        listenAt: (port) => ({ host, port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0) }),
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
@@ -450,8 +428,7 @@ export class RunningNode {
     const { node, members, reporter, history, supervisor } = this;
     const { settings } = this.options;
     const { host, hostNames, name } = settings;
-    const checksCertificates =
-      (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
+    const checksCertificates = (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
     const shared = [
       ...memberOperations(members, settings.insecure && !checksCertificates),
       ...consensusOperations(node),
@@ -498,11 +475,11 @@ export class RunningNode {
 
   /** Announces the ports that other members cannot derive from this node's peer address. */
   private announce(): void {
-    const { cluster, name, portOf } = this.options.settings;
+    const { cluster, name, portOf, peerListener } = this.options.settings;
     // Other members compute this node's ports from the peer port that `--cluster` lists for it. If `--cluster` lists
     // port 0, they cannot, so all ports must be announced. That holds even if the node reuses the ports of an earlier
-    // start.
-    const isListed = cluster.some((member) => member.name === name && member.port > 0);
+    // start, and for a node inside an application, whose ports do not form a block.
+    const isListed = peerListener === undefined && cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;
     const all = [...NODE_PORTS, ...this.definitions.flatMap(({ ports }) => ports)];

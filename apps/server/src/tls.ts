@@ -2,10 +2,10 @@
 
 import type { ClientTls } from "@quorate/calls";
 import type { HostTls, PeerTls } from "@quorate/host";
-import type { RenewableOptions, RevocationLists } from "@quorate/net";
-import { type ServiceHost } from "@quorate/service";
+import type { Address, RenewableOptions, RevocationLists } from "@quorate/net";
+import type { ServiceHost } from "@quorate/service";
 
-import type { Listeners } from "./listeners.ts";
+import { type Listeners, sharesPeerPort } from "./listeners.ts";
 
 /** The certificate and key for the client ports in PEM, and whether clients need certificates too. */
 export interface ClientPortTls {
@@ -25,6 +25,7 @@ export interface Certificates {
   /** Mutual TLS for both the peer port and the HTTP port. If set, it replaces `clientTls` and `peerTls` there. */
   readonly hostTls?: HostTls | undefined;
   readonly listeners?: Listeners | undefined;
+  readonly peerListener?: Address | undefined;
 }
 
 /**
@@ -37,9 +38,7 @@ export function portTls(tls: ClientPortTls): RenewableOptions {
   return { ...tls.rules, cert, key, revoked, ...trust, rejectUnauthorized };
 }
 
-export function clientCertificates(
-  tls: ClientPortTls | undefined,
-): ServiceHost["clientCertificates"] {
+export function clientCertificates(tls: ClientPortTls | undefined): ServiceHost["clientCertificates"] {
   if (tls?.ca === undefined) return "ignored";
   return tls.requireClientCertificate ? "required" : "optional";
 }
@@ -49,9 +48,18 @@ export function clientCertificates(
  * sign client certificates.
  */
 export function memberRequestTls(certificates: Certificates): ClientTls | HostTls | undefined {
-  const { clientTls, hostTls, listeners } = certificates;
-  if (hostTls !== undefined || listeners?.sharesPeerPort === true) return hostTls;
+  const { clientTls, hostTls, peerTls, peerListener } = certificates;
+  if (peerListener !== undefined && peerTls !== undefined) return anyMember(peerTls);
+  if (hostTls !== undefined || sharesPeerPort(certificates)) return hostTls;
   if (clientTls === undefined) return undefined;
   const { cert, key, ca } = clientTls;
   return { ca: ca ?? cert, cert, key };
+}
+
+/**
+ * Returns the options for requests to peer ports. Their certificates name members instead of hosts, and a node that joins does
+ * not know those names yet. So any certificate from the members' CA is accepted.
+ */
+function anyMember({ cert, key, ca }: PeerTls): HostTls {
+  return { cert, key, ca, checkServerIdentity: () => undefined };
 }

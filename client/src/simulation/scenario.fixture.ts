@@ -13,8 +13,8 @@ import type { Quorate } from "../index.ts";
 
 export type Scenario = (context: TestContext) => Promise<void>;
 
-/** The TTL of all locks and registrations in seconds. It is the shortest possible, so that faults often outlast it. */
-export const TTL = 2;
+/** The TTL of all locks and registrations. It is the shortest possible, so that faults often outlast it. */
+export const TTL_MS = 2000;
 /** How long faults are injected. */
 const FAULTS_MS = 4500;
 /**
@@ -65,10 +65,7 @@ export async function endure({ calm }: TestContext): Promise<void> {
 }
 
 /** Waits until a claim holds, and fails if that takes longer than a recovery may. */
-export async function eventually(
-  claim: string,
-  holds: () => boolean | Promise<boolean>,
-): Promise<void> {
+export async function eventually(claim: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + RECOVERY_MS;
   while (!(await Promise.resolve(holds()).catch(tolerate))) {
     assert.ok(performance.now() < deadline, `after the faults, it never became true that ${claim}`);

@@ -5,20 +5,12 @@
 
 import { randomUUID } from "node:crypto";
 
-import { pause, QuorateError } from "@quorate/calls";
-import {
-  childOf,
-  read,
-  readChildren,
-  readEphemerals,
-  readStat,
-  remove,
-  sync,
-} from "@quorate/zookeeper/client";
+import { atMost, type Limit, pause, QuorateError } from "@quorate/calls";
+import { childOf, read, readChildren, readEphemerals, readStat, remove, sync } from "@quorate/zookeeper/client";
 
 import { isData, lockKeyName } from "../queue.ts";
 import type { LockRequest, HeldLock, Session } from "../service.ts";
-import { anyOf, atMost } from "../signals.ts";
+import { anyOf } from "../signals.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { commit } from "./changes.ts";
 import { deletionOf, enterQueue } from "./lock-queue.ts";
@@ -41,7 +33,7 @@ export class ZooKeeperLease implements Session {
   private readonly paths = new Set<string>();
   /** Calls that may still create nodes. */
   private readonly running = new Set<Promise<unknown>>();
-  private ended: Promise<void> | undefined;
+  private ended: Promise<unknown> | undefined;
 
   /**
    * @param shared - The session that holds this lease's nodes. The caller must already have called `shared.join()`,
@@ -57,10 +49,10 @@ export class ZooKeeperLease implements Session {
     return this.shared.validity.isCertain && !this.signal.aborted;
   }
 
-  async put(key: string, value: string | Uint8Array): Promise<number> {
+  async put(key: string, value: string | Uint8Array, limit?: Limit): Promise<number> {
     const path = pathOf(this.session, key);
     const changes = [{ type: "put", key, value } as const];
-    const result = await this.create(path, () => commit(this.session, { changes }, true));
+    const result = await this.create(path, () => commit(this.session.within(limit), { changes }, true));
     return result.type === "committed" ? result.revision : 0;
   }
 
@@ -68,9 +60,7 @@ export class ZooKeeperLease implements Session {
     const name = `${lockKeyName(randomUUID(), request.isShared)}-lock-`;
     const start = childOf(pathOf(this.session, request.name), name);
     const { signal } = anyOf(request.signal, this.signal);
-    const entering = this.create(start, () =>
-      enterQueue(this.session, { ...request, signal }, start),
-    );
+    const entering = this.create(start, () => enterQueue(this.session, { ...request, signal }, start));
     const place = await entering.catch((error: unknown): never => {
       throw this.isCertain ? error : lostLock(request.name);
     });
@@ -80,17 +70,13 @@ export class ZooKeeperLease implements Session {
     return place;
   }
 
-  end(): Promise<void> {
+  async end(): Promise<void> {
     if (this.ended === undefined) {
       this.ended = atMost(END_MS, this.deleteAll());
       this.loss.abort(lostLease());
-      this.shared.leave();
+      this.shared.leave(this.ended);
     }
-    return this.ended;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.end();
+    await this.ended;
   }
 
   private async create<T>(path: string, call: () => Promise<T>): Promise<T> {
@@ -136,8 +122,7 @@ export class ZooKeeperLease implements Session {
   private async deleteUnique(start: string): Promise<void> {
     const [, own] = await this.session.callAll([sync(start), readEphemerals(start)], READ);
     expectOk(own);
-    for (const path of readChildren(own.body))
-      isMissing(await this.session.call(remove(path), READ));
+    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ));
   }
 
   /**

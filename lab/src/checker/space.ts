@@ -3,7 +3,7 @@
  * decodes states for the invariants. The steps between states are in {@link ./steps.ts}.
  */
 
-import { invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
+import { checkWholeNumber, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
 import type { Action } from "./action.ts";
 import { Observations } from "./observations.ts";
@@ -50,7 +50,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   private readonly checksStates: boolean;
 
   constructor(model: Model<V, P, H>) {
-    invariant((model.budgets?.ticks ?? 0) <= MAX_TICKS, `at most ${MAX_TICKS} ticks`);
+    checkWholeNumber("budgets.ticks", model.budgets?.ticks, 0, MAX_TICKS);
     this.model = model;
     this.layout = layoutOf(model);
     this.locals = new Locals(model);
@@ -58,8 +58,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     this.mergesMessages = model.network === "persistent" || model.network === "merging";
     this.ordered = model.network === "ordered";
     const { invariants = [] } = model;
-    this.checksStates =
-      model.always !== undefined || invariants.some((each) => each.checkDisks !== undefined);
+    this.checksStates = model.always !== undefined || invariants.some((each) => each.checkDisks !== undefined);
   }
 
   /** Returns the model's initial states. There are several if nodes make random choices when they start. */
@@ -69,7 +68,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     for (const [node, id] of this.model.nodes.entries()) {
       states = states.flatMap(({ states, history, packets, actions }) =>
         this.locals.outcomesOf(blanks[node]!, KIND.start, 0, 0).map((outcome) => {
-          invariant(outcome.failure === undefined, `${id} does not start: ${outcome.failure}`);
+          if (outcome.failure !== undefined) throw new TypeError(`${id} does not start: ${outcome.failure}`);
           const { choices, seen, sent, next } = outcome;
           const chosen = choices.length === 0 ? {} : { choices };
           return {
@@ -104,11 +103,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     return this.numbers(states, header, packets);
   }
 
-  private numbers(
-    states: readonly number[],
-    header: readonly number[],
-    packets: readonly number[],
-  ): readonly number[] {
+  private numbers(states: readonly number[], header: readonly number[], packets: readonly number[]): readonly number[] {
     const order = this.ordered
       ? packets.toSorted((a, b) => this.linkOf(a) - this.linkOf(b))
       : packets.toSorted((a, b) => a - b);
@@ -131,8 +126,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     let [low, high] = [0, 0];
     for (let place = 0; place < length; place++) {
       const value = data[at + place]!;
-      const home =
-        place < header ? place : this.ordered ? place + this.shift(body, place) : IN_FLIGHT;
+      const home = place < header ? place : this.ordered ? place + this.shift(body, place) : IN_FLIGHT;
       low = (low + lowLane(home, value)) | 0;
       high = (high + highLane(home, value)) | 0;
     }

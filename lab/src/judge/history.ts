@@ -5,6 +5,8 @@
  * The parser validates the fields that affect the result, and ignores all others.
  */
 
+import { withDefaults } from "@quorate/kernel";
+
 import { HistoryError, kindOf, type HistoryPosition } from "./errors.ts";
 import type { Value } from "./models/key-value.ts";
 
@@ -43,13 +45,7 @@ export type Request =
   /**
    * A compare-and-swap. If `from` is null, it expects the key to be missing. `result` says whether the swap succeeded.
    */
-  | {
-      readonly type: "cas";
-      readonly key: string;
-      readonly from: Value;
-      readonly to: Value;
-      readonly result?: boolean;
-    };
+  | { readonly type: "cas"; readonly key: string; readonly from: Value; readonly to: Value; readonly result?: boolean };
 
 export type Operation = Timing & Request;
 
@@ -67,7 +63,13 @@ export const LIMITS: Limits = { characters: 1 << 28, operations: 1_000_000 };
  *
  * @throws HistoryError that names the line and the field.
  */
-export function readHistory(input: unknown, limits: Limits = LIMITS): readonly Operation[] {
+/** The options that all judges of histories share. */
+export interface ReadOptions {
+  /** The largest history that is accepted. Default: 2^28 characters and a million operations. */
+  readonly limits?: Partial<Limits>;
+}
+
+export function readHistory(input: unknown, limits: Partial<Limits> = LIMITS): readonly Operation[] {
   return readEach(input, limits, check);
 }
 
@@ -77,12 +79,12 @@ export function readHistory(input: unknown, limits: Limits = LIMITS): readonly O
  */
 export function readEach<T>(
   input: unknown,
-  limits: Limits,
+  given: Partial<Limits>,
   read: (value: unknown, place: HistoryPosition) => T,
 ): readonly T[] {
+  const limits = withDefaults(LIMITS, given, {}, "limits");
   const { values, lines } = typeof input === "string" ? parse(input, limits) : { values: input };
-  if (!Array.isArray(values))
-    throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
+  if (!Array.isArray(values)) throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
   if (values.length > limits.operations) throw tooMany(limits);
   // Unlike `map`, `Array.from` also visits the holes of a sparse array.
   return Array.from<unknown, T>(values, (value, operation) => {
@@ -122,9 +124,7 @@ function parseJson(text: string, place?: HistoryPosition): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new HistoryError(
-      place === undefined ? { code: "malformedJson" } : { code: "malformedJson", place },
-    );
+    throw new HistoryError(place === undefined ? { code: "malformedJson" } : { code: "malformedJson", place });
   }
 }
 
@@ -176,11 +176,7 @@ export function checkTiming(
 /**
  * Validates the fields that depend on the operation's type. `answered` says whether the operation must have a result.
  */
-function checkRequest(
-  { type, value, from, to, result }: Fields,
-  answered: boolean,
-  expect: Expect,
-): void {
+function checkRequest({ type, value, from, to, result }: Fields, answered: boolean, expect: Expect): void {
   const scalar = "a string, a number, a boolean or null";
   switch (type) {
     case "get":

@@ -13,7 +13,7 @@
  *   write-ahead rule (K4) holds back later effects until this record is durable.
  */
 
-import { type Codec, invariant, MalformedInput, struct, uint, union } from "@quorate/kernel";
+import { checkWholeNumber, type Codec, MalformedInput, struct, uint, union, withDefaults } from "@quorate/kernel";
 
 import { type Actor, actorCodec, compareActors } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
@@ -60,10 +60,7 @@ export interface HybridOptions {
   readonly reserveMs: number;
 }
 
-export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({
-  maxAheadMs: 60_000,
-  reserveMs: 1_000,
-});
+export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({ maxAheadMs: 60_000, reserveMs: 1_000 });
 
 /**
  * The hybrid logical clock of one actor. It is mutable, plain data.
@@ -84,10 +81,11 @@ export class HybridClock {
    */
   ceiling = 0;
 
-  constructor(actor: Actor, options: HybridOptions = HYBRID_DEFAULTS) {
-    invariant(options.reserveMs >= 1, "a clock reserves at least a millisecond");
+  constructor(actor: Actor, options: Partial<HybridOptions> = {}) {
     this.actor = actor;
-    this.options = options;
+    this.options = Object.freeze(withDefaults(HYBRID_DEFAULTS, options));
+    checkWholeNumber("maxAheadMs", options.maxAheadMs, 0);
+    checkWholeNumber("reserveMs", options.reserveMs, 1);
   }
 
   /** Restores the clock from a record after a restart, so that every new stamp is later than all earlier ones. */
@@ -126,11 +124,7 @@ export class HybridClock {
   }
 
   /** Creates the first stamp, at `ms` or later, that follows both the clock's last stamp and `remote`. */
-  private advance(
-    ms: number,
-    disk: Disk<CeilingRecord>,
-    remote: HybridStamp | undefined,
-  ): HybridStamp {
+  private advance(ms: number, disk: Disk<CeilingRecord>, remote: HybridStamp | undefined): HybridStamp {
     let count = 0;
     if (ms === this.ms) count = this.count + 1;
     if (ms === remote?.ms) count = Math.max(count, remote.count + 1);
@@ -150,7 +144,8 @@ export class HybridClock {
 }
 
 function wall(ms: number): number {
-  invariant(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER, "wall clocks count milliseconds from 1970");
+  if (!(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER))
+    throw new RangeError(`wallMs is ${ms}, but must be milliseconds since 1970`);
   return Math.floor(ms);
 }
 
@@ -174,12 +169,6 @@ const countCodec: Codec<number> = {
   },
 };
 
-export const hybridCodec: Codec<HybridStamp> = struct<HybridStamp>({
-  ms: uint,
-  count: countCodec,
-  actor: actorCodec,
-});
+export const hybridCodec: Codec<HybridStamp> = struct<HybridStamp>({ ms: uint, count: countCodec, actor: actorCodec });
 
-export const ceilingCodec: Codec<CeilingRecord> = union<CeilingRecord>({
-  ceiling: [1, { ms: uint }],
-});
+export const ceilingCodec: Codec<CeilingRecord> = union<CeilingRecord>({ ceiling: [1, { ms: uint }] });

@@ -7,7 +7,7 @@
  * comparing and merging take linear time, and the encoding is canonical. Actors with counter 0 are omitted.
  */
 
-import { type Codec, invariant, MalformedInput, uint } from "@quorate/kernel";
+import { type Codec, MalformedInput, uint } from "@quorate/kernel";
 
 import { type Actor, actorCodec, counterCodec, type Order, orderOf } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
@@ -38,7 +38,8 @@ export class VersionVector {
   static of(entries: Iterable<readonly [actor: Actor, counter: number]>): VersionVector {
     const highest = new Map<Actor, number>();
     for (const [actor, counter] of entries) {
-      invariant(Number.isSafeInteger(counter) && counter >= 0, "counters are unsigned integers");
+      if (!Number.isSafeInteger(counter) || counter < 0)
+        throw new RangeError(`a counter is ${counter}, but must be an unsigned integer`);
       if (counter > (highest.get(actor) ?? 0)) highest.set(actor, counter);
     }
     const actors = [...highest.keys()].toSorted();
@@ -72,10 +73,7 @@ export class VersionVector {
       return new VersionVector(this.actors.toSpliced(at, 1), this.counters.toSpliced(at, 1));
     }
     if (known === 1) return new VersionVector(this.actors, this.counters.with(at, counter));
-    return new VersionVector(
-      this.actors.toSpliced(at, 0, actor),
-      this.counters.toSpliced(at, 0, counter),
-    );
+    return new VersionVector(this.actors.toSpliced(at, 0, actor), this.counters.toSpliced(at, 0, counter));
   }
 
   /** Adds one event of `actor`. @throws ClockError `overflow` */
@@ -142,10 +140,7 @@ export class VersionVector {
    */
   static fromJSON(json: unknown): VersionVector {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
-      throw new ClockError(
-        "malformed",
-        "a version vector must be an object that maps actors to counters",
-      );
+      throw new ClockError("malformed", "a version vector must be an object that maps actors to counters");
     }
     for (const [actor, counter] of Object.entries(json)) {
       if (actor === "" || !Number.isSafeInteger(counter) || (counter as number) < 0) {

@@ -1,4 +1,5 @@
 import type { Service } from "@quorate/service";
+import { packageFault } from "@quorate/service/optional-packages";
 
 import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
@@ -10,16 +11,30 @@ export const ethereum: Service<EthereumSettings> = {
   groupId: 30,
   groupCount: 3,
   engines: [],
-  ports: [
-    { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
-  ],
+  ports: [{ name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" }],
   settings,
   hasThread: true,
   fixedSettings,
   needsMemberList: (given, founderCount) => chainPlanOf(given, founderCount).kind !== "dev",
-  packages: ["@ethereumjs/vm@10", "classic-level@3", "secp256k1@5"],
+  packages: [
+    "@ethereumjs/block",
+    "@ethereumjs/common",
+    "@ethereumjs/evm",
+    "@ethereumjs/mpt",
+    "@ethereumjs/rlp",
+    "@ethereumjs/statemanager",
+    "@ethereumjs/tx",
+    "@ethereumjs/util",
+    "@ethereumjs/vm",
+    "classic-level",
+  ],
   isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
   load: () => import("./prepare.ts"),
 };
+
+/** Says why Ethereum's code cannot be loaded with the packages that are installed, or undefined if it can. */
+export function ethereumPackageFault(): string | undefined {
+  return packageFault(ethereum.packages!);
+}
 
 export { STALLED_SECONDS } from "./settings.ts";

@@ -3,13 +3,7 @@
  * each other in and out while some of them misbehave.
  */
 
-import {
-  admissionInvariants,
-  ProofOfStake,
-  type SignerVote,
-  stakeGenesis,
-  stakeInvariants,
-} from "@quorate/blockchain";
+import { admissionInvariants, ProofOfStake, type SignerVote, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 
@@ -71,7 +65,7 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
     const { faulty = 0, attack = 0, emptyPeriodS = 1 } = settings;
     const founders = nodes.slice(0, -CANDIDATES).map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, founders, FIRST);
-    const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodS };
+    const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodMs: emptyPeriodS * 1000 };
     const isFaulty = nodes.slice(0, faulty).includes(common.signer?.address ?? "");
     const planted = bftBugs.find((each) => each.bug.name === bug);
     const engine = isFaulty

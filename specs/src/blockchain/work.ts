@@ -1,12 +1,6 @@
 /** Describes proof of work to the simulator. Miners find blocks at random, in virtual time. */
 
-import {
-  type Difficulty,
-  ProofOfWork,
-  WORK_DEFAULTS,
-  type WorkConfig,
-  workGenesis,
-} from "@quorate/blockchain";
+import { type Difficulty, ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
@@ -21,12 +15,9 @@ const LIMIT_BITS = 0x1f00ffff;
 /** Number of nonces that all miners together try in 50 ms, chosen so that they find a block every 2 s on average. */
 const SPEED = 1_639;
 
-const DIFFICULTY: Difficulty = { blockS: 2, periodBlocks: 10, limitBits: LIMIT_BITS };
+const DIFFICULTY: Difficulty = { blockMs: 2000, periodBlocks: 10, limitBits: LIMIT_BITS };
 
-export const proofOfWork: Subject<
-  LedgerVocabulary,
-  Ledger<ProofOfWork>
-> = chainSubject<ProofOfWork>({
+export const proofOfWork: Subject<LedgerVocabulary, Ledger<ProofOfWork>> = chainSubject<ProofOfWork>({
   name: "proof-of-work",
   summary: "miners search for nonces, and the chain with the most work wins (Nakamoto)",
   parameters: {

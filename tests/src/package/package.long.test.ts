@@ -32,11 +32,7 @@ test("the package has the licences of what it bundles", () => {
   const notices = fs.readFileSync(file, "utf8").split("-".repeat(80));
   for (const name of ["commander", "preact", "re2js"]) {
     const own = new RegExp(`^${name} .*\\n(.+\\n)*Copyright`, "m");
-    assert.match(
-      notices.find((text) => own.test(text)) ?? "",
-      /Permission is hereby granted/,
-      name,
-    );
+    assert.match(notices.find((text) => own.test(text)) ?? "", /Permission is hereby granted/, name);
   }
 });
 
@@ -46,9 +42,7 @@ test("the watchdog ends the command of a killed lock holder", async (t) => {
   t.after(() => node.kill());
   const [, address] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   installed.write("job.sh", 'trap "echo ended; exit" TERM; kill -9 $PPID; sleep 100 & wait');
-  const { stdout } = await installed.shell(
-    `npx quorate lock run job --endpoints ${address} sh job.sh | cat`,
-  );
+  const { stdout } = await installed.shell(`npx quorate lock run job --endpoints ${address} sh job.sh | cat`);
   assert.equal(stdout, "ended\n");
 });
 
@@ -56,8 +50,7 @@ test("large values are on disk where lmdb's binary is installed, and in memory w
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { optionalDependencies } = JSON.parse(fs.readFileSync(file, "utf8"));
   assert.ok(`@lmdb/lmdb-${process.platform}-${process.arch}` in optionalDependencies);
-  const flags =
-    "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
+  const flags = "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
   const serve = () => {
     const node = installed.start(`npx quorate serve ${flags}`);
     t.after(() => node.kill());
@@ -88,10 +81,17 @@ test("large values are on disk where lmdb's binary is installed, and in memory w
   await refusing.until("it refuses", () => refusal.test(refusing.stderr), COMMAND_MS);
 });
 
-test("the package requires drivers with the functions that transactions use", () => {
-  const file = path.join(installed.directory, "node_modules/quorate/package.json");
-  const { pg, mysql2 } = JSON.parse(fs.readFileSync(file, "utf8")).peerDependencies;
-  assert.deepEqual([pg, mysql2], ["^8.21", "^3.26"]);
+test("the guides and examples name the versions of the optional packages that the code checks", () => {
+  const folder = path.join(installed.directory, "node_modules/quorate");
+  const { peerVersions } = JSON.parse(fs.readFileSync(`${folder}/package.json`, "utf8"));
+  const mentions = fs
+    .readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((file) => /\.(md|mjs)$/.test(file))
+    .map((file) => fs.readFileSync(path.join(folder, file), "utf8"))
+    .flatMap((text) => Array.from(text.matchAll(/([\w@/-]+)(?:@\^?|` )([\d.]+)(?=$| [\w@-]+[/@]| or newer)/gm)))
+    .filter(([, name]) => Object.hasOwn(peerVersions, name!));
+  assert.ok(mentions.length >= 5);
+  for (const [text, name, version] of mentions) assert.equal(version, peerVersions[name!], text);
 });
 
 test("the pools are those of the application's drivers, also for the compiler", async (t) => {
@@ -115,9 +115,7 @@ test("the pools are those of the application's drivers, also for the compiler", 
     await transactions.close();`,
   );
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
-  await installed.succeeds(
-    `node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`,
-  );
+  await installed.succeeds(`node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`);
   assert.equal(await installed.succeeds("node pools.mjs"), "true true ECONNREFUSED\n");
 });
 
@@ -132,7 +130,7 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
     for (let i = 0; i < 2; i++) {
       spawnSync(process.execPath, [${JSON.stringify(lock)}], { env, stdio: "inherit" });
     }
-    await cluster.stop();`;
+    await cluster.close();`;
   installed.write("service.mjs", program);
   const { status, stdout, stderr } = await installed.shell("node service.mjs");
   assert.deepEqual([status, stdout], [0, "invoice 1\ninvoice 2\n"], stderr);
@@ -158,10 +156,7 @@ test("Raft works in a page, and in the simulator", async (t) => {
 });
 
 test("an error of a program shows a short line of the package", async () => {
-  installed.write(
-    "lonely.mjs",
-    `await (await import("quorate")).connect("a:1", { timeoutMs: 1 }).get("a");`,
-  );
+  installed.write("lonely.mjs", `await (await import("quorate")).connect("a:1", { timeoutMs: 1 }).get("a");`);
   const { status, stderr } = await installed.shell("node lonely.mjs");
   assert.equal(status, 1);
   assert.match(stderr, /QuorateError: no node answers at a:1/);
@@ -182,7 +177,7 @@ test("a cluster runs from the package", async (t) => {
   const { stderr } = await installed.shell(
     "npx quorate serve --name n1 --data-dir eth --port-base 0 --services ethereum",
   );
-  assert.match(stderr, /ethereum needs packages .*: npm install @ethereumjs\/vm@10 classic-level/);
+  assert.match(stderr, /ethereum needs other packages: .*: npm install .*@ethereumjs\/vm@10 classic-level/);
 });
 
 test("types and values are the same for every kind of module", async () => {
@@ -230,9 +225,9 @@ test("types and values are the same for every kind of module", async () => {
       const q = node.connect();
       await q.close();
       console.log(await q.get("a").catch((error) => error instanceof QuorateError));
-      const cell = new Chubby({ endpoints: ["127.0.0.1:1"], patienceMs: 1 });
+      const cell = new Chubby({ endpoints: ["127.0.0.1:1"], timeoutMs: 1 });
       console.log(await cell.list("/").catch((error) => error instanceof QuorateError));
-      await node.stop();
+      await node.close();
     });`,
   );
   const { stdout } = await installed.shell("node all.cjs");

@@ -36,6 +36,25 @@ describe("the guide's example works", { concurrency: 2 }, () => {
     await a.prints(/b failed/, COMMAND_MS);
   });
 
+  test("membership only", async (t) => {
+    const start = save(t, exampleOf("Membership only", PROCESSES));
+    const a = start("a");
+    await a.prints(/a join/);
+    start("b");
+    await a.prints(/b join/);
+  });
+
+  test("broadcast", async (t) => {
+    const start = save(t, exampleOf("Broadcast", PROCESSES));
+    const a = start("a");
+    a.write("up\n");
+    await a.prints(/up/);
+    const b = start("b");
+    // A broadcast reaches only those who have joined, and the example does not say when that is.
+    const typing = setInterval(() => b.write("hello\n"), 100);
+    await a.prints(/hello/).finally(() => clearInterval(typing));
+  });
+
   test("two-phase commit", async (t) => {
     // Raise the vote timeout, because on a busy machine the members may start further apart than the default allows.
     const code = exampleOf("Two-phase commit", PROCESSES).replace(
@@ -58,9 +77,7 @@ describe("the guide's example works", { concurrency: 2 }, () => {
 
   test("a transport and a storage of one's own pass the suites", async (t) => {
     const headings = ["Write your own transport", "Write your own storage", "Test your own"];
-    const code = headings.map((heading) =>
-      exampleOf(heading, "docs/guides/transports-and-storage.md"),
-    );
+    const code = headings.map((heading) => exampleOf(heading, "docs/guides/transports-and-storage.md"));
     const { status, stdout, stderr } = await save(t, code.join("\n"))("").complete("", COMMAND_MS);
     assert.equal(status, 0, stdout + stderr);
     assert.match(stdout, /pass \d\d/);

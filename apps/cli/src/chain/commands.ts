@@ -3,6 +3,7 @@
 import fs from "node:fs";
 
 import { reasonOf } from "@quorate/server/settings";
+import { ethereumPackageFault } from "@quorate/ethereum/service";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -21,12 +22,7 @@ const blockSchema = v.object({
   isFinal: v.boolean(),
 });
 type Block = v.InferOutput<typeof blockSchema>;
-const accountSchema = v.object({
-  address: v.string(),
-  balance: v.string(),
-  nonce: v.string(),
-  codeBytes: v.number(),
-});
+const accountSchema = v.object({ address: v.string(), balance: v.string(), nonce: v.string(), codeBytes: v.number() });
 const validatorsSchema = v.object({
   validators: v.array(
     v.object({
@@ -55,11 +51,7 @@ export async function blocks(
 }
 
 /** @throws CliError as {@link blocks}, or for an unknown block. */
-export async function block(
-  id: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function block(id: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await ask(flags, "/ethereum/block", { block: id }, blockSchema);
   return print(flags, terminal, found, () => {
     return `${blockTable([found], terminal)}${found.transactions.map((tx) => `${tx}\n`).join("")}`;
@@ -67,11 +59,7 @@ export async function block(
 }
 
 /** @throws CliError as {@link blocks}. */
-export async function account(
-  address: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function account(address: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const found = await ask(flags, "/ethereum/account", { address }, accountSchema);
   return print(flags, terminal, found, () => {
     const { balance, nonce, codeBytes } = found;
@@ -81,14 +69,10 @@ export async function account(
 }
 
 /** @throws CliError as {@link blocks}, or if the node has not proved the account. */
-export async function proof(
-  address: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function proof(address: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const schema = v.object({ header: v.string(), address: v.string(), nodes: v.array(v.string()) });
   const given = await ask(flags, "/ethereum/proof", { address }, schema);
-  const { verifyAccount } = await import("@quorate/ethereum");
+  const { verifyAccount } = await loadEthereum();
   const {
     block: hash,
     height,
@@ -140,10 +124,7 @@ export async function stake(
     throw new CliError({ code: "usage", reason: `${change} must be deposit, exit or withdraw` });
   }
   if ((change === "deposit") !== (amount !== undefined)) {
-    throw new CliError({
-      code: "usage",
-      reason: "only deposit takes an amount of ether, and it requires one",
-    });
+    throw new CliError({ code: "usage", reason: "only deposit takes an amount of ether, and it requires one" });
   }
   const body = { change, wei: wei(amount ?? "0") };
   const answer = await ask(flags, "/ethereum/stake", body, v.object({ transaction: v.string() }));
@@ -164,8 +145,7 @@ export async function vote(
   const schema = v.object({ votesNeeded: v.number() });
   const { votesNeeded } = await ask(flags, "/ethereum/vote", body, schema);
   return print(flags, terminal, { ...body, votesNeeded }, () => {
-    const others =
-      votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
+    const others = votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
     return `the node votes to ${change} ${address}; votes needed: ${votesNeeded}${others}\n`;
   });
 }
@@ -185,7 +165,7 @@ export async function key(
   { passwordFile }: { readonly passwordFile: string },
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { addressOf, newKey, writeKeystore } = await import("@quorate/ethereum");
+  const { addressOf, newKey, writeKeystore } = await loadEthereum();
   const secret = newKey();
   try {
     const password = fs.readFileSync(passwordFile, "utf8").trimEnd();
@@ -197,12 +177,7 @@ export async function key(
   return EXIT.fine;
 }
 
-function print(
-  flags: ClusterFlags,
-  terminal: Terminal,
-  value: unknown,
-  text: () => string,
-): ExitStatus {
+function print(flags: ClusterFlags, terminal: Terminal, value: unknown, text: () => string): ExitStatus {
   terminal.write(flags.json === true ? `${JSON.stringify(value)}\n` : text());
   return EXIT.fine;
 }
@@ -238,8 +213,12 @@ function ether(wei: string): string {
 function wei(amount: string): string {
   const [, whole, fraction = ""] = /^(\d{1,20})(?:\.(\d{1,18}))?$/.exec(amount) ?? [];
   if (whole !== undefined) return BigInt(whole + fraction.padEnd(WEI_DIGITS, "0")).toString();
-  throw new CliError({
-    code: "usage",
-    reason: `${amount} must be an amount of ether, such as 1000`,
-  });
+  throw new CliError({ code: "usage", reason: `${amount} must be an amount of ether, such as 1000` });
+}
+
+/** @throws CliError if Ethereum's optional packages are missing, or have versions that do not work. */
+function loadEthereum() {
+  const fault = ethereumPackageFault();
+  if (fault === undefined) return import("@quorate/ethereum");
+  throw new CliError({ code: "usage", reason: `this command needs other packages: ${fault}` });
 }

@@ -17,7 +17,7 @@ import {
 } from "@quorate/net";
 import type { Operation, PreparedService } from "@quorate/service";
 
-import { operatorSocket } from "../listeners.ts";
+import { operatorSocket, sharesPeerPort } from "../listeners.ts";
 import { HTTP } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { memberRoutes, type NodeRoutes, routes, type RoutesOptions } from "./routes.ts";
@@ -47,8 +47,8 @@ export class HttpPorts {
 
   constructor(options: HttpPortsOptions) {
     this.options = options;
-    const { hostTls, listeners } = options.settings;
-    const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+    const { hostTls } = options.settings;
+    const isForMembers = hostTls !== undefined && !sharesPeerPort(options.settings);
     this.hostTls = isForMembers ? new RenewableTls(mutualTls(hostTls)) : undefined;
   }
 
@@ -101,16 +101,11 @@ export class HttpPorts {
     await Promise.all(this.ports.map((port) => port.close()));
   }
 
-  private create(
-    rights: Pick<RoutesOptions, "operations" | "areViewsOpen">,
-    tls?: PortTls,
-  ): HttpPort {
+  private create(rights: Pick<RoutesOptions, "operations" | "areViewsOpen">, tls?: PortTls): HttpPort {
     const { services, hostNames, warnings } = this.options;
     const views = () => [...services.values()].flatMap((each) => each.views ?? []);
-    const ofServices = () =>
-      [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
-    const upgrades = () =>
-      [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
+    const ofServices = () => [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
+    const upgrades = () => [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
       handler: routes({ ...this.options, ...rights, ofServices, views }),

@@ -9,7 +9,7 @@ import { type Key, type Leaf, type Node, type Store } from "../causal/stores.ts"
 import { type Path } from "../types/json.ts";
 import { MOVES, type NodeName, ROOT, type TreeNode, type TreeType, VALUE } from "../types/tree.ts";
 import { type AnyType } from "../types/type.ts";
-import { type Change } from "./changes.ts";
+import { type ValueChange } from "./changes.ts";
 import { changedKeys, partOf, type View } from "./view.ts";
 
 /** A node of the tree as observers know it. */
@@ -22,19 +22,8 @@ interface Shown {
   children: readonly Shown[];
 }
 
-export function treeView(
-  type: TreeType<AnyType>,
-  state: State,
-  viewOf: (value: Store | undefined) => View,
-): View {
-  const root: Shown = {
-    name: ROOT,
-    parent: undefined,
-    place: "",
-    value: undefined,
-    index: 0,
-    children: [],
-  };
+export function treeView(type: TreeType<AnyType>, state: State, viewOf: (value: Store | undefined) => View): View {
+  const root: Shown = { name: ROOT, parent: undefined, place: "", value: undefined, index: 0, children: [] };
   let visible = new Map<Key, Shown>();
   /**
    * For each node, the dots (ids) of its moves, joined into a string. The tree's shape can only change if one of these
@@ -42,14 +31,12 @@ export function treeView(
    */
   const moves = new Map<Key, string>();
 
-  function reshape(store: Store | undefined, path: Path, changes: Change[] | undefined): void {
+  function reshape(store: Store | undefined, path: Path, changes: ValueChange[] | undefined): void {
     const outline = type.outline(store as Node | undefined, state);
     visible = new Map();
     // A new node is reported as one `insert` with its whole subtree. So its descendants are added to `into`, the
     // children of that reported value, and get no changes of their own.
-    const stack: { parent: Shown; into: TreeNode<unknown>[] | undefined }[] = [
-      { parent: root, into: undefined },
-    ];
+    const stack: { parent: Shown; into: TreeNode<unknown>[] | undefined }[] = [{ parent: root, into: undefined }];
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
       const { parent, into } = next;
       const kept = new Map<NodeName, Shown>();
@@ -68,8 +55,7 @@ export function treeView(
           children = [];
           const value = { name, value: type.values.read(content, state), children };
           if (into !== undefined) into.push(value);
-          else
-            changes?.push({ type: "insert", path: [...childrenPath(path, parent), index], value });
+          else changes?.push({ type: "insert", path: [...childrenPath(path, parent), index], value });
         }
         child.index = index;
         visible.set(name, child);

@@ -5,14 +5,15 @@
 
 import { scryptSync } from "node:crypto";
 
+import { checkTls } from "@quorate/calls/node";
 import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quorate/net";
 import { forwardingLogger } from "@quorate/net/logging";
 import { DataDirectory } from "@quorate/storage";
 
-import { clusterIdOf } from "../cluster-id.ts";
-import { Node } from "../node.ts";
-import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../transport/certificates.ts";
-import { Transport as TcpLinks } from "../transport/transport.ts";
+import { clusterIdOf } from "../server/cluster-id.ts";
+import { Node } from "../server/node.ts";
+import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../server/transport/certificates.ts";
+import { Transport as TcpLinks } from "../server/transport/transport.ts";
 import { check, type Settings } from "./create-host.ts";
 import type { OpenLog } from "./member-log.ts";
 import type { Transport } from "./options.ts";
@@ -86,12 +87,10 @@ export function diskLog(settings: Settings): OpenLog {
   return async ({ onRecord, onDurable, onFailure }) => {
     const owner = { clusterId: portableId(settings), nodeId: settings.name };
     const directory = await DataDirectory.open({ path: settings.dataDir ?? "", ...owner });
-    const wal = await directory
-      .openWal({ onDurable, onFailure }, onRecord)
-      .catch(async (error: unknown) => {
-        await directory.close();
-        throw error;
-      });
+    const wal = await directory.openWal({ onDurable, onFailure }, onRecord).catch(async (error: unknown) => {
+      await directory.close();
+      throw error;
+    });
     return {
       get durablePosition() {
         return wal.durablePosition;
@@ -120,23 +119,19 @@ function portableId({ founders, cluster }: Settings): string {
 
 /**
  * Parses the addresses and chooses the TLS settings for TCP.
- * @throws HostError if an address cannot be parsed, or if members on different machines would use plain TCP without
+ * @throws TypeError if an address cannot be parsed, or if members on different machines would use plain TCP without
  *   `tls: false`.
  */
-function tcpOptions(settings: Settings): {
+export function tcpOptions(settings: Pick<Settings, "name" | "members" | "listen" | "secret" | "tls">): {
   members: ReadonlyMap<string, Address>;
   listen: Address;
   tls: PeerTls | HostTls | undefined;
 } {
   const { name, secret, tls } = settings;
   const members = new Map(
-    Array.from(settings.members, ([member, text]) => [
-      member,
-      addressOf(`the address of ${member}`, text),
-    ]),
+    Array.from(settings.members, ([member, text]) => [member, addressOf(`the address of ${member}`, text)]),
   );
-  const listen =
-    settings.listen === undefined ? members.get(name)! : addressOf("`listen`", settings.listen);
+  const listen = settings.listen === undefined ? members.get(name)! : addressOf("`listen`", settings.listen);
   if (secret !== undefined) {
     check(tls === undefined, "pass either `secret` or `tls`, not both");
     check(
@@ -146,10 +141,8 @@ function tcpOptions(settings: Settings): {
     return { members, listen, tls: sharedKeyTls(secret) };
   }
   if (tls) {
-    check(
-      Boolean(tls.cert && tls.key && tls.ca),
-      "`tls` needs `cert`, `key` and `ca` in PEM format",
-    );
+    check(Boolean(tls.cert && tls.key && tls.ca), "`tls` needs `cert`, `key` and `ca` in PEM format");
+    checkTls(tls);
     return { members, listen, tls };
   }
   check(

@@ -3,6 +3,8 @@
  * extension.
  */
 
+import { checkOptionNames } from "@quorate/kernel";
+
 import { hasAllOf } from "../storage/known-ids.ts";
 import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
@@ -54,11 +56,12 @@ const ROW_BYTES = 1000;
  */
 export function postgresHooks(
   database: Database,
-  { table: given = "documents", columns = {} }: PostgresHooksOptions = {},
+  options: PostgresHooksOptions = {},
 ): {
   readonly load: (request: Pick<LoadRequest, "document">) => Promise<Uint8Array | undefined>;
   readonly change: (change: Pick<DocumentChange, "document" | "update">) => Promise<void>;
 } {
+  const { table: given = "documents", columns = {} } = checked(database, options);
   const table = given.split(".").map(quoted).join(".");
   const [name, data] = [quoted(columns.name ?? "name"), quoted(columns.data ?? "data")];
   const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
@@ -81,9 +84,7 @@ export function postgresHooks(
       return undefined;
     }
     const row =
-      found.xmin === known?.xmin
-        ? known
-        : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
+      found.xmin === known?.xmin ? known : { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
     recent.set(document, row);
     return row;
   };
@@ -96,17 +97,11 @@ export function postgresHooks(
         // The application has replaced the row, and merging would write the old content back. Fail this call once, to
         // give the application time to call `unload`, which discards the change.
         if (before && wasReplaced(before, row?.data, update))
-          throw new Error(
-            `the row of ${document} was replaced, so its change waits for a call of unload`,
-          );
+          throw new Error(`the row of ${document} was replaced, so its change waits for a call of unload`);
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
-        const values = [
-          document,
-          Buffer.from(whole.buffer, whole.byteOffset, whole.length),
-          ...derived,
-        ];
+        const values = [document, Buffer.from(whole.buffer, whole.byteOffset, whole.length), ...derived];
         const { rows } = await (row === undefined
           ? database.query(insert, values)
           : database.query(replace, [...values, row.xmin]));
@@ -118,16 +113,20 @@ export function postgresHooks(
   };
 }
 
+/** @throws TypeError that names the wrong argument or option. */
+function checked(database: Partial<Database> | undefined, options: PostgresHooksOptions): PostgresHooksOptions {
+  if (typeof database?.query !== "function") throw new TypeError("postgresHooks needs a Pool or a Client of pg");
+  checkOptionNames(options, { table: true, columns: true });
+  checkOptionNames(options.columns ?? {}, { name: true, data: true, json: true, text: true }, "columns");
+  return options;
+}
+
 /**
  * Whether the application has replaced or removed a row, while `update` still has the content from before the
  * replacement. These hooks only ever add to a row. So if the row `now` lacks something that it had `before`, somebody
  * else wrote it.
  */
-function wasReplaced(
-  before: Uint8Array,
-  now: Uint8Array | null | undefined,
-  update: Uint8Array,
-): boolean {
+function wasReplaced(before: Uint8Array, now: Uint8Array | null | undefined, update: Uint8Array): boolean {
   if (!now) return true;
   if (now === before || hasAllOf(now, before)) return false;
   // If the update has content that is new in the row, another node has already loaded the replacement.

@@ -8,6 +8,7 @@
  */
 
 import {
+  checkOptionNames,
   type Context,
   invariant,
   type NodeId,
@@ -72,6 +73,7 @@ export class Synod implements Process<SynodVocabulary> {
   chosen: Uint8Array | undefined;
 
   constructor(config: SynodConfig) {
+    checkOptionNames(config, { acceptors: true, retryMs: true });
     this.config = Object.freeze(config);
   }
 

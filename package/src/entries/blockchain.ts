@@ -1,0 +1,30 @@
+/**
+ * Blockchains with proof of authority, stake or work. Your application builds and validates the blocks' payloads.
+ * @module quorate/blockchain
+ */
+
+export {
+  type AuthorityConfig,
+  authorityGenesis,
+  type Block,
+  type Crypto,
+  type Difficulty,
+  type Engine,
+  type EngineOutput,
+  type EngineRequest,
+  type EngineResponse,
+  type EngineVocabulary,
+  fakeCrypto,
+  fakeSigner,
+  type Header,
+  ProofOfAuthority,
+  ProofOfStake,
+  ProofOfWork,
+  type Signer,
+  type StakeConfig,
+  stakeGenesis,
+  type Validator,
+  type WorkConfig,
+  type WorkFunction,
+  workGenesis,
+} from "@quorate/blockchain";

@@ -1,0 +1,98 @@
+/** The errors of a node and its groups. Each `HostError` carries a code and the data that belongs to it. */
+
+import type { ChangeProblem } from "@quorate/consensus";
+
+export type HostErrorData =
+  /**
+   * A peer has refused this node. `isDataLost` means that this node's data directory was wiped, replaced or rolled
+   * back.
+   */
+  | { readonly code: "refused"; readonly peer: string; readonly reason: string; readonly isDataLost: boolean }
+  /** The data directory was rolled back, replaced or damaged, and must never be used in the cluster again. */
+  | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
+  | { readonly code: "configuration"; readonly reason: string }
+  /** The stored data is damaged, belongs to another member, or was written by another release. */
+  | { readonly code: "unusableData"; readonly reason: string }
+  /** The cluster has permanently removed this node. */
+  | { readonly code: "removed"; readonly node: string }
+  /** The disk has lost entries, and no other member can resend them. */
+  | { readonly code: "beyondRepair"; readonly group: string; readonly entries: number }
+  /** The disk of a stopped node has lost a large value. */
+  | { readonly code: "valueLost"; readonly group: string; readonly reason: string }
+  /** The log has an entry that this release cannot apply. */
+  | { readonly code: "halted"; readonly group: string; readonly reason: string }
+  | { readonly code: "stopped" }
+  | { readonly code: "overloaded" }
+  /** Too many requests are already waiting for a checkpoint. `waiting` is their number. */
+  | { readonly code: "checkpointRefused"; readonly waiting: number }
+  | { readonly code: "timeout"; readonly afterMs: number }
+  | { readonly code: "sessionLost" }
+  /** A membership change, or a switch to another consensus protocol, was rejected. */
+  | { readonly code: "changeRefused"; readonly problem: ChangeProblem; readonly node: string | undefined }
+  | { readonly code: "rejected"; readonly reason: string; readonly definite: boolean };
+
+const CHANGE_PROBLEMS: { readonly [P in ChangeProblem]: (node: string) => string } = {
+  unknownMember: (node) => `${node} is not a member`,
+  alreadyMember: (node) => `${node} already has that role`,
+  usedName: (node) => `${node} is the name of a removed member, and names cannot be reused; choose another`,
+  wrongRole: (node) => `only learners can be promoted and only voters demoted; ${node} is neither`,
+  noVoters: () => "the group would have no voter left that can become leader",
+  lagging: (node) => `${node} has not caught up; try again later`,
+  outdated: () => "the members have changed in the meantime; list them and try again",
+  pending: () => "another change is in progress; try again later",
+  notReady: () => "the leader has only just been elected; try again",
+  unknownEngine: () => "the leader's release does not support that engine",
+  sameEngine: () => "that engine is already in use",
+};
+
+const REJOIN =
+  "Start the node with --rejoin (the `rejoin` option), which sets old data aside and fetches the state from the other members, or remove it from the cluster and add a new node";
+
+export class HostError extends Error {
+  override readonly name = "HostError";
+  readonly data: HostErrorData;
+
+  constructor(data: HostErrorData) {
+    super(describe(data));
+    this.data = data;
+  }
+
+  /** Whether a restart of the service would fail in the same way. */
+  get isPermanent(): boolean {
+    return this.data.code === "halted";
+  }
+}
+
+function describe(data: HostErrorData): string {
+  switch (data.code) {
+    case "refused":
+      return `${data.peer} refused this node: ${data.reason}${data.isDataLost ? `. ${REJOIN}` : ""}`;
+    case "directoryRejected":
+      return `${data.dataDir} can never take part in the cluster again: ${data.reason}. ${REJOIN}`;
+    case "configuration":
+    case "unusableData":
+      return data.reason;
+    case "removed":
+      return `${data.node} was removed from the cluster; to join again it needs a new name and an empty directory`;
+    case "beyondRepair":
+      return `${data.entries} entries of ${data.group} are damaged, and no other member has them: restore a copy of the whole data directory, which loses the commands since that copy was made`;
+    case "valueLost":
+      return `${data.group} cannot be recovered from this member, since ${data.reason}: recover another member, take the value from another member's directory with --values-from, or go on without it with --omit-damaged`;
+    case "halted":
+      return `${data.group} has stopped: ${data.reason}`;
+    case "stopped":
+      return "the node has stopped";
+    case "overloaded":
+      return "the node is overloaded; try again later";
+    case "checkpointRefused":
+      return `${data.waiting} requests already wait for the next checkpoint, which is delayed by an arriving snapshot: try again later`;
+    case "timeout":
+      return `no answer within ${data.afterMs} ms; whether the command was executed is unknown`;
+    case "sessionLost":
+      return "the session has expired; whether the command was executed is unknown";
+    case "changeRefused":
+      return `nothing was changed: ${CHANGE_PROBLEMS[data.problem](data.node ?? "a node")}`;
+    case "rejected":
+      return `rejected (${data.reason}); ${data.definite ? "it had no effect" : "whether it had an effect is unknown"}`;
+  }
+}
