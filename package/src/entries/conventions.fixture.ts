@@ -69,7 +69,7 @@ interface Row<T> {
   readonly calls?: Calls<T>;
   /** Makes all `calls` wait for ever. By default, the cluster is paused for that. */
   readonly stall?: (object: T) => unknown;
-  /** Further calls with the same options, which this test cannot hold up. */
+  /** Calls that take the same options, but that this test cannot make wait. Only their checks of the options are tested. */
   readonly promptCalls?: Calls<T>;
   /** Whether the object lasts only as long as a function of the application runs, or is closed with its owner. */
   readonly hasNoClose?: true;
