@@ -25,10 +25,8 @@ const { status } = await auditor.waitForTransactionReceipt({ hash });
 console.log(`payment: ${status}`);
 
 await cluster.crash("n1");
-console.log(
-  `the supplier has ${formatEther(await auditor.getBalance({ address: supplier }))} ether`,
-);
-await cluster.stop();
+console.log(`the supplier has ${formatEther(await auditor.getBalance({ address: supplier }))} ether`);
+await cluster.close();
 
 // Prints:
 // payment: success

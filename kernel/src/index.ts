@@ -40,22 +40,22 @@ export { bytesText, type Format, plainText } from "./format.ts";
 export { HeldEffects } from "./held-effects.ts";
 export { invariant, InvariantViolation, unreachable } from "./invariant.ts";
 export { type Broken, type Invariant, InvariantChecker } from "./invariants.ts";
-export { jsonCopy } from "./json-copy.ts";
+export { type Json, jsonCopy } from "./json-copy.ts";
 export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
+export {
+  checkOptionNames,
+  checkWholeNumber,
+  type OptionNames,
+  refuseOptions,
+  shownValue,
+  withDefaults,
+} from "./options.ts";
 export { PendingMap } from "./pending-map.ts";
-export type {
-  Checkpoint,
-  Context,
-  NodeId,
-  Position,
-  Process,
-  RequestId,
-  VocabularyOf,
-  Vocabulary,
-} from "./process.ts";
+export type { Checkpoint, Context, NodeId, Position, Process, RequestId, VocabularyOf, Vocabulary } from "./process.ts";
 export { Random } from "./random.ts";
 export { copy, fingerprint, freeze, shortFingerprint } from "./structure.ts";
+export { didYouMean, suggestion } from "./suggest.ts";
 export {
   AsyncCallbackError,
   HANDLERS,

@@ -4,6 +4,7 @@
  */
 
 import { helpAt, QuorateError } from "@quorate/calls";
+import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
 import { type Command, CommanderError } from "commander";
@@ -17,19 +18,11 @@ import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
  * Error classes whose messages are meant for the user. We match them by name, because importing their packages would
  * slow down startup.
  */
-const EXPECTED = new Set([
-  "ForeignChain",
-  "HostError",
-  "ListenError",
-  "ServerError",
-  "StorageError",
-]);
+const EXPECTED = new Set(["ForeignChain", "HostError", "ListenError", "ServerError", "StorageError"]);
 
 /** Runs a command and resolves to the process's exit status. */
-export async function main(
-  argv: readonly string[],
-  terminal: Terminal = systemTerminal(),
-): Promise<number> {
+export async function main(argv: readonly string[], terminal: Terminal = systemTerminal()): Promise<number> {
+  warnOfUnknownVariables({ warn: (text) => terminal.warn(`quorate: ${text}`) });
   let root: Command | undefined;
   try {
     let status: ExitStatus = EXIT.fine;

@@ -12,7 +12,7 @@ import { beginSession, LockClient } from "./lock-client.ts";
 type Pair = () => Promise<void>;
 
 /** The ports of the lock service. */
-export function lockPorts({ ports }: Cluster): readonly number[] {
+function lockPorts({ ports }: Cluster): readonly number[] {
   return ports.map((port) => port - 2);
 }
 
@@ -86,7 +86,7 @@ export async function etcdPairs(cluster: Cluster, clients: number, ms: number): 
 }
 
 /** Gets an etcd lease for the locks through the JSON gateway, and returns its id. */
-export async function grantLease(port: number): Promise<bigint> {
+async function grantLease(port: number): Promise<bigint> {
   const body = JSON.stringify({ TTL: 600 });
   const response = await fetch(`http://${HOST}:${port}/v3/lease/grant`, { method: "POST", body });
   const { ID } = (await response.json()) as { readonly ID: string };
@@ -94,11 +94,7 @@ export async function grantLease(port: number): Promise<bigint> {
 }
 
 /** Measures ZooKeeper's lock recipe, in which a client creates an ephemeral sequential node and lists its siblings. */
-export async function zooKeeperPairs(
-  { host, ports }: ZooKeeperServers,
-  clients: number,
-  ms: number,
-): Promise<number> {
+export async function zooKeeperPairs({ host, ports }: ZooKeeperServers, clients: number, ms: number): Promise<number> {
   const run = Math.round(performance.now());
   const pairs = Array.from({ length: clients }, async (_, index): Promise<Pair> => {
     const session = await ZooKeeperSession.open(host, ports[index % ports.length]!);

@@ -46,7 +46,7 @@ import(entry).then(async ({ Documents, postgresHooks }) => {
   await pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)");
   const documents = await Documents.start({ ...(dataDir && { dataDir }), ...postgresHooks(pool) });
   documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
-  process.once("SIGTERM", () => documents.stop().finally(() => process.exit()));
+  process.once("SIGTERM", () => documents.close().finally(() => process.exit()));
 });
 `;
 
@@ -94,7 +94,10 @@ async function measure(source: string, ...flags: string[]): Promise<readonly [op
     (await db.query<{ xmin: string }>("SELECT xmin::text FROM documents WHERE name = 'bench-0'")).rows[0]!.xmin;
   try {
     await server.prints(/listens/);
-    await db.query("INSERT INTO documents SELECT 'bench-' || n, $1 FROM generate_series(1, $2) AS n", [small.update, DOCUMENTS]);
+    await db.query("INSERT INTO documents SELECT 'bench-' || n, $1 FROM generate_series(1, $2) AS n", [
+      small.update,
+      DOCUMENTS,
+    ]);
     await db.query("INSERT INTO documents VALUES ('bench-0', $1)", [large.update]);
     const load = await DocumentLoad.open([url], settingsOf(large));
     const storing = await timed(async () => {
@@ -122,9 +125,13 @@ const databaseUrl = postgres.url.replace("@", `:${postgres.password}@`);
 const db = new pg.Pool({ connectionString: databaseUrl });
 const dataDir = mkdtempSync(path.join(tmpdir(), "documents-"));
 try {
-  const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
+  const entry = new URL("../../../package/dist/entries/node.js", import.meta.url).href;
   const peer = await measure(HOCUSPOCUS);
-  const results = { Hocuspocus: peer, "with dataDir": await measure(QUORATE, entry, dataDir), "without a disk": await measure(QUORATE, entry, "") };
+  const results = {
+    Hocuspocus: peer,
+    "with dataDir": await measure(QUORATE, entry, dataDir),
+    "without a disk": await measure(QUORATE, entry, ""),
+  };
   report(
     `opening ${DOCUMENTS} documents of ${small.update.length} bytes; storing ${BURSTS} edits of one with ${large.update.length} bytes`,
     Object.entries(results).map(([server, [opening, storing]]) => ({

@@ -17,7 +17,7 @@ import path from "node:path";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { type RunOptions, type Transaction, Transactions } from "@quorate/transactions/client";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "@quorate/transactions/client";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
@@ -27,8 +27,8 @@ import { compare, repeat } from "./rates.ts";
 
 interface Load {
   readonly callers: number;
-  readonly work: (tx: Transaction, caller: number) => Promise<void>;
-  readonly options?: RunOptions;
+  readonly work: (tx: DistributedTransaction, caller: number) => Promise<void>;
+  readonly options?: TransactionRunOptions;
 }
 
 const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
@@ -37,7 +37,7 @@ const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const passwordFile = path.join(directory, "password");
 const addressOf = ({ url }: { readonly url: string }) => url.replace("@", `:${postgres.password}@`);
 
-async function update(tx: Transaction, id: number, isReversed = false): Promise<void> {
+async function update(tx: DistributedTransaction, id: number, isReversed = false): Promise<void> {
   const text = `UPDATE items SET amount = amount + 1 WHERE id = ${id}`;
   const works = [() => tx.postgres("orders").query(text), () => tx.mariadb("stock").query(text)];
   for (const work of isReversed ? works.toReversed() : works) await work();
@@ -54,7 +54,7 @@ async function measure(
   const clients = [0, 1].map(() => new Transactions({ participants, ...(endpoints && { endpoints }) }));
   // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
-  const counts = Object.keys(loads).map(() => ({ "rejected": 0, "longest ms": 0 }));
+  const counts = Object.keys(loads).map(() => ({ rejected: 0, "longest ms": 0 }));
   const rounds = Object.entries(loads).map(([what, { callers, work, options }], i) => {
     const count = counts[i]!;
     const round = async (ms: number): Promise<number> => {
@@ -62,7 +62,10 @@ async function measure(
       let commits = 0;
       const call = async (caller: number): Promise<void> => {
         const callMs = performance.now();
-        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(() => commits++, () => count.rejected++);
+        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(
+          () => commits++,
+          () => count.rejected++,
+        );
         count["longest ms"] = Math.max(count["longest ms"], Math.round(performance.now() - callMs));
       };
       await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(1, ms, () => call(caller))));
@@ -74,12 +77,12 @@ async function measure(
   await Promise.all(clients.map((client) => client.close()));
   const floor = [...best.values()].at(-1)!;
   return Array.from(best, ([what, rate], i) => {
-    return { what, "per s": Math.round(rate), "ratio": (rate / floor).toFixed(2), ...counts[i] };
+    return { what, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2), ...counts[i] };
   });
 }
 
 async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
-  const sameRows = (tx: Transaction) => update(tx, 0);
+  const sameRows = (tx: DistributedTransaction) => update(tx, 0);
   // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
   // prepare step in that role.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};
@@ -93,7 +96,7 @@ async function measureAll(title: string, endpoints?: readonly string[]): Promise
       "12 callers behind PgBouncer": { callers: 12, work: sameRows, options },
     })),
     ...(await measure(postgres.url, endpoints, {
-      "serializable": { callers: 8, work: update, options: { isolation: "serializable" } },
+      serializable: { callers: 8, work: update, options: { isolation: "serializable" } },
       "default isolation": { callers: 8, work: update },
     })),
   ]);
@@ -114,7 +117,10 @@ try {
   const cluster = startQuorate({ services: "transactions" });
   try {
     await cluster.ready;
-    await measureAll("with three nodes", cluster.ports.map((port) => `${HOST}:${port - 2}`));
+    await measureAll(
+      "with three nodes",
+      cluster.ports.map((port) => `${HOST}:${port - 2}`),
+    );
   } finally {
     await cluster.stop();
   }

@@ -1,13 +1,13 @@
-/** Rates of transactions, and their ratios. */
-
-import type { Row } from "../report.ts";
+/** Measures rates of transactions. */
 
 const ROUNDS = 3;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
 const WARM_UP_MS = 1500;
 
 /** Runs the loads in turns and returns the best rate of each. */
-export async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>): Promise<ReadonlyMap<string, number>> {
+export async function compare(
+  loads: Readonly<Record<string, (ms: number) => Promise<number>>>,
+): Promise<ReadonlyMap<string, number>> {
   const best = new Map<string, number>();
   for (const load of Object.values(loads)) await load(WARM_UP_MS);
   for (let round = 0; round < ROUNDS; round++) {
@@ -16,14 +16,6 @@ export async function compare(loads: Readonly<Record<string, (ms: number) => Pro
     }
   }
   return best;
-}
-
-/** Formats the rates as table rows, each with its ratio to the last load's rate. */
-export function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
-  const floor = [...best.values()].at(-1)!;
-  return Array.from(best, ([what, rate]) => {
-    return { what, clients, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2) };
-  });
 }
 
 /** Runs `work` in `clients` concurrent loops for `ms`, and resolves to the completed calls per second. */
@@ -39,4 +31,3 @@ export async function repeat(clients: number, ms: number, work: () => Promise<un
   await Promise.all(Array.from({ length: clients }, client));
   return (done / (performance.now() - startedAt)) * 1000;
 }
-

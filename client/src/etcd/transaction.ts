@@ -3,11 +3,11 @@
 import { type CompareMessage, METHODS, type RequestOpMessage } from "@quorate/etcd/wire";
 
 import type { Committed, HeldLock } from "../service.ts";
-import type { Endpoints } from "./endpoints.ts";
+import type { Caller } from "./endpoints.ts";
 import { isAt, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 
 export async function transact(
-  endpoints: Endpoints,
+  endpoints: Caller,
   conditions: readonly CompareMessage[],
   operations: readonly RequestOpMessage[],
   place: HeldLock | undefined,
@@ -26,7 +26,6 @@ export async function transact(
     const sum = deleted.reduce((all, each) => all + each, 0);
     return { type: "committed", revision: header?.revision ?? 0, deleted: sum };
   }
-  const isHeld =
-    place === undefined || rangeIn(responses[0]).kvs[0]?.createRevision === place.token;
+  const isHeld = place === undefined || rangeIn(responses[0]).kvs[0]?.createRevision === place.token;
   return { type: isHeld ? "conflict" : "lost" };
 }

@@ -27,13 +27,7 @@ import {
 import { BlockSources } from "./block-sources.ts";
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
-import type {
-  Engine,
-  EngineOutput,
-  EngineRequest,
-  EngineResponse,
-  EngineVocabulary,
-} from "./engine.ts";
+import type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
 import { type Block, type BlockId, firstBatch, type Header } from "./block.ts";
 import type { Validator } from "./seals.ts";
 import type { Address, Hash } from "./crypto.ts";
@@ -48,10 +42,7 @@ import { stateAfter } from "./verification.ts";
 export type Ctx = Context<EngineVocabulary>;
 
 /** The requests about producing this node's own blocks, which each engine handles in its own way. */
-export type OwnRequest = Extract<
-  EngineRequest,
-  { readonly type: "built" | "propose" | "vote" | "mined" }
->;
+export type OwnRequest = Extract<EngineRequest, { readonly type: "built" | "propose" | "vote" | "mined" }>;
 export type OwnTimer = Exclude<Timer, "status" | "fetch">;
 export type Verdict = Extract<EngineRequest, { readonly type: "verdict" }>;
 
@@ -298,16 +289,16 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   /**
    * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
-   * an idle chain, that period is `emptyPeriodS`.
+   * an idle chain, that period is `emptyPeriodMs`.
    *
    * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new
    * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
-  protected untilNext(ctx: Ctx, periodS: number): number {
-    const { emptyPeriodS = periodS } = this.config;
-    const periodMs = (this.isBlockWanted ? periodS : Math.max(periodS, emptyPeriodS)) * 1000;
-    const waitMs = this.tree.head.block.timestamp * 1000 + periodMs - this.unixMs(ctx)!;
-    return Math.max(0, Math.min(periodMs, waitMs), waitMs - this.config.maxAheadMs);
+  protected untilNext(ctx: Ctx, periodMs: number): number {
+    const { emptyPeriodMs = periodMs } = this.config;
+    const gapMs = this.isBlockWanted ? periodMs : Math.max(periodMs, emptyPeriodMs);
+    const waitMs = this.tree.head.block.timestamp * 1000 + gapMs - this.unixMs(ctx)!;
+    return Math.max(0, Math.min(gapMs, waitMs), waitMs - this.config.maxAheadMs);
   }
 
   private get isBlockWanted(): boolean {
@@ -320,11 +311,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Stops waiting for `emptyPeriodS` on an idle chain, because a transaction or a vote is waiting for the block of this
+   * Stops waiting for `emptyPeriodMs` on an idle chain, because a transaction or a vote is waiting for the block of this
    * height.
    */
   protected wake(ctx: Ctx, height: number): void {
-    if (this.config.emptyPeriodS === undefined) return;
+    if (this.config.emptyPeriodMs === undefined) return;
     if (height !== this.head.height + 1 || height === this.wanted) return;
     this.wanted = height;
     this.schedule(ctx);
@@ -335,7 +326,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * them, and they never hear of an operator's vote (blockchain-L1).
    */
   private wakePeers(ctx: Ctx): void {
-    if (this.config.emptyPeriodS === undefined || !this.isBlockWanted) return;
+    if (this.config.emptyPeriodMs === undefined || !this.isBlockWanted) return;
     for (const peer of this.peers) ctx.send(peer, { type: "wanted", height: this.head.height + 1 });
   }
 
@@ -433,11 +424,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return stateAfter(this.rules, crypto, { ...parent, header: parent.block }, block);
   }
 
-  private place(
-    ctx: Ctx,
-    parent: Entry<S>,
-    found: Pick<Entry<S>, "hash" | "block" | "state">,
-  ): void {
+  private place(ctx: Ctx, parent: Entry<S>, found: Pick<Entry<S>, "hash" | "block" | "state">): void {
     const entry = { ...found, updates: [], isValid: false, isStored: false };
     this.tree.add(entry);
     if (parent.isValid) this.validate(ctx, entry);
@@ -555,9 +542,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   private onArchived(ctx: Ctx, height: number): void {
     const { root, final } = this.tree;
-    const entry = this.tree
-      .chain(root.block.height + 1, Math.min(height, final.block.height))
-      .at(-1);
+    const entry = this.tree.chain(root.block.height + 1, Math.min(height, final.block.height)).at(-1);
     if (entry === undefined) return;
     this.tree.prune(entry.hash);
     this.write(ctx, { type: "archived", hash: entry.hash });

@@ -114,12 +114,7 @@ export type EngineRequest =
    */
   | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint }
   /** The answer to `build`, with its `parent` and `timestamp`. */
-  | {
-      readonly type: "built";
-      readonly parent: Hash;
-      readonly timestamp: number;
-      readonly payload: Uint8Array;
-    }
+  | { readonly type: "built"; readonly parent: Hash; readonly timestamp: number; readonly payload: Uint8Array }
   /**
    * The answer to `validate`. Under proof of stake, `updates` lists the new voting power of each validator that the
    * payload changes; 0 removes a validator. The changes take effect two blocks later, and only for accounts that the
@@ -143,7 +138,7 @@ export type EngineRequest =
   | { readonly type: "propose" }
   /**
    * Tells the engine that there are transactions for the block of this height, so that it does not wait out
-   * `emptyPeriodS`. The request is ignored unless that block is the next one, so repeat it after each `head`.
+   * `emptyPeriodMs`. The request is ignored unless that block is the next one, so repeat it after each `head`.
    */
   | { readonly type: "wanted"; readonly height: number }
   /**

@@ -8,12 +8,11 @@
  * _join_: a dot survives if both sides have it, or if one side has it and the other has not observed it. Joins are
  * commutative, associative and idempotent, so deltas may arrive in any order and more than once.
  *
- * A replica is plain data (K2), except for its schema, which is frozen, and for its listeners and connections, which a
- * simulated process does not use.
+ * A replica is plain data (K2), except for its schema, which is frozen, and for its listeners and connections.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
-import { invariant } from "@quorate/kernel";
+import { checkWholeNumber, shownValue, withDefaults } from "@quorate/kernel";
 
 import { type CausalContext, CausalContext as Context } from "./causal/context.ts";
 import { Cursor } from "./causal/cursor.ts";
@@ -45,12 +44,7 @@ export interface Limits {
   readonly aheadMs: number;
 }
 
-export const LIMITS: Limits = Object.freeze({
-  actors: 16_384,
-  gaps: 4_096,
-  aheadCounters: 2 ** 32,
-  aheadMs: 60_000,
-});
+export const LIMITS: Limits = Object.freeze({ actors: 16_384, gaps: 4_096, aheadCounters: 2 ** 32, aheadMs: 60_000 });
 
 /**
  * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
@@ -77,12 +71,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * @param limits - Overrides the limits for received changes.
    */
   constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
-    invariant(
-      actor !== "" && wellFormed(actor) === actor,
-      "an actor has a non-empty name without unpaired surrogates",
-    );
-    this.limits = { ...LIMITS, ...limits };
-    invariant(this.limits.actors <= INDEXES, "a replica has at most 65,536 actors");
+    if (typeof actor !== "string" || actor === "" || wellFormed(actor) !== actor) {
+      throw new TypeError(`actor is ${shownValue(actor)}, but must be a non-empty string without unpaired surrogates`);
+    }
+    this.limits = withDefaults(LIMITS, limits, {}, "limits");
+    checkWholeNumber("limits.actors", limits.actors, 1, INDEXES);
     this.type = type;
     this.stored = type;
     this.state = new State(actor, emptyStore(type));
@@ -230,21 +223,11 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     return this.openAudience().connect(send);
   }
 
-  /**
-   * Merges this actor's own changes from before a restart: deltas from a log, in order.
-   *
-   * @throws CrdtError
-   */
-  recover(bytes: Uint8Array): void {
-    this.take(this.read(bytes));
-    this.state.markPublished();
-    this.audience?.merged(bytes);
-  }
-
   stable(frontier: VersionVector): number {
     const { state } = this;
     const upTo = state.actors.map((actor) => frontier.get(actor));
-    invariant(state.version.includes(frontier), "the stable version was merged here");
+    if (!state.version.includes(frontier))
+      throw new RangeError("the stable version has changes that this replica lacks; merge them first");
     const stability: Stability = {
       isStable: (dot) => counterOf(dot) <= upTo[indexOf(dot)]!,
       quiet: frontier.includes(state.version) && this.gaps === 0,

@@ -2,7 +2,7 @@
 
 import type { Actor, Dot, VersionVector } from "@quorate/clocks";
 import type { BroadcastVocabulary, JoinFailure, SwimVocabulary } from "@quorate/gossip";
-import type { Context, NodeId, VocabularyOf } from "@quorate/kernel";
+import type { Context, NodeId, VocabularyOf, RequestId } from "@quorate/kernel";
 
 import type { Change, Collection, Increment, Write } from "./change.ts";
 import type { Generation } from "./generation.ts";
@@ -96,11 +96,7 @@ export type MessagingMessage =
    * The sequence number that the sender has reached for each publisher. A joining member sends a `question`, and
    * starts at the numbers in the `answer`.
    */
-  | {
-      readonly type: "cursors";
-      readonly purpose: "gossip" | "question" | "answer";
-      readonly cursors: VersionVector;
-    }
+  | { readonly type: "cursors"; readonly purpose: "gossip" | "question" | "answer"; readonly cursors: VersionVector }
   /** Asks for a publisher's messages that follow the sequence number `after`. */
   | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
   | {
@@ -192,6 +188,8 @@ export type MeshRequest =
   | { readonly type: "clock"; readonly wallMs: number }
   /** Waits until `replicas` members, including this one, have stored all of this member's earlier writes. */
   | { readonly type: "replicate"; readonly replicas: number; readonly timeoutMs: number }
+  /** Stops asking for the confirmations that a `replicate` request waits for. That request then gets no response. */
+  | { readonly type: "abandon"; readonly request: RequestId }
   | { readonly type: "leave" };
 
 export type MeshResponse =

@@ -1,13 +1,21 @@
-export { Connections, type Route } from "./connections.ts";
 export {
-  type CallOutcome,
-  closed,
-  hasCode,
-  helpAt,
-  QuorateError,
-  type QuorateErrorCode,
-} from "./errors.ts";
+  atMost,
+  CALL_OPTIONS,
+  type CallOptions,
+  cancelled,
+  checkCall,
+  checkTimeout,
+  type CloseOptions,
+  closeTimeout,
+  LONGEST_TIMER_MS,
+  startTimer,
+  waitFor,
+} from "./call-options.ts";
+export { Connections, type Route } from "./connections.ts";
+export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
+export { attemptMs, LEAVE_MS, Limit, limited, requestMs } from "./limit.ts";
+export { notify } from "./notify.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
 export type { ClientTls } from "./tls.ts";
 export { type Attributes, isTracing, markFailed, type Span, traced } from "./tracing.ts";

@@ -11,14 +11,7 @@ import { gzipSync } from "node:zlib";
 
 import { build, type BuildOptions } from "esbuild";
 
-import {
-  blocksOf,
-  crdtGuide,
-  ENTRY_POINTS,
-  guideExamples,
-  LIBRARIES,
-  withChecks,
-} from "./documented-code.ts";
+import { blocksOf, crdtGuide, ENTRY_POINTS, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -50,16 +43,14 @@ function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
       .filter((file) => file.endsWith(".ts"))
       .map((file) => fs.readFileSync(path.join(directory, file), "utf8"));
   });
-  const found = texts
-    .join("")
-    .matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
+  const found = texts.join("").matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
   return new Map(Array.from(found, ([, code, name]) => [name!, code!.replaceAll(/^ \* ?/gm, "")]));
 }
 
 test("the guide has an example that runs for each library", async () => {
   const examples = guideExamples();
-  const files = LIBRARIES.map((name) => `${name}.mjs`);
-  assert.deepEqual([...examples.keys()].toSorted(), files);
+  const files = [...examples.keys()];
+  assert.deepEqual(new Set(files.map((file) => file.split("-")[0])), new Set(LIBRARIES));
   for (const [file, code] of examples) {
     assert.match(code, /^expectSame/m, file);
     installed.write(file, code);
@@ -105,7 +96,7 @@ test("each class and function of the libraries has an @example that runs", async
     return all
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
       .flatMap(([name]) => {
-        const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
+        const code = examples.get({ raftDefaults: "leaderDefaults", array: "list" }[name] ?? name) ?? "";
         assert.ok(code.includes(name), `quorate/${library}: ${name} has no example`);
         // Skip this example, because it listens on a fixed port forever. The WebSocket transport's conformance tests
         // cover the relay instead.
@@ -131,13 +122,8 @@ test("the tutorial's commands print what it shows", async () => {
     const { status, stdout, stderr } = await installed.shell(
       `PATH="node_modules/.bin:$PATH" env -u NODE_TEST_CONTEXT ${command}`,
     );
-    assert.equal(
-      status,
-      /(protocol|strict)\.mjs/.test(command!) ? 1 : 0,
-      `${command}\n${stdout}${stderr}`,
-    );
-    for (const part of shown!.split("…\n"))
-      assert.ok(stdout.includes(part), `${command}\n${stdout}`);
+    assert.equal(status, /(protocol|strict)\.mjs/.test(command!) ? 1 : 0, `${command}\n${stdout}${stderr}`);
+    for (const part of shown!.split("…\n")) assert.ok(stdout.includes(part), `${command}\n${stdout}`);
   }
 });
 
@@ -145,16 +131,15 @@ test("types follow from the classes", async () => {
   installed.write("crdts.mts", `${crdtGuide()}\nlaptop.merge(phone.delta());`);
   installed.write(
     "typed.cts",
-    `import { execute, JsonStateMachine, Raft, raftDefaults, Replica } from "quorate/consensus";
+    `import { Raft, raftDefaults } from "quorate/consensus";
     import { counter, mapOf, Replica as Copy } from "quorate/crdt";
     import { type Context, defineProtocol, type Process, Simulation, type VocabularyOf } from "quorate/lab";
     ${ENTRY_POINTS.map((name, i) => `export * as all${i} from "${name}";`).join("")}
-    const sum = new JsonStateMachine({ total: 0 }, (state, amount: number) => (state.total += amount));
-    const create = () => new Replica(new Raft(raftDefaults({ voters: ["a"] })), sum);
+    const create = () => new Raft(raftDefaults({ voters: ["a"] }));
     const cluster = new Simulation({ seed: 1, nodes: ["a"], create });
-    cluster.request("a", execute(1), (response) => response.type === "executed" && response.result);
-    export const total: number | undefined = cluster.process("a")?.machine.state.total;
-    // @ts-expect-error A replica has no such request.
+    cluster.request("a", { type: "propose", data: Uint8Array.of(1) }, (response) => response.type === "committed" && response.index);
+    export const index: number | undefined = cluster.process("a")?.commitIndex;
+    // @ts-expect-error Raft has no such request.
     cluster.request("a", { type: "launch" });
     type V = VocabularyOf<{ Request: number; Response: number }>;
     class Echo implements Process<V> {
@@ -183,7 +168,7 @@ test("a browser project compiles without the types of Node, and the package has 
   installed.write(
     "browser.mts",
     `import { commitCodecs, TwoPhaseCommit } from "quorate/commit";
-    import { storageConformance } from "quorate/conformance";
+    import { storageConformance } from "quorate/process";
     import { indexedDbStorage, messagePortTransport, open, webSocketTransport } from "quorate/consensus";
     import { run } from "quorate/process";
     const transport = messagePortTransport({ b: new MessageChannel().port1, c: new Worker("c.js") });
@@ -203,8 +188,7 @@ test("a browser project compiles without the types of Node, and the package has 
 });
 
 test("a bundle for browsers has only what the program uses", async () => {
-  const only = (name: string, library: string) =>
-    bundled(`export { ${name} } from "quorate/${library}";`);
+  const only = (name: string, library: string) => bundled(`export { ${name} } from "quorate/${library}";`);
   const { length } = gzipSync(await only("VectorClock", "clocks"));
   assert.ok(length <= 2000, `a vector clock has ${length} bytes`);
   for (const [library, kept, dropped, text] of [
@@ -241,7 +225,7 @@ for (const format of ["esm", "cjs"] as const) {
       import { work } from "./${file}";
       const cluster = await Cluster.start({ nodes: 1, services: ["etcd", "documents"] });
       await work(cluster.endpoints, "http://" + cluster.address("n1", "http"));
-      await cluster.stop();`,
+      await cluster.close();`,
     );
     assert.equal(await installed.succeeds("node service.mjs"), "1 function function\n");
   });

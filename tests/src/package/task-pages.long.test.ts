@@ -17,11 +17,7 @@ import { Cluster } from "quorate/testing";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
-const MESH_PAGES = [
-  "docs/guides/presence.md",
-  "docs/guides/publish-subscribe.md",
-  "docs/guides/rate-limiting.md",
-];
+const MESH_PAGES = ["docs/guides/presence.md", "docs/guides/publish-subscribe.md", "docs/guides/rate-limiting.md"];
 const CLIENT_PAGES = [
   "client/README.md",
   "docs/guides/cron-job.md",
@@ -41,19 +37,15 @@ before(() => installed.install());
 after(() => installed.remove());
 
 /** How a page's examples get the object that they use, and how a program lets go of it. */
-const CLIENT = {
-  open: 'import { connect } from "quorate"; const q = connect();',
-  close: "await q.close();",
-};
+const CLIENT = { open: 'import { connect } from "quorate"; const q = connect();', close: "await q.close();" };
 const MESH = {
-  open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", port: 0 });',
-  close: "await mesh.leave();",
+  open: 'import { Mesh } from "quorate/mesh"; const mesh = await Mesh.join({ name: "web", listen: "127.0.0.1:0" });',
+  close: "await mesh.close();",
 };
 
 function programOf(page: string, code: string, hasOutput: boolean): string {
   // Without its seeds, an example cannot join a mesh that happens to run on this machine.
-  if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code))
-    return code.replace(/\["127\.0\.0\.1[^\]]*\]/, "[]");
+  if (/connect\(\)|Cluster\.start\(|Mesh\.join\(/.test(code)) return code.replace(/\["127\.0\.0\.1[^\]]*\]/, "[]");
   const { open, close } = MESH_PAGES.includes(page) ? MESH : CLIENT;
   // An example with output may print it in the background, so it keeps running until it is killed.
   return `${open}\n${code}${hasOutput ? "setInterval(() => {}, 1000);" : close}`;
@@ -65,12 +57,12 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
   for (const [index, [, code = "", output]] of examples.entries()) {
     test(`example ${index + 1} of ${page} runs`, async (t) => {
       const cluster = await Cluster.start({ nodes: 1 });
-      t.after(() => cluster.stop());
+      t.after(() => cluster.close());
       installed.write("example.mjs", programOf(page, code, output !== undefined));
       const endpoints = cluster.endpoints.join(",");
       // Without `NODE_TEST_CONTEXT`, an example that is itself a test reports its failure in its status.
       const program = installed.start(
-        `env -u NODE_TEST_CONTEXT MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
+        `env -u NODE_TEST_CONTEXT PORT=0 MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.mjs`,
       );
       t.after(() => program.killed());
       if (output === undefined) {
@@ -84,3 +76,42 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
     });
   }
 }
+
+for (const hangs of [false, true]) {
+  test(`the leader election page's server exits on SIGTERM${hangs ? ", even if its leader hangs" : ""}`, async (t) => {
+    const page = fs.readFileSync(path.join(ROOT, "docs/guides/leader-election.md"), "utf8");
+    let code = [...page.matchAll(EXAMPLE)].find((example) => example[1]!.includes("createServer"))![1]!;
+    if (hangs) code = code.replace('once(signal, "abort")', "new Promise(() => {})").replace("20_000", "50");
+    // The last line of the handler is left out, to show that neither the client nor the listener keeps the process alive.
+    installed.write("server.mjs", `${code.replace("process.exit();", "")}console.log("pid", process.pid);`);
+    const cluster = await Cluster.start({ nodes: 1 });
+    t.after(() => cluster.close());
+    const program = installed.start(`env PORT=0 QUORATE_ENDPOINTS=${cluster.endpoints.join(",")} node server.mjs`);
+    t.after(() => program.killed());
+    await until("it leads", () => program.stdout.includes("starting the consumer"), COMMAND_MS);
+    process.kill(Number(/pid (\d+)/.exec(program.stdout)![1]), "SIGTERM");
+    assert.equal(await program.ended(COMMAND_MS), 0, program.stderr);
+    assert.equal(program.stdout.includes("stopping the consumer"), !hangs);
+    assert.equal((await cluster.connect().locks("mailer")).length, hangs ? 1 : 0);
+  });
+}
+
+test("the packed client runs a cron job in the simulator", async (t) => {
+  installed.write(
+    "cron.mjs",
+    `import { simulate } from "quorate/testing";
+    let ranAt;
+    await simulate({ seeds: 1, faults: [] }, async ({ cluster }) => {
+      const q = cluster.connect();
+      await q.every("report", { cron: "1 1 * * *", timeZone: "Europe/Berlin" }, ({ due }) => {
+        ranAt = due;
+        void q.close();
+      });
+    });
+    console.log(new Date(ranAt).toISOString());`,
+  );
+  const program = installed.start("node cron.mjs");
+  t.after(() => program.killed());
+  assert.equal(await program.ended(COMMAND_MS), 0, program.stderr);
+  assert.match(program.stdout, /2030-01-01T00:01:00/);
+});

@@ -10,7 +10,7 @@ import {
   selfishMiningReport,
 } from "@quorate/specs/blockchain-experiments";
 
-import type { Experiments } from "./experiments.ts";
+import type { Experiments } from "./experiment.ts";
 
 export const CHAIN_EXPERIMENTS: ReadonlyMap<string, Experiments> = new Map<string, Experiments>([
   [
@@ -21,8 +21,5 @@ export const CHAIN_EXPERIMENTS: ReadonlyMap<string, Experiments> = new Map<strin
       ["reorganisations", ({ seed = 1 }) => ({ table: reorganisationsReport(seed) })],
     ]),
   ],
-  [
-    "proof-of-stake",
-    new Map([["one-third", ({ seeds = 20 }) => ({ table: oneThirdReport(seeds) })]]),
-  ],
+  ["proof-of-stake", new Map([["one-third", ({ seeds = 20 }) => ({ table: oneThirdReport(seeds) })]])],
 ]);

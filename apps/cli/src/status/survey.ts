@@ -65,17 +65,17 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
-  const [seed = ""] = endpoints;
-  // If we reached a node through its Unix socket, ask it to fetch the other members' status for us. Their ports may
-  // require credentials that only a member has.
-  const more = seed.startsWith("unix:")
-    ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS })
-    : await fetchAll(left, tls);
+  const relay = seeds.find(mustRelay)?.endpoint;
+  const more =
+    relay === undefined ? await fetchAll(left, tls) : await fetchMembers(relay, { timeoutMs: TIMEOUT_MS, tls });
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;
     const report = answered.get(name) ?? (result?.type === "report" ? result.report : undefined);
-    if (report?.name === name) nodes.push({ name, endpoint: http, report });
+    // A peer port serves no operations, so keep the address at which the node has answered us.
+    const seed = seeds.find((each) => each.result.type === "report" && each.result.report.name === name);
+    if (report?.name === name)
+      nodes.push({ name, endpoint: relay === undefined ? http : (seed?.endpoint ?? http), report });
     else nodes.push({ name, endpoint: http, reason: reasonOf(result) });
   }
   // Endpoints from the command line are shown even if they do not answer.
@@ -85,6 +85,18 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   }
   const current = nodes.filter(({ name, report }) => report !== undefined || isMember(name, nodes));
   return { nodes: current, groups: groupsOf(current) };
+}
+
+/**
+ * Whether this node has to fetch the other members' status for us, because their ports may require credentials that only a
+ * member has. That is so if we reached it through its Unix socket, or if the members report on their peer ports.
+ */
+function mustRelay({ endpoint, result }: Asked): boolean {
+  if (result.type !== "report") return false;
+  return (
+    endpoint.startsWith("unix:") ||
+    result.report.members.some(({ http, peer }) => http === peer && !http.endsWith(":0"))
+  );
 }
 
 /** Number of committed entries in all groups of a node. */
@@ -106,13 +118,8 @@ interface Asked {
   readonly result: StatusResult;
 }
 
-async function fetchAll(
-  endpoints: readonly string[],
-  tls: ClientTls | undefined,
-): Promise<readonly Asked[]> {
-  const results = endpoints.map((endpoint) =>
-    fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }),
-  );
+async function fetchAll(endpoints: readonly string[], tls: ClientTls | undefined): Promise<readonly Asked[]> {
+  const results = endpoints.map((endpoint) => fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }));
   const all = await Promise.all(results);
   return endpoints.map((endpoint, at) => ({ endpoint, result: all[at]! }));
 }
@@ -130,9 +137,7 @@ function reasonOf(result: StatusResult | undefined): string {
 }
 
 export function groupsOf(nodes: readonly SurveyedNode[]): readonly GroupSurvey[] {
-  const names = new Set(
-    nodes.flatMap(({ report }) => report?.groups ?? []).map(({ name }) => name),
-  );
+  const names = new Set(nodes.flatMap(({ report }) => report?.groups ?? []).map(({ name }) => name));
   return [...names].map((name) => {
     const views = nodes.flatMap(({ report }) => {
       const group = report?.groups.find((each) => each.name === name);
@@ -142,10 +147,7 @@ export function groupsOf(nodes: readonly SurveyedNode[]): readonly GroupSurvey[]
   });
 }
 
-function groupSurvey(
-  name: string,
-  views: readonly { report: NodeReport; group: GroupReport }[],
-): GroupSurvey {
+function groupSurvey(name: string, views: readonly { report: NodeReport; group: GroupReport }[]): GroupSurvey {
   const leading = views.filter(({ group }) => group.role === "leader");
   const newest = leading.toSorted((a, b) => b.group.term - a.group.term)[0];
   const leader = newest?.report.name;

@@ -49,10 +49,7 @@ export function routes(options: RoutesOptions): HttpHandler {
     ["/health", get(({ url = "" }) => health(reporter, new URLSearchParams(url.split("?")[1])))],
     ...reports(options),
     ["/cluster", get(async () => json(200, (await view.look()) satisfies ClusterStatus))],
-    [
-      "/cluster/history",
-      get(async () => json(200, (await view.histories()) satisfies readonly MemberHistory[])),
-    ],
+    ["/cluster/history", get(async () => json(200, (await view.histories()) satisfies readonly MemberHistory[]))],
     ["/metrics", get(metrics)],
     ...pageRoutes(),
   ];
@@ -87,13 +84,14 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
  * The routes that other members call on the peer port. None of them reveals a service's data.
  *
  * With `/members/claim`, a starting node takes over a member slot that an operator has reserved. The route needs no
- * further credential here, because anyone who can connect to the peer port can already act as a member.
+ * further credential here, because anyone who can connect to the peer port can already act as a member. `/members/add` is
+ * for a node with `--join-as`, and needs an operator's credential as it does on the HTTP port.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;
   const claims = (): readonly (readonly [string, Route])[] => {
-    const found = operations().filter(({ path }) => path === "/members/claim");
-    return found.map((each) => [each.path, operationRoute({ ...each, isOpen: true }, rules)]);
+    const found = operations().filter(({ path }) => path === "/members/claim" || path === "/members/add");
+    return found.map((each) => [each.path, operationRoute({ ...each, isOpen: each.path === "/members/claim" }, rules)]);
   };
   return router({ routes: () => new Map([...reports(options), ...claims()]), hostNames });
 }
@@ -116,10 +114,7 @@ function get(answer: Route["answer"]): Route {
  * Answers a health check in etcd's format, so that probes written for etcd work. With `serializable=true`, only this
  * node is checked.
  */
-async function health(
-  reporter: RoutesOptions["reporter"],
-  parameters: URLSearchParams,
-): Promise<HttpResponse> {
+async function health(reporter: RoutesOptions["reporter"], parameters: URLSearchParams): Promise<HttpResponse> {
   const isLocal = parameters.get("serializable") === "true";
   let reason = isLocal ? reporter.reason : await reporter.confirmedReason();
   const excluded = parameters.getAll("exclude");
@@ -131,10 +126,6 @@ async function health(
   // Differences between the members' settings are reported but do not fail the check. Otherwise a rolling restart that
   // changes a setting would wait forever.
   const { differences } = reporter;
-  const body = {
-    health: String(isHealthy),
-    reason,
-    ...(differences.length > 0 && { differences }),
-  };
+  const body = { health: String(isHealthy), reason, ...(differences.length > 0 && { differences }) };
   return json(isHealthy ? 200 : 503, body);
 }

@@ -37,6 +37,8 @@ export interface JoinOptions extends WaitOptions {
   readonly mayRejoin?: boolean;
   /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
   readonly joinAs?: string | undefined;
+  /** Whether the members answer HTTP requests on their peer ports, as those inside an application do. */
+  readonly sharesPeerPort?: boolean;
 }
 
 export interface JoinedCluster extends SavedCluster {
@@ -63,7 +65,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
   const { contacts, request } = options;
   let failure = "";
   for (const contact of contacts) {
-    const http = httpOf(contact);
+    const http = httpOf(contact, options.sharesPeerPort);
     const asked = await fetchStatus(http, request);
     // Ignore the status report of a member that is still starting, because it may not list all consensus groups yet.
     if (asked.type === "report" && asked.report.reason !== STARTING) {
@@ -106,7 +108,8 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
   if (unstarted === undefined) {
     if (joinAs !== undefined) return addSelf(http, options);
     const address = isAnyAddress(self.host) ? `HOST:${port}` : formatAddress(self);
-    const command = `quorate members add ${name} --address ${address} --endpoints ${http}`;
+    const endpoint = options.sharesPeerPort === true ? "<the http port of a member>" : http;
+    const command = `quorate members add ${name} --address ${address} --endpoints ${endpoint}`;
     return waiting(`being added: ${command}`);
   }
   const claimed = await callOperation(
@@ -117,9 +120,7 @@ async function proceed(report: NodeReport, http: string, options: JoinOptions): 
   );
   // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
   return waiting(
-    claimed.type === "done"
-      ? "the cluster to accept it"
-      : `its place in the cluster: ${http}: ${claimed.reason}`,
+    claimed.type === "done" ? "the cluster to accept it" : `its place in the cluster: ${http}: ${claimed.reason}`,
   );
 }
 
@@ -135,10 +136,7 @@ function isMissingFromGroup(name: string, { groups }: NodeReport): boolean {
  */
 async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Promise<Step> {
   const body = { name: self.name, address: joinAs };
-  const added = await callOperation(http, "/members/add", body, {
-    ...request,
-    timeoutMs: CHANGE_MS,
-  });
+  const added = await callOperation(http, "/members/add", body, { ...request, timeoutMs: CHANGE_MS });
   const failure = added.type === "done" ? "" : ` (${http}: ${added.reason})`;
   return waiting(`the cluster to add it${failure}`);
 }
@@ -147,10 +145,7 @@ async function addSelf(http: string, { self, joinAs, request }: JoinOptions): Pr
  * An operator can add a member by address only, before the node has started. Returns the name of such a placeholder
  * member if one has this node's address.
  */
-async function unstartedMemberFor(
-  self: Member,
-  members: readonly MemberReport[],
-): Promise<string | undefined> {
+async function unstartedMemberFor(self: Member, members: readonly MemberReport[]): Promise<string | undefined> {
   for (const { name, peer } of members) {
     const address = isUnstartedMember(name) ? parseAddress(peer) : undefined;
     if (address?.port !== self.port) continue;
@@ -174,9 +169,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
  */
 function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   const engines = report.groups
-    .filter(
-      ({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name),
-    )
+    .filter(({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name))
     .map(({ name, engine }) => `${name}=${engine}`)
     .join(",");
   const consensus = engines === "" ? new Map() : parseEngines(engines);
@@ -193,9 +186,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   return {
     clusterToken: report.clusterToken,
     founders: report.founders.map((founder) => memberOf(founder, report)),
-    members: report.members
-      .filter(({ name }) => !isUnstartedMember(name))
-      .map((member) => memberOf(member, report)),
+    members: report.members.filter(({ name }) => !isUnstartedMember(name)).map((member) => memberOf(member, report)),
     services: services.map(({ name }) => name),
     consensus,
     kept: keptOf(report.groups, report.accessFlags),
@@ -212,10 +203,10 @@ function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: N
 
 /**
  * Returns the HTTP address of a contact. A URL is used as it is; for `HOST:PEERPORT`, the HTTP port is derived from the
- * peer port.
+ * peer port, unless that port answers HTTP requests itself.
  */
-export function httpOf(contact: string): string {
+export function httpOf(contact: string, sharesPeerPort: boolean = false): string {
   const address = parseAddress(contact);
   if (address === undefined) return contact.replace(/^https?:\/\//, "");
-  return addressOf({ name: "", ...address }, HTTP);
+  return sharesPeerPort ? contact : addressOf({ name: "", ...address }, HTTP);
 }

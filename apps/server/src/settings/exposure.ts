@@ -4,25 +4,23 @@
  */
 
 import type { PeerTls } from "@quorate/host";
-import { isLoopback } from "@quorate/net";
+import { type Address, isLoopback } from "@quorate/net";
 import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { servicesNamed } from "../catalogue.ts";
-import type { Listeners } from "../listeners.ts";
+import { type Listeners, sharesPeerPort } from "../listeners.ts";
 import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
-export interface Exposure extends Pick<
-  NodeSettings,
-  "host" | "insecure" | "allowAnonymous" | "services"
-> {
+export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allowAnonymous" | "services"> {
   readonly cluster: readonly Member[];
   readonly membership: "founder" | "joined" | "joining";
   readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
   readonly hostTls?: object | undefined;
   readonly listeners?: Listeners | undefined;
+  readonly peerListener?: Address | undefined;
   readonly ofService: ReadonlyMap<string, object>;
 }
 
@@ -37,9 +35,7 @@ export function checkExposure(exposure: Exposure, source: string): void {
   const missing = [
     missingForClients(exposure),
     needsPeerTls(exposure) ? "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file" : "",
-    ...servicesNamed(services).map(
-      (service) => service.missingForExposure?.(ofService.get(service.name)!) ?? "",
-    ),
+    ...servicesNamed(services).map((service) => service.missingForExposure?.(ofService.get(service.name)!) ?? ""),
   ].filter((flags) => flags !== "");
   if (missing.length === 0) return;
   const reason =
@@ -53,17 +49,15 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
     "--trusted-ca-file and --client-cert-auth (or --allow-anonymous to serve clients without certificates)";
   if (clientTls?.requireClientCertificate === true) return "";
   if (allowAnonymous) return clientTls === undefined ? "--cert-file and --key-file" : "";
-  return clientTls === undefined
-    ? `--cert-file, --key-file, ${clientCertificates}`
-    : clientCertificates;
+  return clientTls === undefined ? `--cert-file, --key-file, ${clientCertificates}` : clientCertificates;
 }
 
 /**
  * Whether the node lacks peer certificates although it needs them. A single-node cluster has no peer connections, and
- * so needs none.
+ * so needs none. The peer port of a node inside an application is checked with that node's options.
  */
-function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): boolean {
-  const isChecked = peerTls !== undefined || listeners?.peerTls?.requestCert === true;
+function needsPeerTls({ peerTls, listeners, peerListener, membership, cluster }: Exposure): boolean {
+  const isChecked = (peerTls ?? peerListener) !== undefined || listeners?.peerTls?.requestCert === true;
   return !isChecked && (membership !== "founder" || cluster.length > 1);
 }
 
@@ -72,8 +66,8 @@ function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): bo
  * warnings at each start.
  */
 export function openDoors(exposure: Exposure): readonly string[] {
-  const { host, clientTls, hostTls, listeners } = exposure;
-  const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+  const { host, clientTls, hostTls } = exposure;
+  const isForMembers = hostTls !== undefined && !sharesPeerPort(exposure);
   if (isLoopback(host) || isForMembers) return [];
   const reach = `every host that reaches ${host} can`;
   const doors: string[] = [];

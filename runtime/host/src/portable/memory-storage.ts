@@ -1,3 +1,5 @@
+import { QuorateError } from "@quorate/calls";
+
 import type { Storage } from "./options.ts";
 
 /**
@@ -16,7 +18,7 @@ export function memoryStorage(): Storage {
     isVolatile: true,
     open() {
       if (isOpen)
-        throw new Error("this storage is in use: call memoryStorage() once for each member");
+        throw new QuorateError("storage", "this storage is in use: call memoryStorage() once for each member");
       isOpen = true;
     },
     read: () => blocks.entries(),

@@ -37,16 +37,17 @@ export type Answer<T> =
 const RESTORE_ATTEMPTS = 3;
 
 type AdministrationLoading = Pick<Loading, "hasHook" | "recall" | "reload">;
+type AdministrationCalls = Pick<StoreCalls, "catchUp" | "execute">;
 
 export class Administration {
   private readonly documents: DocumentStore;
-  private readonly calls: StoreCalls;
+  private readonly calls: AdministrationCalls;
   private readonly loading: AdministrationLoading;
   private readonly randomId: () => number;
 
   constructor(
     documents: DocumentStore,
-    calls: StoreCalls,
+    calls: AdministrationCalls,
     loading: AdministrationLoading,
     randomId: () => number,
   ) {
@@ -54,6 +55,24 @@ export class Administration {
     this.calls = calls;
     this.loading = loading;
     this.randomId = randomId;
+  }
+
+  /**
+   * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
+   * first have to wait for the `load` hook.
+   */
+  guardedBy(mayWrite: () => boolean): Administration {
+    const calls: AdministrationCalls = {
+      catchUp: (reply) => this.calls.catchUp(reply),
+      execute: (command, reply) =>
+        mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
+    };
+    return new Administration(this.documents, calls, this.loading, this.randomId);
+  }
+
+  /** Resolves to whether this node has reached a majority. */
+  catchUp(): Promise<boolean> {
+    return new Promise((resolve) => this.calls.catchUp(resolve));
   }
 
   /** Lists up to `limit` documents in the order of their names, starting after the name `after`. */
@@ -95,14 +114,10 @@ export class Administration {
   /** Discards a document, so that the `load` hook is asked for it again. */
   async unload(name: string): Promise<Answer<undefined>> {
     if (!this.loading.hasHook) {
-      return {
-        type: "refused",
-        reason: "unload needs a load hook; use delete to remove a document",
-      };
+      return { type: "refused", reason: "unload needs a load hook; use delete to remove a document" };
     }
     const answer = await this.execute({ type: "unload", name });
-    if (answer.type === "done")
-      await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
+    if (answer.type === "done") await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
     return answer;
   }
 
@@ -175,9 +190,7 @@ export class Administration {
 
   /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
   private recall(name: string): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)),
-    );
+    return new Promise((resolve) => this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)));
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
@@ -206,9 +219,7 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {
   if (outcome.type === "refused") {
-    return outcome.reason === "valueLost"
-      ? { type: "refused", reason: outcome.text }
-      : { type: "unavailable" };
+    return outcome.reason === "valueLost" ? { type: "refused", reason: outcome.text } : { type: "unavailable" };
   }
   if (outcome.type !== "done") return { type: "unknown" };
   const { result } = outcome;

@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers/promises";
 
 import pg from "pg";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
@@ -27,10 +27,7 @@ export interface PgDriver {
 /** An extension for `PrismaClient.$extends`. */
 export interface PrismaExtension {
   readonly query: {
-    $allOperations<Args, Result>(operation: {
-      args: Args;
-      query: (args: Args) => Promise<Result>;
-    }): Promise<Result>;
+    $allOperations<Args, Result>(operation: { args: Args; query: (args: Args) => Promise<Result> }): Promise<Result>;
   };
 }
 
@@ -42,16 +39,13 @@ const TWO_COPIES =
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
  * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
  *   a read replica, which serves the pool's queries outside `run`.
- * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
+ * @throws QuorateError `participant` if the installed `pg` is too old
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
  */
-export function pgPool(
-  transactions: Transactions,
-  name: string,
-  options: pg.PoolConfig = {},
-): pg.Pool {
+export function pgPool(transactions: Transactions, name: string, options: pg.PoolConfig = {}): pg.Pool {
   return new RoutedPool(placeOf(databaseOf(transactions, name, "postgres"), options), options);
 }
 
@@ -60,15 +54,12 @@ export function pgPool(
  * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
  * `run` it borrows a real connection for each query or transaction.
  * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
- * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
+ * @throws QuorateError `participant` if the installed `pg` is too old
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
  */
-export function pgDriver(
-  transactions: Transactions,
-  name: string,
-  options: pg.PoolConfig = {},
-): PgDriver {
+export function pgDriver(transactions: Transactions, name: string, options: pg.PoolConfig = {}): PgDriver {
   const database = databaseOf(transactions, name, "postgres");
   const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
@@ -80,9 +71,7 @@ export function pgDriver(
     constructor(given: string | pg.ClientConfig = {}) {
       const config = typeof given === "string" ? { connectionString: given } : given;
       const place = placeOf(database, { ...config, ...options });
-      const lender = shared.join(place.replica, () =>
-        lenderOf(place, { ...config, max: 10, ...options }),
-      );
+      const lender = shared.join(place.replica, () => lenderOf(place, { ...config, max: 10, ...options }));
       super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
     }
   }
@@ -139,8 +128,7 @@ class RoutedPool extends pg.Pool {
     if (tx === undefined || this.ending) {
       // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
       // in another caller's context.
-      const bound =
-        typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
+      const bound = typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
       return super.connect(bound as never) as never;
     }
     const withRelease = (error: unknown, client?: { release: () => void }): void =>
@@ -148,7 +136,7 @@ class RoutedPool extends pg.Pool {
     return deliver(this.checkOut(tx), callback && withRelease);
   }
 
-  private async checkOut(tx: Transaction): Promise<pg.PoolClient> {
+  private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
     const { participant, checkouts, options } = this;
     const known = checkouts.take(tx);
     const client = known ?? new RoutedClient(participant, options, { type: "nowhere", owner: tx });
@@ -197,10 +185,7 @@ function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
   }
 }
 
-function withAddress(
-  { url, password, replica }: Database,
-  config: pg.ClientConfig,
-): pg.ClientConfig {
+function withAddress({ url, password, replica }: Database, config: pg.ClientConfig): pg.ClientConfig {
   if (replica !== undefined) return config;
   return { ...config, connectionString: withPassword(url, password()) };
 }

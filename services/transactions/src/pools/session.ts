@@ -8,9 +8,9 @@
 
 import { unreachable } from "@quorate/kernel";
 
-import type { Transaction } from "../client/transaction.ts";
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
-import { followSecret } from "../participants/open.ts";
+import { checkDriver, followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { PasswordFunction } from "../participants/passwords.ts";
 import { effectsOf } from "./effects.ts";
@@ -32,28 +32,25 @@ export interface Database extends PooledDatabase {
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
-const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
-  postgres: /^postgres(ql)?:/,
-  mariadb: /^(mysql|mariadb):/,
-};
-const LATE =
-  "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
+const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = { postgres: /^postgres(ql)?:/, mariadb: /^(mysql|mariadb):/ };
+const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
   "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
 
 /**
  * Looks up a pool's database among the client's participants.
- * @throws ParticipantError unless `name` has an address of this database type
+ * @throws TypeError unless `name` has an address of this database type, or ParticipantError if the driver is too old
  */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
+  if (typeof (transactions as Partial<Transactions> | undefined)?.addressOf !== "function") {
+    throw new TypeError("the first argument must be a Transactions object");
+  }
   const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
-    throw new ParticipantError(
-      name,
-      `its pool needs an address: new Transactions({ participants: { ${example} } })`,
-    );
+    throw new TypeError(`${name}: its pool needs an address: new Transactions({ participants: { ${example} } })`);
   }
+  checkDriver(name, type);
   return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
 
@@ -62,27 +59,24 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
  * connections are configured only by that URL, so they would not get the option.
  * @param parameter - The URL parameter that sets the option.
  */
-export function missingParameter({ name }: Database, parameter: string): ParticipantError {
-  return new ParticipantError(
-    name,
-    `branches need the same options as the pool: add ?${parameter} to the address`,
-  );
+export function missingParameter({ name }: Database, parameter: string): TypeError {
+  return new TypeError(`${name}: branches need the same options as the pool: add ?${parameter} to the address`);
 }
 
 export class Session {
   readonly settings: Settings = new Settings();
   private readonly database: Database;
   /** The transaction in which the connection was taken from its pool. */
-  private readonly owner: Transaction | undefined;
+  private readonly owner: DistributedTransaction | undefined;
   /**
    * The transaction that the application has begun on this connection inside `Transactions.run`. It is emulated as a
    * savepoint.
    */
-  private open: { readonly tx: Transaction; readonly savepoint: Savepoint } | undefined;
+  private open: { readonly tx: DistributedTransaction; readonly savepoint: Savepoint } | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
 
-  constructor(database: Database, owner?: Transaction) {
+  constructor(database: Database, owner?: DistributedTransaction) {
     this.database = database;
     this.owner = owner;
   }
@@ -92,7 +86,7 @@ export class Session {
    * refuse the statement.
    * @param isInTransaction - Whether the connection has an open transaction outside `run`.
    */
-  route(statement: Statement, isInTransaction: boolean): Transaction | undefined {
+  route(statement: Statement, isInTransaction: boolean): DistributedTransaction | undefined {
     if (this.open !== undefined) return this.open.tx;
     if (isInTransaction) return undefined;
     const tx = this.owner ?? this.database.transactions.current;
@@ -109,7 +103,7 @@ export class Session {
    * @param values - The parameters of a statement for PostgreSQL.
    */
   async run<Result>(
-    tx: Transaction,
+    tx: DistributedTransaction,
     statement: Statement,
     send: () => Promise<Result>,
     values?: readonly unknown[],
@@ -117,10 +111,7 @@ export class Session {
     const { name, type } = this.database;
     const savepoint = this.open?.savepoint;
     if (statement.type === "setting" && statement.name === "ALL") {
-      throw new ParticipantError(
-        name,
-        "a branch cannot reset all settings: reset each by its name",
-      );
+      throw new ParticipantError(name, "a branch cannot reset all settings: reset each by its name");
     }
     // Report success now, and send the setting together with the next query. A pool's hooks do not await their `SET`
     // statements, so nobody would handle an error here.
@@ -144,8 +135,7 @@ export class Session {
       case "setting":
       case "query":
         this.refuseWriteToReplica(statement.sql);
-        if (savepoint !== undefined)
-          return savepoints.query(savepoint, statement.sql, send, values);
+        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send, values);
         return savepoints.alone(this.settings, statement.sql, send, values);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
@@ -174,7 +164,7 @@ export class Session {
     );
   }
 
-  private async begin(tx: Transaction, own: Modes): Promise<void> {
+  private async begin(tx: DistributedTransaction, own: Modes): Promise<void> {
     const modes = { ...this.nextModes, ...own };
     this.nextModes = {};
     // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.

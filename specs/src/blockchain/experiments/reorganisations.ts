@@ -31,11 +31,7 @@ const DEPTHS = 6;
  * Mines `blocks` blocks, and measures the stale blocks and reorganisations.
  * @param delay - Message delay as a fraction of the mean time between blocks.
  */
-export function measureReorganisations(
-  delay: number,
-  blocks: number,
-  seed: number,
-): Reorganisations {
+export function measureReorganisations(delay: number, blocks: number, seed: number): Reorganisations {
   const genesis = workGenesis(fakeCrypto, BITS, FIRST);
   const latencyMs = Math.round(delay * BLOCK_MS);
   const byDepth = Array.from({ length: DEPTHS }, () => 0);
@@ -52,7 +48,7 @@ export function measureReorganisations(
         genesis,
         peers,
         work: () => 0n,
-        difficulty: { blockS: 1, periodBlocks: Number.MAX_SAFE_INTEGER, limitBits: BITS },
+        difficulty: { blockMs: 1000, periodBlocks: Number.MAX_SAFE_INTEGER, limitBits: BITS },
       });
       const speed = Math.round((ATTEMPTS * MINE_MS) / BLOCK_MS / NODES.length);
       return new Ledger(engine, new Execution(genesis), { peers, speed });

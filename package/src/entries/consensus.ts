@@ -1,0 +1,36 @@
+/**
+ * `open`, which replicates your own state machine with Raft, Multi-Paxos or Zab. The protocols themselves are here too, for the
+ * simulator, together with single-decree Paxos.
+ * @module quorate/consensus
+ */
+
+export type { InitialMembers, LeaderSettings, OrderedLog } from "@quorate/consensus";
+export {
+  MultiPaxos,
+  type MultiPaxosConfig,
+  multiPaxosDefaults,
+  type MultiPaxosVocabulary,
+  Synod,
+  type SynodVocabulary,
+} from "@quorate/consensus/paxos";
+export { Raft, raftDefaults, type RaftVocabulary } from "@quorate/consensus/raft";
+export {
+  broadcastChannelTransport,
+  type Endpoint,
+  indexedDbStorage,
+  memoryStorage,
+  messagePortTransport,
+  type Storage,
+  type Transport,
+  type WebSocketOptions,
+  webSocketRelay,
+  webSocketTransport,
+} from "@quorate/host/portable";
+export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
+
+export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
+export type { Log as Logger } from "@quorate/net/log";
+
+export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
+export { open, type OpenOptions } from "../open/open.ts";
+export type { MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";

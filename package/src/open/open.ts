@@ -1,0 +1,155 @@
+/** Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md. */
+
+import { checkCall } from "@quorate/calls";
+import { type EngineName, isEngineName, LEADER_TIMES, REPLICA_DEFAULTS, type ReplicaConfig } from "@quorate/consensus";
+import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
+import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
+import { parseAddress } from "@quorate/net/address";
+import { consoleLog } from "@quorate/net/log";
+
+import { Applier } from "./applier.ts";
+import { fatalReporter, started } from "./lifetime.ts";
+import type { SomeMachine } from "./machine.ts";
+import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
+import { memorySpool, type Spool } from "./spool.ts";
+
+export interface OpenOptions<M extends SomeMachine> extends HostOptions {
+  /** Your state machine. Each member needs an instance of its own. */
+  readonly machine: M;
+  /** The consensus protocol: `"raft"` (the default), `"paxos"` or `"zab"`. It must be the same on all members. */
+  readonly protocol?: EngineName;
+  /** Cancels `open` if it aborts before the member has started. Afterwards it has no effect. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * How long a call waits for its result, in milliseconds. Default 10,000. It does not limit `open` itself, because a large
+   * state may take long to load.
+   */
+  readonly timeoutMs?: number;
+  /**
+   * How long followers wait for a silent leader before they elect another, in milliseconds. Default 500. Raise it if the
+   * network is slow or your program blocks its event loop for long. The leader sends five heartbeats in this time.
+   */
+  readonly electionMs?: number;
+  /**
+   * A snapshot replaces the log when the log has reached both this size in bytes and the size of the last snapshot. Default
+   * 64 MiB. A lower value makes restarts faster, and snapshots more frequent.
+   */
+  readonly checkpointBytes?: number;
+  /**
+   * Called if this member has stopped by itself: its machine or its disk has failed, or it was removed from the cluster. All
+   * further calls reject as `closed`. The error also goes to the `logger`, and is never thrown.
+   */
+  readonly onFatal?: (error: Error) => void;
+}
+
+/** All option names, for detecting misspelled options. The type makes the compiler check that the list is complete. */
+const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
+  ...HOST_OPTIONS,
+  machine: true,
+  protocol: true,
+  signal: true,
+  timeoutMs: true,
+  electionMs: true,
+  checkpointBytes: true,
+  onFatal: true,
+};
+
+/**
+ * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It resolves once
+ * the member has read its own disk. It does not wait for the other members, but `execute` and `read` do.
+ *
+ * @throws TypeError or RangeError that names a wrong option.
+ * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
+ *   cluster does not accept this member, or `cancelled`.
+ * @throws Error if the machine fails while it restores its state. The machine's own error is the `cause`.
+ * @example
+ * const lines = [];
+ * const machine = {
+ *   lines,
+ *   apply: (line) => lines.push(line),
+ *   snapshot: () => lines.map((line) => new TextEncoder().encode(line)),
+ *   async restore(chunks) {
+ *     lines.length = 0;
+ *     for await (const chunk of chunks) lines.push(new TextDecoder().decode(chunk));
+ *   },
+ * };
+ * const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir: "data", machine });
+ * await replica.execute("hello"); // 1
+ * await replica.close();
+ */
+export async function open<M extends SomeMachine>(options: OpenOptions<M>): Promise<RunningReplica<M>> {
+  checkOptions(options);
+  const { machine, protocol = "raft", signal, timeoutMs, electionMs, checkpointBytes, logger = consoleLog } = options;
+  const report = fatalReporter(logger, options.onFatal);
+  const applier = new Applier(machine, await spoolsIn(options.dataDir));
+  // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
+  await started(applier.drained(), { signal }, () => applier.stop());
+  // The host reports no failure before it starts, and by then `replica` exists.
+  const host = await createHost(options, (error) => replica.fail(error));
+  const group = host.replicate({
+    id: 1,
+    name: "machine",
+    machine: applier,
+    engine: protocol,
+    log: electionMs === undefined ? LEADER_TIMES : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
+    replica: { ...APPLIER_SETTINGS, ...(checkpointBytes !== undefined && logLimits(checkpointBytes)) },
+  });
+  let isOpen = false;
+  const replica: RunningReplica<M> = new RunningReplica({
+    name: options.name,
+    group,
+    applier,
+    timeoutMs,
+    checkAddress: (name, address) => checkAddress(options, name, address),
+    stop: (graceMs) => host.stop({ graceMs }),
+    logger,
+    // Do not call `onFatal` before `open` has resolved, because `open` then throws the error itself.
+    onFatal: (error) => (isOpen ? report(error) : undefined),
+  });
+  const start = async (): Promise<void> => {
+    // A failure of the machine stops the host, which then knows only that it was stopped.
+    await host.start().catch((error: unknown) => Promise.reject(replica.failure ?? (error as Error)));
+    await applier.drained();
+    if (replica.failure !== undefined) throw replica.failure;
+  };
+  await started(start(), { signal }, () => replica.close());
+  isOpen = true;
+  return replica;
+}
+
+function checkOptions(options: OpenOptions<SomeMachine>): void {
+  // Reject unknown options, because a misspelled `founders`, for example, would found a second cluster.
+  checkCall(options, OPTIONS);
+  const { protocol = "raft", electionMs, checkpointBytes } = options;
+  if (!isEngineName(protocol)) throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
+  checkWholeNumber("electionMs", electionMs, 5);
+  checkWholeNumber("checkpointBytes", checkpointBytes, 1);
+}
+
+/**
+ * Rejects a new member's address if nobody could connect to it. Such a member would have to be removed again, and a
+ * removed member's name can never be reused.
+ */
+function checkAddress(options: HostOptions, name: string, address: string | undefined): void {
+  // Only a transport of the application knows what its addresses look like.
+  if (options.transport !== undefined) return;
+  const isReachable =
+    address === undefined ? Object.hasOwn(options.members, name) : parseAddress(address) !== undefined;
+  if (isReachable) return;
+  throw new TypeError(`the address of ${name} must have the form host:port for TCP, but is ${JSON.stringify(address)}`);
+}
+
+/**
+ * Returns limits for the log in memory that match `checkpointBytes`. With a small `checkpointBytes`, the defaults would
+ * keep more of the log in memory than on disk.
+ */
+function logLimits(checkpointBytes: number): Partial<ReplicaConfig> {
+  return { checkpointBytes, keepBytes: Math.min(REPLICA_DEFAULTS.keepBytes, checkpointBytes) };
+}
+
+async function spoolsIn(dataDir: string | undefined): Promise<() => Spool> {
+  if (dataDir === undefined) return memorySpool;
+  // The import is dynamic, so that this module also loads in a browser.
+  const { fileSpool } = await import("./file-spool.ts");
+  return () => fileSpool(dataDir);
+}

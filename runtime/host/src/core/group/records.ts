@@ -1,0 +1,33 @@
+/** Encodes and decodes the records in a node's write-ahead log. */
+
+import {
+  engines,
+  replicaRecordCodec,
+  type ReplicaVocabulary,
+  virtualLogRecordCodec,
+  type VirtualLogVocabulary,
+} from "@quorate/consensus";
+import { type Codec, decode, MalformedInput } from "@quorate/kernel";
+
+import { HostError } from "../errors.ts";
+
+/** The codec for the records of every replicated group. */
+export const groupRecordCodec: Codec<ReplicaVocabulary<VirtualLogVocabulary, unknown>["Record"]> = replicaRecordCodec(
+  virtualLogRecordCodec(engines),
+);
+
+/**
+ * Decodes a record that was recovered from the log.
+ * @param name - The process's name, for the error message.
+ * @throws HostError if the record has an unknown format.
+ */
+export function decodeRecord<T>(codec: Codec<T>, record: Uint8Array, name: string): T {
+  try {
+    // Copy the record, because the decoded values point into its bytes and the log reuses that buffer.
+    return decode(codec, record.slice());
+  } catch (error) {
+    if (!(error instanceof MalformedInput)) throw error;
+    const reason = `the data of ${name} was written by another release, or by an engine that this one does not know (${error.message})`;
+    throw new HostError({ code: "unusableData", reason });
+  }
+}
