@@ -31,8 +31,12 @@ declare -A recipes=(
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
   [lychee]="from_conda lychee=0.23" # Checks the links of the site.
+  [mariadb-newest]="mariadb_from_debian_suite sid"
+  [mariadb-oldest]="mariadb_from_debian_suite bullseye"
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
+  [mysql-newest]="from_conda mysql-server=9.6"
+  [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
@@ -41,6 +45,8 @@ declare -A recipes=(
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
+  [postgres-newest]="from_conda postgresql=18"
+  [postgres-oldest]="from_conda postgresql=10"
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7" # For bench/.
@@ -56,6 +62,7 @@ declare -A recipes=(
 
 # These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows zookeeper-3.4)
+on_request+=({mariadb,mysql,postgres}-{oldest,newest})
 
 debian_packages=(
   chromium-headless-shell clickhouse-server iproute2 openssl procps serf
@@ -136,6 +143,22 @@ unpack_debian_packages() {
 from_debian_suite() {
   use_debian_suite "$1" deb
   unpack_debian_packages "${@:2}"
+  rm -r apt
+}
+
+# Unpacks the MariaDB of another Debian release. Its programs start through that release's own loader and C library.
+mariadb_from_debian_suite() {
+  local packages program libraries=$PWD/usr/lib/x86_64-linux-gnu:$PWD/lib/x86_64-linux-gnu
+  use_debian_suite "$1" deb
+  mapfile -t packages < <("${apt[@]}" install --simulate --no-install-recommends mariadb-server |
+    awk '$1 == "Inst" && $2 ~ /^(mariadb-|lib|zlib)/ && $2 !~ /perl/ { print $2 }')
+  unpack_debian_packages "${packages[@]}"
+  for program in usr/sbin/mariadbd usr/bin/{my_print_defaults,resolveip}; do
+    mv "$program" "$program.real"
+    printf '#!/bin/sh\nexec %s --library-path %s %s "$@"\n' \
+      "$(find "$PWD" -path '*/x86_64-linux-gnu/ld-linux-x86-64.so.2')" "$libraries" "$PWD/$program.real" >"$program"
+    chmod +x "$program"
+  done
   rm -r apt
 }
 

@@ -1,4 +1,7 @@
-/** A MariaDB server from Debian's package, or a MySQL server with `QUORATE_TEST_DATABASE=mysql`. */
+/**
+ * A MariaDB server from Debian's package. `QUORATE_TEST_DATABASE` selects a peer of `tools/peers.sh` instead, such as
+ * `mysql` or `mariadb-newest`.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,8 +12,10 @@ import { peerFile } from "./installed.ts";
 
 const PORT = 3306;
 const PASSWORD = "secret";
-const MYSQL = process.env["QUORATE_TEST_DATABASE"] === "mysql" ? peerFile("mysql", "env/bin/mysqld") : undefined;
-const PROGRAM = MYSQL ?? "/usr/sbin/mariadbd";
+const PEER = process.env["QUORATE_TEST_DATABASE"];
+const IS_MYSQL = PEER?.startsWith("mysql") === true;
+const BASE = PEER === undefined ? "/usr" : peerFile(PEER, IS_MYSQL ? "env" : "usr");
+const PROGRAM = path.join(BASE, IS_MYSQL ? "bin/mysqld" : "sbin/mariadbd");
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON bank.* TO 'bank'@'%';
@@ -21,7 +26,7 @@ GRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;
 const START_MYSQL = `${START}GRANT XA_RECOVER_ADMIN ON *.* TO 'bank'@'%';\n`;
 
 export class MariaDbServer {
-  static readonly isMySql: boolean = MYSQL !== undefined;
+  static readonly isMySql: boolean = IS_MYSQL;
   readonly url: string;
   readonly adminUrl: string;
   readonly password: string = PASSWORD;
@@ -45,7 +50,7 @@ export class MariaDbServer {
       this.process.run(PROGRAM, [...place, "--initialize-insecure"]);
     } else {
       const flags = ["--auth-root-authentication-method=normal", "--skip-test-db"];
-      this.process.run("mariadb-install-db", [...place, ...flags]);
+      this.process.run(path.join(BASE, "bin/mariadb-install-db"), [...place, ...flags]);
     }
   }
 
@@ -55,7 +60,7 @@ export class MariaDbServer {
    */
   private get place(): readonly string[] {
     const { directory } = this.process;
-    return ["--no-defaults", `--datadir=${path.join(directory, "data")}`, `--tmpdir=${directory}`];
+    return ["--no-defaults", `--basedir=${BASE}`, `--datadir=${path.join(directory, "data")}`, `--tmpdir=${directory}`];
   }
 
   /** The CA certificate, in PEM, that MySQL has generated for its own TLS certificate. */

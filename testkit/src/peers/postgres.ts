@@ -1,10 +1,14 @@
-/** A PostgreSQL server from Debian's package. */
+/**
+ * A PostgreSQL server from Debian's package. `QUORATE_TEST_POSTGRES` selects a peer of `tools/peers.sh` instead, such as
+ * `postgres-oldest`.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
 
 import { ownAddress } from "../addresses.ts";
 import { DatabaseProcess } from "./database-process.ts";
+import { peerFile } from "./installed.ts";
 
 const ROOT = "/usr/lib/postgresql";
 const PORT = 5432;
@@ -12,6 +16,8 @@ const PASSWORD = "secret";
 
 /** The directory of the newest installed server's programs; undefined without one. */
 function programs(): string | undefined {
+  const peer = process.env["QUORATE_TEST_POSTGRES"];
+  if (peer !== undefined) return peerFile(peer, "env/bin");
   if (!fs.existsSync(ROOT)) return undefined;
   const versions = fs.readdirSync(ROOT).toSorted((a, b) => Number(b) - Number(a));
   const found = versions.map((version) => path.join(ROOT, version, "bin"));
