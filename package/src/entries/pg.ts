@@ -4,4 +4,11 @@
  */
 
 export { QuorateError } from "@quorate/calls";
-export { type PgDriver, pgDriver, pgPool, type PrismaExtension, prismaExtension } from "@quorate/transactions/pg";
+export {
+  type DriverOptions,
+  type PgDriver,
+  pgDriver,
+  pgPool,
+  type PrismaExtension,
+  prismaExtension,
+} from "@quorate/transactions/pg";

@@ -22,11 +22,21 @@ after(async () => {
   await Promise.all([admins.orders.end(), admins.stock.end()]);
 });
 
-/** @param parameters - For the address of `stock`. */
-export function open(parameters = {}) {
+/**
+ * @param parameters - For the address of `stock`.
+ * @param replicas - The addresses of each participant's read replicas.
+ */
+export function open(parameters = {}, replicas = {}) {
   const stock = new URL(STOCK_URL);
   for (const [name, value] of Object.entries(parameters)) stock.searchParams.set(name, value);
-  clients.push(new Transactions({ participants: { orders: ORDERS_URL, stock: stock.href } }));
+  clients.push(
+    new Transactions({
+      participants: {
+        orders: { url: ORDERS_URL, replicas: replicas.orders },
+        stock: { url: stock.href, replicas: replicas.stock },
+      },
+    }),
+  );
   return clients.at(-1);
 }
 

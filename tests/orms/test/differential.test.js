@@ -40,31 +40,45 @@ function* programs(name) {
       const title = `after ${before}, at ${level ?? "the default level"}`;
       const isRepeatable = level === "repeatable read" || (level === undefined && !isPostgres);
       const hasWritten = before.includes("write");
-      const refusal = isPostgres && isRepeatable && hasWritten ? /cannot change the level/ : undefined;
+      const refusal = isPostgres && isRepeatable && hasWritten ? /one snapshot/ : undefined;
       // In PostgreSQL this program is wrong at REPEATABLE READ even without `run`.
       if (!(isPostgres && isRepeatable)) {
-        yield { title: `one seat is sold once ${title}`, expected: 1, run: oneSeat(prelude, level) };
+        yield {
+          title: `one seat is sold once ${title}`,
+          expected: 1,
+          run: oneSeat(prelude, level, !isPostgres && hasWritten),
+        };
       }
-      // InnoDB can serve this only with locking reads, for which the rival would have to wait. The seats cover that.
-      if (!isPostgres && isRepeatable && hasWritten) continue;
+      // InnoDB serves this with locking reads, for which the rival would have to wait. The seats cover that.
+      if (!isPostgres && (before !== "nothing" || level === undefined)) continue;
       const expected = isRepeatable ? [1, 0] : [1, 1];
-      yield { title: `snapshots ${title}`, expected, refusal, run: snapshots(prelude, level) };
+      // In PostgreSQL, the transaction shares the snapshot of the reads before it, as the guide says.
+      const inside = isRepeatable && before !== "nothing" ? [0, 0] : expected;
+      yield { title: `snapshots ${title}`, expected, inside, refusal, run: snapshots(prelude, level) };
     }
   }
-  for (const level of LEVELS) {
+  for (const level of isPostgres ? LEVELS : []) {
     const title = `a read sees commits that follow a writing transaction at ${level ?? "the default level"}`;
-    const refusal = isPostgres && level === "repeatable read" ? /latest commits/ : undefined;
+    const refusal = level === "repeatable read" ? /one snapshot/ : undefined;
     yield { title, expected: 1, refusal, run: readAfterWrite(level) };
+  }
+  for (const level of isPostgres ? [] : LEVELS) {
+    const title = `a read sees commits that follow a transaction at ${level ?? "the default level"} that has read other rows`;
+    yield { title, expected: 1, run: readAfterOtherRows(level) };
   }
 }
 
-/** Four callers lock a show, count its bookings, and book its only seat if that is free. */
-function oneSeat(prelude, level) {
+/**
+ * Four callers lock a show, count its bookings, and book its only seat if that is free.
+ * @param isExclusive - Whether a caller's prelude makes the others wait for its run, so that they must meet before it.
+ */
+function oneSeat(prelude, level, isExclusive) {
   return async (steps) => {
     const { orm, name, caller, transaction, insert } = steps;
     const isBooking = (id) => id > SHOW && id < 100;
     const allAreReady = barrier(CALLERS);
     const book = async (index) => {
+      if (isExclusive) await allAreReady(index);
       await prelude(steps);
       await allAreReady(index);
       await transaction(level, async (trx) => {
@@ -95,10 +109,6 @@ function snapshots(prelude, level) {
   };
 }
 
-/**
- * The transaction reads only once. After two reads InnoDB would need `SERIALIZABLE`, and the rival would have to wait until
- * the run has ended.
- */
 function readAfterWrite(level) {
   return ({ orm, caller, transaction, count, rival }) =>
     caller(async () => {
@@ -109,6 +119,17 @@ function readAfterWrite(level) {
       });
       await rival();
       return (await count()) - before;
+    });
+}
+
+/** The transaction reads another table, because the rival would have to wait for InnoDB's read locks in the same one. */
+function readAfterOtherRows(level) {
+  return ({ orm, name, transactions, caller, transaction, rival }) =>
+    caller(async () => {
+      await transaction(level, (trx) => (orm.blindInsert ?? orm.insert)(trx, { id: -++lastId }));
+      await transactions.current?.mariadb(name).query("SELECT * FROM quorate_bank.identity");
+      const id = await rival();
+      return (await orm.all(orm.root())).filter((each) => each.id === id).length;
     });
 }
 
@@ -169,16 +190,16 @@ function stepsOf(orm, name) {
   };
 }
 
-async function compare(transactions, steps, { run, expected, refusal }) {
+async function compare(transactions, steps, { run, expected, inside: documented = expected, refusal }) {
   const outcomeWith = async (caller) => {
     await clear();
     await rows(steps.name, `INSERT INTO items (id) VALUES (${SHOW})`);
-    return run({ ...steps, caller });
+    return run({ ...steps, transactions, caller });
   };
   const outside = await outcomeWith((work) => work());
   assert.deepEqual(outside, expected);
   const inside = outcomeWith((work) => transactions.run(work, { timeoutMs: 30_000 }));
-  if (refusal === undefined) assert.deepEqual(await inside, outside);
+  if (refusal === undefined) assert.deepEqual(await inside, documented);
   else await assert.rejects(inside, (error) => refusal.test(`${error.message} ${error.cause?.message}`));
 }
 
@@ -197,7 +218,7 @@ for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
       const check = (program) => test(program.title, () => compare(transactions, stepsOf(orm, name), program));
       after(() => orm.close());
       for (const program of programs(name)) check(program);
-      // These two wait for a second each, so only one ORM runs them.
+      // These two wait for seconds, so only one ORM runs them.
       if (title !== "TypeORM") return;
       check({ title: "an independent transaction", run: independent, expected: [SHOW, 3], refusal: /outside\(\)/ });
       if (name === "stock") check({ title: "a gap lock", run: gapLock, expected: "ER_LOCK_WAIT_TIMEOUT" });

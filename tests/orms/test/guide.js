@@ -12,7 +12,7 @@ export async function runGuide(heading, scope) {
   assert.ok(code, `the guide has no code for ${heading}`);
   const constants = [...code.matchAll(/^const (\w+)/gm)].map(([, name]) => name);
   const file = new URL(`guide-${heading}.js`, import.meta.url);
-  const start = `const { ${Object.keys(scope).join()} } = globalThis.scope;`;
+  const start = `const { ORDERS_URL, STOCK_URL } = process.env; const { ${Object.keys(scope).join()} } = globalThis.scope;`;
   writeFileSync(file, `${start}\n${code}\nexport { ${constants.join()} };`);
   globalThis.scope = scope;
   return import(file);

@@ -86,17 +86,15 @@ function savepoints(name, { pool, connect }) {
     connection.release();
   };
 
-  test("a transaction that waits for a query outside it commits", async () => {
-    await run(() => within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"));
-    assert.deepEqual(await ids(name), [1, 2]);
-  });
-
-  test("its rollback would undo that query, and fails the run", async () => {
+  test("a transaction that waits for a query outside it fails the run, unless it has sent nothing yet", async () => {
     await assert.rejects(
-      run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK")),
-      /would undo/,
+      transactions.run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "COMMIT"), {
+        timeoutMs: 2000,
+      }),
+      /seems to wait for a query/,
     );
-    assert.deepEqual(await ids(name), []);
+    await run(() => within((own) => pool.query(insert(1)).then(() => own.query(insert(2))), "ROLLBACK"));
+    assert.deepEqual(await ids(name), [1]);
   });
 
   test("the rollback of a slow transaction spares a query that only overlaps with it", async () => {
@@ -212,7 +210,6 @@ test("a whole transaction in one query joins the run, and half of one is refused
     await orders.query(`BEGIN; ${insert(1)}; COMMIT;`);
     await assert.rejects(orders.query(`BEGIN; ${insert(2)}`), /a query of its own/);
     await assert.rejects(orders.query(`${insert(3)}; COMMIT`));
-    await assert.rejects(orders.query("RESET ALL"), /by its name/);
     await assert.rejects(stock.promise().query("SET autocommit = 0"), /a query of its own/);
     assert.deepEqual(await ids("orders"), []);
   });

@@ -39,7 +39,7 @@ describe("afterCommit", () => {
       await Promise.all([orders.query(insert(1)), stock.query(insert(2))]);
       tx.afterCommit(async () => seen.push(await ids("orders"), await ids("stock")));
       await transactions.afterCommit(() => seen.push(transactions.current));
-      if (++attempts === 1) throw Object.assign(new Error("conflict"), { code: "40001" });
+      if (++attempts === 1) await orders.query("DO $$ BEGIN RAISE SQLSTATE '40001'; END $$");
     });
     assert.deepEqual([attempts, seen], [2, [[1], [2], undefined]]);
   });
@@ -218,22 +218,11 @@ function overlaps(name, pool) {
     }
   };
 
-  test("the application's error does not hide the loss of a write outside its transaction", async () => {
-    const work = (own) =>
-      own
-        .query(insert(1))
-        .then(() => pool.query(insert(2)))
-        .then(fail);
-    // The rollback is awaited by the next query.
-    const failing = () => transaction(work).finally(() => pool.query("SELECT 1").catch(() => {}));
-    await assert.rejects(run(failing), { message: /outside\(\)/, cause: FAILURE });
-  });
-
   test("a query outside a transaction never sees its uncommitted rows", async () => {
     const work = (own) => own.query(insert(1)).then(() => pool.query("SELECT id FROM items"));
     await assert.rejects(
-      run(() => transaction(work)),
-      /uncommitted rows/,
+      run(() => transaction(work), { timeoutMs: 2000 }),
+      /outside\(\)/,
     );
   });
 
@@ -336,7 +325,13 @@ function sessionState(name, pool) {
       return (await pool.query(read)).rows[0].tenant;
     };
     assert.equal(await run(inTransaction(() => {})), "");
-    await assert.rejects(run(inTransaction(() => pool.query(read))), /SET LOCAL/);
+    await assert.rejects(
+      run(
+        inTransaction(() => pool.query(read)),
+        { timeoutMs: 2000 },
+      ),
+      /seems to wait/,
+    );
   });
 }
 
@@ -346,7 +341,9 @@ function replicas(name) {
   const primary = new URL(isPostgres ? ORDERS_URL : STOCK_URL);
   const replica = Object.assign(new URL(primary), { pathname: isPostgres ? "template1" : "information_schema" });
   const where = `SELECT ${isPostgres ? "current_database" : "database"}() AS place`;
-  const driver = (isPostgres ? pgDriver : mysqlDriver)(transactions, name);
+  const transactions = open({ flags: "-FOUND_ROWS" }, { [name]: [replica.href] });
+  const run = (work) => transactions.run(work, { timeoutMs: 60_000 });
+  const driver = (isPostgres ? pgDriver : mysqlDriver)(transactions, name, { hasCommitHooks: false });
   const type = isPostgres ? "postgres" : "mysql";
   const partsOf = ({ hostname, port, username, password, pathname }) => {
     return { host: hostname, port: Number(port), username, password, database: pathname.slice(1) };
@@ -372,7 +369,7 @@ function replicas(name) {
     );
     await assert.rejects(
       run(() => on("slave", insert(2))),
-      /counts as a read replica/,
+      /read-only/,
     );
     assert.deepEqual(await ids(name), []);
   });

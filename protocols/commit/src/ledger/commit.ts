@@ -107,6 +107,12 @@ const STEPS = {
 } as const;
 
 /**
+ * The deciding branch takes its claim only if the prepares last this long. Recovery looks for a claim only once it has
+ * seen a branch in two polls, which are further apart. If it still comes too early, that costs a retry and nothing else.
+ */
+const CLAIM_MS = 250;
+
+/**
  * Ends one attempt at a transaction. Run {@link prepare} and then {@link decide}, or {@link abort} if the work or the
  * prepare has failed.
  */
@@ -140,13 +146,21 @@ export class Commit {
   *prepare(): Task<void> {
     const { deadlineMs } = this.attempt;
     this.decider = yield* this.chooseDecider();
-    if (this.decider !== undefined && this.branches.size > 1) yield* this.claim(this.decider);
     for (const [name, branch] of this.branches) {
       if (name !== this.decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
     }
     if (this.prepares.size === 0) return;
     const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
-    yield* withDeadline(this.driver.timers, deadlineMs, together(prepared));
+    const { decider, driver } = this;
+    let claimed: Reply<void> | undefined;
+    const cancel =
+      decider === undefined ? undefined : driver.timers.after(CLAIM_MS, () => (claimed = start(this.claim(decider))));
+    try {
+      yield* withDeadline(driver.timers, deadlineMs, together(prepared));
+    } finally {
+      cancel?.();
+    }
+    yield* wait(claimed);
   }
 
   /**

@@ -38,7 +38,7 @@ export interface Resource extends Recoverable {
   latestMarkers?(ledger: string, count: number): Reply<readonly Marker[]>;
   /**
    * Deletes the marker rows that these transactions left when they committed here. Also deletes this participant's own
-   * decisions that are older than `ageMs`.
+   * decisions that are older than `ageMs`. It may leave some of those to a later call with an empty list.
    */
   forget(txs: readonly TxId[], ageMs: number): Reply<void>;
   /**
@@ -53,8 +53,8 @@ export interface Resource extends Recoverable {
    */
   isRefused?(tx: TxId): Reply<boolean>;
   /**
-   * Whether a session still holds the transaction's {@link ResourceBranch.claim}. If none does, the transaction has
-   * either committed or been rolled back, so recovery can call {@link decide} without waiting for the deadline.
+   * Whether a session still holds the transaction's {@link ResourceBranch.claim}. If none does although a branch has
+   * been prepared for a while, its client has probably died, so recovery calls {@link decide} before the deadline.
    */
   isClaimed?(tx: TxId): Reply<boolean>;
 }
@@ -82,7 +82,7 @@ export interface Marker {
 export interface ResourceBranch {
   /**
    * Takes a lock that is named after the transaction, and that the database releases when this branch or its session
-   * ends. The deciding branch does this before any other branch is prepared, so that recovery can tell a client that is
+   * ends. The deciding branch does this if the other branches are slow to prepare, so that recovery can tell a client that is
    * still working from one that has died. Atomicity does not depend on the lock, because only the marker row decides.
    */
   claim?(): Reply<void>;

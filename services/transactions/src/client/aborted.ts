@@ -76,6 +76,11 @@ export function ended(): QuorateError {
   return new QuorateError("refused", "the transaction has ended: await each call within run()");
 }
 
+/** Whether recovery or an administrator has refused the transaction before its deciding database could commit it. */
+export function wasRefused(error: unknown): boolean {
+  return REFUSED.test(messageOf(error));
+}
+
 /**
  * Makes a QuorateError of a failure in our own steps, such as connecting or preparing. A database's lasting objection
  * to the commit stays the driver's error, because it concerns the application's statements: a deferred constraint, for
@@ -117,7 +122,7 @@ function stepAfter(error: Error, participant: string | undefined, awaited: reado
     const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
     return `${place}: look for slow queries and held locks, or raise timeoutMs`;
   }
-  if (REFUSED.test(error.message)) {
+  if (wasRefused(error)) {
     return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;
   }
   return isTemporary(error) ? `: check that ${participant} runs and holds no old locks, then ${LONGER}` : "";

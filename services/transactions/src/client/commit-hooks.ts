@@ -4,6 +4,7 @@
  * of them is a dependency.
  */
 
+import { DRIVERS } from "../pools/database.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 import type { Transactions } from "./transactions.ts";
 
@@ -42,7 +43,8 @@ interface MikroOrm {
 
 /**
  * Makes an ORM's after-commit hooks wait for the commit of the surrounding `transactions.run`. They do not run if it
- * aborts. Outside `run` nothing changes. Call it once, when the application starts.
+ * aborts. Outside `run` nothing changes. Call it once for each ORM, when the application starts. Until then, `run`
+ * refuses the queries that the ORM sends through `pgDriver` or `mysqlDriver`.
  * @param orm - An instance of Sequelize (`transaction.afterCommit`), a `DataSource` of TypeORM or an instance of MikroORM
  *   (`afterTransactionCommit` of their subscribers). The other ORMs have no such hooks.
  * @returns `orm`
@@ -60,7 +62,20 @@ export function deferCommitHooks<Orm extends object>(transactions: Transactions,
       "deferCommitHooks needs an instance of Sequelize or MikroORM, or a DataSource of TypeORM; with other libraries, use transactions.afterCommit()",
     );
   }
+  for (const driver of driversOf(orm)) {
+    const state = DRIVERS.get(Object(driver));
+    if (state !== undefined) state.hasEarlyHooks = false;
+  }
   return orm;
+}
+
+/** Returns the values from an ORM's options that may be one of our driver modules, or its class `Client`. */
+function driversOf(orm: object): readonly unknown[] {
+  const { options = {}, config } = orm as {
+    options?: Record<string, unknown>;
+    config?: { get?(name: string): unknown };
+  };
+  return [options["driver"], options["dialectModule"], Object(config?.get?.("driverOptions")).Client];
 }
 
 function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
@@ -72,7 +87,7 @@ function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
       const register = transaction.afterCommit.bind(transaction);
       // Register a wrapper with Sequelize, which passes the hook on to `tx` when it runs. Only Sequelize knows whether
       // its own transaction commits.
-      transaction.afterCommit = (hook) => register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
+      transaction.afterCommit = (hook) => register(() => tx.addHook(() => hook.call(transaction, transaction), false));
       return transaction;
     };
     const index = args.findIndex((each) => typeof each === "function");
@@ -95,7 +110,7 @@ function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
       if (event.startsWith("AfterTransaction")) isOpen = runner.isTransactionActive;
       if (event !== "AfterTransactionCommit" || tx === undefined) return broadcast(event, ...args);
       const { data } = runner;
-      return tx.afterCommit(() => withRunner(runner, data, () => broadcast(event, ...args)));
+      return tx.addHook(() => withRunner(runner, data, () => broadcast(event, ...args)), false);
     };
     return runner;
   };
@@ -135,7 +150,7 @@ function inMikroOrm(transactions: Transactions, { em }: MikroOrm): void {
     if (tx === undefined || broadcaster === undefined) return commit(ctx, broadcaster, ...args);
     const dispatchEvent: MikroBroadcaster["dispatchEvent"] = async (event, transaction) => {
       const dispatch = () => broadcaster.dispatchEvent(event, transaction);
-      return event === "afterTransactionCommit" ? tx.afterCommit(dispatch) : dispatch();
+      return event === "afterTransactionCommit" ? tx.addHook(dispatch, false) : dispatch();
     };
     return commit(ctx, { dispatchEvent }, ...args);
   };

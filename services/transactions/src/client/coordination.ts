@@ -53,6 +53,8 @@ export interface Coordination {
    * the next attempt.
    */
   betterDecider(tx: DistributedTransaction, error: unknown, plan: Plan): string | undefined;
+  /** Waits until `participants` is known. */
+  ready?(signal: AbortSignal): Promise<void>;
   /** Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first. */
   outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten">;
 }

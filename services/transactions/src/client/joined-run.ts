@@ -3,7 +3,7 @@
  * JTA and Spring, so that two atomic functions make up an atomic one.
  */
 
-import { cancelled, QuorateError } from "@quorate/calls";
+import { cancelled, QuorateError, waitFor } from "@quorate/calls";
 
 import { within } from "../time.ts";
 import { type TransactionRunOptions } from "./run.ts";
@@ -26,7 +26,7 @@ export async function joinRun<T>(
   const stopListening = tx.interruptOn(signal, cancelled);
   tx.joinedRuns++;
   try {
-    const result = Promise.race([work(tx), tx.interrupted]);
+    const result = waitFor(Promise.resolve(work(tx)), { signal }, "no answer");
     return await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
   } catch (error) {
     tx.failJoinedRun(error);

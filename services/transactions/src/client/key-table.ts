@@ -7,7 +7,10 @@ import { createHash } from "node:crypto";
 
 import type { TxId } from "@quorate/commit";
 
+import type { DatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
+import { Settings } from "../pools/settings.ts";
+import { Unit } from "../pools/shared-branch.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 
 /** Number of expired keys that one statement deletes. */
@@ -53,7 +56,9 @@ export class KeyTable {
   async insert(tx: DistributedTransaction, key: string, result: TxId): Promise<void> {
     const { type, schema } = await this.database();
     const text = `INSERT INTO ${schema}.keys (digest, tx) VALUES ('${digestOf(key)}', '${result}')`;
-    await (type === "postgres" ? tx.postgres(this.name).query(text) : tx.mariadb(this.name).query(text));
+    // A unit of its own gives the statement the participant's role, whatever the application's connections have set.
+    const send = (branch: DatabaseBranch & { query(text: string): Promise<unknown> }) => branch.query(text);
+    await tx.sharedBranch(this.name, type).query(new Unit("own", new Settings(), {}), undefined, send);
   }
 
   private async sweep(database: Database): Promise<void> {

@@ -19,22 +19,26 @@ const END_MS = 5000;
  * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
  *
  * @param decider - The database that stores the decision if other participants must prepare.
- * @returns The removed branches, for {@link endReadOnly}.
- * @throws the error of a branch, or TimeLimit
+ * @param removed - Receives the removed branches, for {@link endReadOnly}.
+ * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
+ * @throws the error of a branch
  */
 export async function removeReadOnly(
   branches: Map<string, Promise<Branch>>,
   decider: string | undefined,
-  deadlineMs: number,
-): Promise<readonly Branch[]> {
-  const asked = Array.from(branches, async ([name, begun]) => {
-    const branch = await begun;
-    return { name, branch, vote: isDatabaseBranch(branch) ? await branch.vote() : "written" };
-  });
-  const votes = await within(deadlineMs, Promise.all(asked));
+  removed: Branch[],
+  hasFailed: () => boolean,
+): Promise<void> {
+  const all = [];
+  for (const [name, begun] of branches) all.push({ name, branch: await begun });
+  const asked = all.map(({ branch }) => (isDatabaseBranch(branch) ? branch.vote() : "written"));
+  const answers = asked.every((vote) => typeof vote === "string")
+    ? asked
+    : await Promise.all(asked.map(async (vote) => vote));
+  if (hasFailed()) return;
+  const votes = all.map((each, index) => ({ ...each, vote: answers[index] }));
   const writers = votes.filter(({ vote }) => vote === "written");
   const needsDecider = writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
-  const removed: Branch[] = [];
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) continue;
@@ -44,7 +48,6 @@ export async function removeReadOnly(
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }
-  return removed;
 }
 
 /** Ends read-only branches in the background, because the outcome no longer depends on them. */

@@ -3,26 +3,24 @@
  * `Commit`. After a conflict or a lost connection there is another attempt.
  */
 
-import { checkCall, hasCode, pause, type Span, traced, waitFor } from "@quorate/calls";
+import { checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf, type Timers } from "@quorate/commit/ledger";
 import { type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
-import { isDatabaseBranch } from "../participants/database-branch.ts";
+import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
-import type { Needs } from "../pools/savepoints.ts";
 import { perform } from "../tasks.ts";
-import { within } from "../time.ts";
-import { explained, OutcomeUnknown, ownFailure, TransactionAborted } from "./aborted.ts";
+import { TimeLimit } from "../time.ts";
+import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
-import { DistributedTransaction } from "./transaction.ts";
-import { Waits } from "./waits.ts";
+import { DistributedTransaction, type Hook } from "./transaction.ts";
 
 /** The options of `Transactions.run`. */
 export interface TransactionRunOptions {
@@ -72,6 +70,8 @@ export interface RunContext {
 interface Progress {
   tx?: DistributedTransaction;
   commit?: Commit;
+  /** The branches that have only read, and so take no part in the commit. */
+  readonly readOnly: Branch[];
   /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
   /** The error of the application's function, which must reach the caller as it is. */
@@ -102,16 +102,13 @@ export class Run<T> {
   private needsCluster = false;
   private readonly context: RunContext;
   private readonly contender: Contender;
-  /**
-   * What the pools for ORMs found out in earlier attempts at this transaction, such as the isolation level that the
-   * application asks for. Later attempts use these settings from the start.
-   */
-  private readonly needs: Needs = { levels: new Map(), isPatient: false };
+  /** The isolation levels that earlier attempts have found to be necessary, by participant. */
+  private readonly levels = new Map<string, Level>();
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
   /** The `afterCommit` hooks of the attempt that has committed. */
-  private hooks: readonly (() => unknown)[] = [];
+  private hooks: readonly Hook[] = [];
   /** The OpenTelemetry span of all attempts together, if the application traces. */
   private span: Span | undefined;
   private attempts = 0;
@@ -151,7 +148,7 @@ export class Run<T> {
     }
     for (const hook of this.hooks) {
       try {
-        await hook();
+        await hook.call.call(undefined);
       } catch (err) {
         this.log("error", { tx, err }, `${tx} has committed, but its afterCommit hook has failed: ${messageOf(err)}`);
       }
@@ -186,7 +183,7 @@ export class Run<T> {
   private async retry(): Promise<Committed<T> | OutcomeUnknown> {
     const { deadlineMs, signal } = this.plan;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
-      const progress: Progress = {};
+      const progress: Progress = { readOnly: [] };
       this.attempts++;
       try {
         signal.throwIfAborted();
@@ -219,25 +216,32 @@ export class Run<T> {
   }
 
   private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
-    const { contender, needs, plan } = this;
+    const { contender, levels, plan } = this;
     const { deadlineMs, signal } = plan;
     const { coordination, begun } = await waitFor(this.begin(), { signal }, "no answer");
     const { participants } = coordination;
     const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const level = contender.isSerializable && { level: "SERIALIZABLE" };
+    const level = contender.isSerializable && ({ level: "SERIALIZABLE" } as const);
     const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
-    const waits = new Waits(contender);
-    const tx = (progress.tx = new DistributedTransaction({ ...begun, participants, limits, needs, waits }));
+    let interrupt!: (reason: unknown) => void;
+    const options = {
+      ...begun,
+      participants,
+      limits,
+      levels,
+      contender,
+      interrupt: (reason: unknown) => interrupt(reason),
+    };
+    const tx = (progress.tx = new DistributedTransaction(options));
     let value: T;
-    let readOnly: readonly Branch[] = [];
     const stopListening = tx.interruptOn(signal, ({ reason }) => reason);
+    const timer = startTimer(leftMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
     try {
       signal.throwIfAborted();
-      const work = Promise.race([this.allWork(tx, progress), waits.yielded, tx.interrupted]);
-      value = await within(deadlineMs, work);
-      signal.throwIfAborted();
-      tx.endWork();
-      readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
+      value = await new Promise((resolve, reject) => {
+        interrupt = reject;
+        this.allWork(tx, progress).then(resolve, reject);
+      });
       if (coordination !== this.configured) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx)).prepare();
       await inPhase("prepare", tx, () => coordination.prepare(() => perform(preparing)));
@@ -250,11 +254,12 @@ export class Run<T> {
       // waiting for a lock, and rolling back its other branches helps to free that lock. Deadlocks come in series, and
       // cancelling would cost two new connections for each.
       if (!(error instanceof Yielded)) tx.cancelQueries();
-      endReadOnly(readOnly, "aborted");
+      endReadOnly(progress.readOnly, "aborted");
       await perform((progress.commit ?? this.newCommit(tx)).abort());
       throw error;
     } finally {
       stopListening();
+      clearTimeout(timer);
     }
     let ending: Ending | undefined;
     try {
@@ -263,7 +268,7 @@ export class Run<T> {
       if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
-      endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
+      endReadOnly(progress.readOnly, ending?.type === "committed" ? "committed" : "aborted");
     }
   }
 
@@ -285,6 +290,9 @@ export class Run<T> {
       throw (progress.thrown = error);
     }
     await this.coordination.afterWork(tx, this.plan);
+    tx.checkOpen();
+    tx.endWork();
+    await removeReadOnly(tx.branches, tx.decider, progress.readOnly, () => progress.awaited !== undefined);
     return value;
   }
 
@@ -323,7 +331,10 @@ export class Run<T> {
     const { tx } = progress;
     // The signal of a nested run has aborted. Its reason may look like a lost connection, but is no cause to retry.
     if (hasCode(error, "cancelled")) return false;
-    const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
+    // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
+    const isPassing =
+      error !== progress.thrown &&
+      (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error) || wasRefused(error));
     // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
     // cluster knows. Retry with the cluster.
     if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
@@ -338,7 +349,7 @@ export class Run<T> {
       return true;
     }
     const wasOutdated = await coordination.refresh(tx, error, failedAt(error, progress), plan);
-    return isPassing || wasOutdated || tx.hasTemporaryFailure;
+    return isPassing || wasOutdated || tx.failedAt !== undefined;
   }
 
   private finalError(error: unknown, progress: Progress): unknown {

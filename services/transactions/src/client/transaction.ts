@@ -2,26 +2,26 @@
 
 import { randomInt } from "node:crypto";
 
-import { pause, QuorateError } from "@quorate/calls";
+import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { nameAt, txIdOf } from "@quorate/commit/ledger";
-import type { RowDataPacket } from "mysql2";
 
-import { isDatabaseBranch } from "../participants/database-branch.ts";
+import type { Level } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
+import type { DatabaseType } from "../participants/keywords.ts";
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
-import { isTemporary } from "../participants/temporary.ts";
-import { type Needs, type PooledDatabase, Restart, Savepoints } from "../pools/savepoints.ts";
-import type { DatabaseType } from "../pools/statements.ts";
+import { isLockRefusal, isTemporary } from "../participants/temporary.ts";
+import { SharedBranch } from "../pools/shared-branch.ts";
 import { TimeLimit } from "../time.ts";
 import { ended } from "./aborted.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
-import type { Waits } from "./waits.ts";
+import type { Contender } from "./contender.ts";
+import { Waits } from "./waits.ts";
 
 type BranchOf<T extends OpenParticipant["type"]> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
 
@@ -56,24 +56,32 @@ export interface AttemptOptions {
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly readKeys: ReadKeys;
-  readonly needs: Needs;
-  readonly waits: Waits;
+  /** The isolation levels that earlier attempts have found to be necessary, by participant. */
+  readonly levels: Map<string, Level>;
+  readonly contender: Contender;
+  /** Stops waiting for the work, and fails the attempt. */
+  readonly interrupt: (reason: unknown) => void;
 }
 
-/**
- * The pauses between repeated requests to cancel a statement. A single request is not enough, because it has no effect
- * if it reaches the server before the statement does.
- */
-const CANCEL_PAUSES_MS = [100, 400, 1500];
+/** A function to call after the commit. */
+export interface Hook {
+  readonly call: () => unknown;
+  /** Whether it is dropped if the application's transaction that was open at its registration rolls back. */
+  readonly isRevocable: boolean;
+}
 
 /** What the function of `Transactions.run` receives. It reaches the participants within the transaction. */
 export class DistributedTransaction {
   private readonly name: AttemptOptions["name"];
   private naming: Naming | undefined;
   private readonly participants: Connections;
-  private readonly limits: BranchLimits;
+  /** @internal */
+  readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
-  private readonly waits: Waits;
+  /** @internal */
+  readonly waits: Waits;
+  /** @internal */
+  readonly levels: Map<string, Level>;
   /**
    * The transaction's branches by participant name.
    * @internal
@@ -82,27 +90,29 @@ export class DistributedTransaction {
   /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
   private readonly spaces = new Map<string, KeyspaceWork>();
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
-  /** The latest query to each participant, for as long as it is running. */
-  private readonly queries = new Map<string, Promise<unknown>>();
   /** The participant names that the application's work has used although they were not registered. */
   private missing: readonly string[] = [];
-  private isClosed = false;
-  private readonly needs: Needs;
-  /** The savepoints of the databases that the work has used through pools. */
-  private readonly savepoints = new Map<string, Savepoints>();
+  /** @internal */
+  isClosed = false;
+  /** The databases that the work has used. */
+  private readonly databases = new Map<string, SharedBranch>();
   /**
-   * The first database in which a query hit a conflict or lost its connection.
+   * The number of statements that the work has finished in all databases.
+   * @internal
+   */
+  statements = 0;
+  /**
+   * The first participant that has raised a temporary error, such as a conflict or a lost connection. A retry may then
+   * succeed, even if the application caught that error and threw a different one.
    * @internal
    */
   failedAt: string | undefined;
   private hasReturned = false;
-  /** The statements that the work has sent straight to each database, until it first uses a pool there. */
-  private readonly direct = new Map<string, string[]>();
   /**
    * The functions to call after the commit, in order.
    * @internal
    */
-  readonly hooks: (() => unknown)[] = [];
+  readonly hooks: Hook[] = [];
   /**
    * Number of nested calls of `run` that are in progress.
    * @internal
@@ -110,28 +120,24 @@ export class DistributedTransaction {
   joinedRuns = 0;
   /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
   private joinedFailure: { readonly cause: unknown } | undefined;
-  /**
-   * Rejects when the work must stop at once, as after an abort signal. It never resolves.
-   * @internal
-   */
-  readonly interrupted: Promise<never>;
-  private interrupt!: (reason: unknown) => void;
+  private readonly interrupt: AttemptOptions["interrupt"];
 
   /** @internal */
-  constructor({ name, participants, limits, readKeys, needs, waits }: AttemptOptions) {
+  constructor({ name, participants, limits, readKeys, levels, contender, interrupt }: AttemptOptions) {
     this.name = name;
     this.participants = participants;
     this.limits = limits;
     this.readKeys = readKeys;
-    this.needs = needs;
-    this.waits = waits;
-    this.interrupted = new Promise((_, reject) => (this.interrupt = reject));
-    this.interrupted.catch(() => {});
+    this.levels = levels;
+    this.interrupt = interrupt;
+    this.waits = new Waits(contender, interrupt);
   }
 
   /**
-   * The name of this attempt. The name of the commit may differ, because it also says which database has decided.
-   * @internal
+   * The name of this attempt, for `Transactions.visible`. The name of the commit may differ, because it also says which
+   * database has decided.
+   * @example
+   * await boss.send("invoice", { order: 7, tx: tx.id });
    */
   get id(): TxId {
     return (this.naming ??= this.name(undefined)).id;
@@ -152,9 +158,11 @@ export class DistributedTransaction {
    * const { rows } = await tx.postgres("shop").query("SELECT * FROM orders WHERE id = $1 FOR UPDATE", [7]);
    */
   postgres(name: string): PostgresWork {
-    return bareWork("pgPool", (sql, values) =>
-      this.bareQuery(name, "postgres", sql, (branch) => branch.query(sql, values)),
-    );
+    return bareWork("pgPool", async (sql, values) => {
+      const { text, values: own } = typeof sql === "string" ? { text: sql, values } : sql;
+      const shared = this.sharedBranch(name, "postgres");
+      return await shared.direct(text, values ?? own, (branch: PostgresBranch) => branch.query(sql, values));
+    });
   }
 
   /**
@@ -163,9 +171,12 @@ export class DistributedTransaction {
    * await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
    */
   mariadb(name: string): MariaDbWork {
-    return bareWork("mysqlPool", (sql, values) =>
-      this.bareQuery(name, "mariadb", sql, (branch) => branch.query(sql, values)),
-    );
+    return bareWork("mysqlPool", async (sql, values) => {
+      const text = typeof sql === "string" ? sql : sql.sql;
+      return await this.sharedBranch(name, "mariadb").direct(text, [], (branch: MariaDbBranch) =>
+        branch.query(sql, values),
+      );
+    });
   }
 
   /**
@@ -186,7 +197,7 @@ export class DistributedTransaction {
   keyspace(name: string): KeyspaceWork {
     const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;
-    const work = new KeyspaceWork((range, signal) => this.readKeys(name, range, signal));
+    const work = new KeyspaceWork((range, signal) => this.noted(name, this.readKeys(name, range, signal)));
     if (this.isClosed) work.close();
     (this.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
     return work;
@@ -195,17 +206,23 @@ export class DistributedTransaction {
   /**
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
    * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
-   * error does not make `run` reject; it goes to the `logger`.
+   * error does not make `run` reject; it goes to the `logger`. A hook that is registered within a transaction of your ORM is
+   * dropped if that transaction rolls back.
    * @throws QuorateError `refused` if the transaction's work has ended
    * @example
    * tx.afterCommit(() => cache.delete("orders"));
    */
   afterCommit(hook: () => unknown): void {
-    if (typeof hook !== "function") throw new TypeError("afterCommit needs a function");
+    this.addHook(hook, true);
+  }
+
+  /** @internal */
+  addHook(call: () => unknown, isRevocable: boolean): void {
+    if (typeof call !== "function") throw new TypeError("afterCommit needs a function");
     if (!this.isWorking) {
       throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
     }
-    this.hooks.push(hook);
+    this.hooks.push({ call, isRevocable });
   }
 
   /**
@@ -221,7 +238,8 @@ export class DistributedTransaction {
    * @internal
    */
   get awaited(): readonly string[] {
-    return this.queries.size > 0 ? [...this.queries.keys()] : this.names;
+    const running = [...this.databases].flatMap(([name, { isRunning }]) => (isRunning ? name : []));
+    return running.length > 0 ? running : this.names;
   }
 
   /**
@@ -262,17 +280,6 @@ export class DistributedTransaction {
   }
 
   /**
-   * Whether a temporary failure occurred. A retry may then succeed, even if the application caught the failure and
-   * threw a different error.
-   * @internal
-   */
-  get hasTemporaryFailure(): boolean {
-    return (
-      this.failedAt !== undefined || [...this.savepoints.values()].some((each) => each.reported instanceof Restart)
-    );
-  }
-
-  /**
    * Whether the application's work may still send queries. The pools check this.
    * @internal
    */
@@ -286,15 +293,12 @@ export class DistributedTransaction {
    * @internal
    */
   async perform<T>(work: (tx: DistributedTransaction) => Promise<T>): Promise<T> {
-    let value: T;
-    try {
-      value = await work(this);
-    } catch (error) {
-      for (const savepoints of this.savepoints.values()) savepoints.checkLoss(error);
-      throw error;
-    }
+    const value = await work(this);
     this.hasReturned = true;
-    for (const savepoints of this.savepoints.values()) await savepoints.end();
+    for (const database of this.databases.values()) {
+      if (database.isRunning) await database.drain();
+      database.checkEnded();
+    }
     if (this.joinedFailure !== undefined) {
       const reason =
         "nothing was committed: a nested run has failed, and its error was caught; if the outer run should go on without it, use a transaction of your ORM or transactions.outside()";
@@ -337,62 +341,36 @@ export class DistributedTransaction {
    * @internal
    */
   cancelQueries(): void {
-    for (const name of this.queries.keys()) this.cancelQuery(name).catch(() => {});
-  }
-
-  private async cancelQuery(name: string): Promise<void> {
-    const [query, branch] = [this.queries.get(name), await this.branches.get(name)];
-    if (branch === undefined || !isDatabaseBranch(branch)) return;
-    for (const pauseMs of CANCEL_PAUSES_MS) {
-      if (!this.queries.has(name)) return;
-      await branch.cancel();
-      await Promise.race([query, pause(pauseMs)]);
-    }
+    for (const database of this.databases.values()) database.cancel().catch(() => {});
   }
 
   /**
-   * Returns the savepoints that the pools keep for this transaction in one database.
+   * Returns the object through which the application's connections share this transaction's branch in a database.
    * @internal
    */
-  savepointsOf(database: PooledDatabase): Savepoints {
-    const { name, type } = database;
-    const known = this.savepoints.get(name);
-    if (known !== undefined) return known;
-    const savepoints = new Savepoints({
-      database,
-      needs: this.needs,
-      isSerializable: this.isSerializable,
-      direct: this.direct.get(name) ?? [],
-      hasBegun: () => this.branches.has(name),
-      execute: (sql) => this.execute(name, type, sql),
-      renew: async (level) => {
-        const vote = await this.query(name, type, (branch) => branch.vote());
-        // Renew the branch in a separate `query` call, so that nothing is sent if the attempt was rolled back during
-        // the vote.
-        if (vote !== "written") await this.query(name, type, (branch) => branch.renew(level));
-        return vote !== "written";
-      },
-    });
-    this.savepoints.set(name, savepoints);
-    return savepoints;
+  sharedBranch(name: string, type: DatabaseType): SharedBranch {
+    const known = this.databases.get(name) ?? new SharedBranch(this, name, type);
+    if (known.type !== type) throw wrongType(name, known.type, type);
+    this.databases.set(name, known);
+    return known;
   }
 
-  /** Runs a statement that the savepoint emulation (savepoints.ts) needs, and resolves to its rows. */
-  private async execute(name: string, type: DatabaseType, sql: string): Promise<readonly Record<string, unknown>[]> {
-    // If the branch has not begun, send the savepoint together with its beginning. A serializable transaction cannot do
-    // that. It must first take its ticket, the lock that orders such transactions (see postgres-locks.ts), because a
-    // rollback to the savepoint would release a lock that was taken after it.
-    if (!this.branches.has(name) && !this.isClosed && !this.isSerializable && sql.startsWith("SAVEPOINT")) {
-      this.branches.set(name, this.begin(name, type, sql));
-      return this.query(name, type, () => Promise.resolve([]));
-    }
-    if (type === "postgres") return (await this.query(name, type, (branch) => branch.query(sql))).rows;
-    return (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0];
+  /**
+   * Notes an error that a participant has raised, so that the run is retried if it is temporary. A statement that gave up
+   * on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
+   * @internal
+   */
+  noteFailure(name: string, error: unknown, waitedMs: number): void {
+    if (isTemporary(error) && (!isLockRefusal(error) || waitedMs >= this.limits.lockMs - 1)) this.failedAt ??= name;
+  }
+
+  /** @internal */
+  checkOpen(): void {
+    if (this.isClosed) throw ended();
   }
 
   /**
    * Ends the work phase, and begins the branches in remote key spaces.
-   * @throws QuorateError `aborted` if a query is still running, because the commit would not notice its failure
    * @internal
    */
   endWork(): void {
@@ -400,9 +378,6 @@ export class DistributedTransaction {
     for (const [name, work] of this.remoteSpaces) {
       if (!work.isEmpty) this.branches.set(name, this.beginRemote(name, work.request));
     }
-    const [name] = this.queries.keys();
-    if (name === undefined) return;
-    throw new QuorateError("aborted", `the work has returned before its query to ${name} has ended: await each query`);
   }
 
   /**
@@ -412,49 +387,9 @@ export class DistributedTransaction {
   close(): void {
     this.isClosed = true;
     this.waits.stop();
+    for (const database of this.databases.values()) database.close();
     for (const work of this.spaces.values()) work.close();
     for (const work of this.remoteSpaces.values()) work.close();
-  }
-
-  /**
-   * Sends a query once the earlier queries to this participant have finished. We queue queries ourselves because the
-   * driver's queue would send them even after a rollback.
-   * @internal
-   */
-  query<T extends OpenParticipant["type"], Result>(
-    name: string,
-    type: T,
-    send: (branch: BranchOf<T>) => Promise<Result>,
-  ): Promise<Result> {
-    const inBranch = () =>
-      this.branch(name, type).then((branch) => this.waits.statement(name, branch, () => send(branch)));
-    const query = this.queries.get(name)?.then(inBranch, inBranch) ?? inBranch();
-    this.queries.set(name, query);
-    const onEnd = (): void => void (this.queries.get(name) === query && this.queries.delete(name));
-    // These handlers run before the caller's, because they are registered first.
-    query.then(onEnd, (error: unknown) => {
-      if (isTemporary(error)) this.failedAt ??= name;
-      onEnd();
-    });
-    return query;
-  }
-
-  /**
-   * Sends a query that comes from `tx.postgres` or `tx.mariadb` rather than from a pool. The pools emulate an ORM's
-   * transactions with savepoints, but this query belongs to none of them.
-   */
-  private bareQuery<T extends DatabaseType, Result>(
-    name: string,
-    type: T,
-    sql: string | { readonly text: string } | { readonly sql: string },
-    send: (branch: BranchOf<T>) => Promise<Result>,
-  ): Promise<Result> {
-    const query = () => this.query(name, type, send);
-    const text = typeof sql === "string" ? sql : "text" in sql ? sql.text : sql.sql;
-    const savepoints = this.savepoints.get(name);
-    if (savepoints !== undefined) return savepoints.direct(text, query);
-    if (this.direct.get(name)?.push(text) === undefined) this.direct.set(name, [text]);
-    return query();
   }
 
   /**
@@ -480,22 +415,39 @@ export class DistributedTransaction {
    * Begins a branch at a participant. If `type` is given, the participant must be of that type.
    * @internal
    */
-  async begin(name: string, type?: OpenParticipant["type"], savepoint?: string): Promise<Branch> {
-    const participant = await this.participants.get(name);
+  async begin(name: string, type?: OpenParticipant["type"]): Promise<Branch> {
+    try {
+      return await this.beginAt(await this.participants.get(name), name, type);
+    } catch (error) {
+      this.noteFailure(name, error, 0);
+      throw error;
+    }
+  }
+
+  private beginAt(
+    participant: OpenParticipant | undefined,
+    name: string,
+    type?: OpenParticipant["type"],
+  ): Promise<Branch> {
     if (participant === undefined) {
       this.missing = [...this.missing, name];
       throw new ParticipantError(name, `there is no participant ${name}: add its address to participants`);
     }
-    if (type !== undefined && participant.type !== type) {
-      throw new ParticipantError(name, `it is of type ${participant.type}, not ${type}: use tx.${participant.type}`);
-    }
+    if (type !== undefined && participant.type !== type) throw wrongType(name, participant.type, type);
     const { id, decider } = (this.naming ??= this.name(name));
-    const level = this.savepoints.get(name)?.level ?? this.needs.levels.get(name);
-    const limits = { level, savepoint, ...this.limits };
-    const begun = participant.begin(nameAt(name, id, decider), limits);
+    const begun = participant.begin(nameAt(name, id, decider), this.limits);
     const isDatabase = participant.type === "postgres" || participant.type === "mariadb";
     return isDatabase ? this.waits.connection(name, begun) : begun;
   }
+
+  private noted<T>(name: string, call: Promise<T>): Promise<T> {
+    call.catch((error: unknown) => this.noteFailure(name, error, 0));
+    return call;
+  }
+}
+
+function wrongType(name: string, actual: string, used: string): Error {
+  return new ParticipantError(name, `it is of type ${actual}, not ${used}: use tx.${actual}`);
 }
 
 /** @param deadlineMs - Milliseconds since 1970. */

@@ -8,12 +8,14 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import {
   atMost,
   type CallOptions,
+  type CallOutcome,
   cancelled,
   checkCall,
   type ClientTls,
   closed,
   type CloseOptions,
   closeTimeout,
+  pause,
 } from "@quorate/calls";
 import { checkTls } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
@@ -142,7 +144,7 @@ export class Transactions {
   }
 
   /**
-   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
+   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a participant's conflict or lost connection
    * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction,
    * and commits with it. If it fails, the outer run cannot commit either.
    *
@@ -207,25 +209,40 @@ export class Transactions {
    * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
    */
   async outcome(tx: TxId, options: CallOptions = {}): Promise<Outcome | "forgotten"> {
-    if (typeof tx !== "string" || parseTxId(tx) === undefined)
-      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
+    const coordination = this.coordinationOf(tx);
     checkCall(options);
-    const { signal, timeoutMs = TIMEOUT_MS } = options;
-    const coordination = (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
     const what = `the database or cluster that decides ${tx} did not answer`;
-    return this.whileOpen(signal, async (stop) => {
-      try {
-        return await waitAndStop(
-          (ended) => coordination.outcome(tx, ended),
-          { signal: stop, timeoutMs },
-          what,
-          "unknown",
-        );
-      } catch (error) {
-        if (!stop.aborted) throw error;
-        throw signal?.aborted === true ? cancelled(signal, "unknown") : closed("unknown");
-      }
-    });
+    return this.ask((ended) => coordination.outcome(tx, ended), options, what, "unknown");
+  }
+
+  /**
+   * Waits until the changes of a committed run can be read in all databases. They commit one after another, so a job that
+   * the run has queued in one database may start before its rows have appeared in another. Call this first in such a job.
+   * @param tx - The run's `tx.id`, which you put into the job.
+   * @param options - `timeoutMs` is 10 s by default.
+   * @throws QuorateError `unavailable` if a branch is still prepared after `timeoutMs`, `participant` if a database cannot be
+   *   asked, `cancelled` or `closed`. The call changes nothing, and is safe to repeat.
+   * @example
+   * await transactions.visible(job.data.tx);
+   */
+  async visible(tx: TxId, options: CallOptions = {}): Promise<void> {
+    const coordination = this.coordinationOf(tx);
+    checkCall(options);
+    const { participants } = coordination;
+    const waitAt = async (name: string, ended: AbortSignal): Promise<void> => {
+      const database = await participants.get(name);
+      if (database?.type !== "postgres" && database?.type !== "mariadb") return;
+      // A branch's name is that of its attempt, followed by the deciding database.
+      const isPrepared = async () =>
+        (await database.inDoubt(parseTxId(tx)!.ledger)).some((each) => `${each}.`.startsWith(`${tx}.`));
+      for (let ms = 2; !ended.aborted && (await isPrepared()); ms *= 2)
+        await pause(Math.min(ms, 250), { signal: ended });
+    };
+    const wait = async (ended: AbortSignal): Promise<void> => {
+      await coordination.ready?.(ended);
+      await Promise.all(participants.names.map((name) => waitAt(name, ended)));
+    };
+    await this.ask(wait, options, `${tx} has not ended in all databases`, "never");
   }
 
   /**
@@ -288,6 +305,32 @@ export class Transactions {
       this.calls.delete(call);
       signal?.removeEventListener("abort", onAbort);
     }
+  }
+
+  /** Makes a call that keeps asking until it has its answer, or until its signal aborts. */
+  private ask<T>(
+    call: (ended: AbortSignal) => Promise<T>,
+    options: CallOptions,
+    what: string,
+    outcome: CallOutcome,
+  ): Promise<T> {
+    const { signal, timeoutMs = TIMEOUT_MS } = options;
+    return this.whileOpen(signal, async (stop) => {
+      try {
+        return await waitAndStop(call, { signal: stop, timeoutMs }, what, outcome);
+      } catch (error) {
+        if (!stop.aborted) throw error;
+        throw signal?.aborted === true ? cancelled(signal, outcome) : closed(outcome);
+      }
+    });
+  }
+
+  /** @throws TypeError unless `tx` is the name of a transaction */
+  private coordinationOf(tx: TxId): Coordination {
+    if (typeof tx !== "string" || parseTxId(tx) === undefined) {
+      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
+    }
+    return (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
   }
 
   private coordinationFor({ key = "", decidedBy }: TransactionRunOptions): Coordination {

@@ -17,7 +17,7 @@
  * Waits without a label, such as those of a deferred constraint, are still ended by the lock timeout.
  */
 
-import { type DatabaseBranch, isDatabaseBranch } from "../participants/database-branch.ts";
+import type { DatabaseBranch } from "../participants/database-branch.ts";
 import { LABEL, labelOf } from "../participants/labels.ts";
 import type { Branch } from "../participants/participant.ts";
 import { Yielded } from "../participants/temporary.ts";
@@ -41,92 +41,99 @@ const LONGEST_PROBE_MS = 250;
 /** A statement that the attempt is waiting for in the database `name`. */
 interface Wait {
   readonly name: string;
-  readonly isOver: boolean;
+  /** Stops the probes for this statement. It is undefined while the attempt has only one database, and so needs none. */
+  stop: (() => void) | undefined;
 }
 
 /**
  * Watches one attempt's waits for locks and connections, and makes the attempt yield if they may be part of a deadlock.
  */
 export class Waits {
-  /** Rejects when the attempt must roll back to break a possible deadlock. It never resolves. */
-  readonly yielded: Promise<never>;
-  private reject!: (error: Yielded) => void;
+  private readonly onYield: (error: Yielded) => void;
   private readonly run: Contender;
-  private readonly label: string;
+  private readonly attempt: number;
   /** The databases in which the attempt has a branch, including branches that still wait for a connection. */
   private readonly databases = new Set<string>();
-  /** Branches that have run a statement before and are idle now. */
-  private readonly idle = new Set<DatabaseBranch>();
-  /** Branches that have been given a statement. */
-  private readonly used = new Set<DatabaseBranch>();
+  /** The branches that have been given a statement, each with the one that it is running. */
+  private readonly used = new Map<DatabaseBranch, Wait | undefined>();
   private readonly probes = new Map<DatabaseBranch, Promise<unknown>>();
+  /** The waits for a connection that are in progress. */
+  private readonly connecting = new Set<{ watch(): void; giveUp(error: Yielded): void }>();
   /** Number of database branches that have obtained their connection. */
   private connections = 0;
   /** Whether the work has ended. From then on the commit or the rollback uses the connections. */
   private isStopped = false;
 
-  constructor(run: Contender) {
+  /** @param onYield - Is called when the attempt must roll back to break a possible deadlock. */
+  constructor(run: Contender, onYield: (error: Yielded) => void) {
     this.run = run;
-    this.label = labelOf(run.timestamp, ++run.attempts);
-    this.yielded = new Promise((_, reject) => (this.reject = reject));
-    this.yielded.catch(() => {});
+    this.attempt = ++run.attempts;
+    this.onYield = onYield;
   }
 
-  /** Waits until a branch in a database has begun. @throws Yielded */
-  async connection(name: string, begun: Promise<Branch>): Promise<Branch> {
+  /** Waits until a branch in a database has its connection. @throws Yielded */
+  connection(name: string, begun: Promise<Branch>): Promise<Branch> {
     const { run, databases } = this;
     // Record the database, so that a retry can connect to it in advance. Skip that once the application's work has
     // ended. A branch that begins then only stores the commit decision, and a retry may store its decision elsewhere.
     if (!this.isStopped) databases.add(name);
-    const check = (): void => {
-      if (this.connections === 0 || run.inAdvance.includes(name)) return;
-      run.inAdvance = [...databases].toSorted();
-      this.yield(name, "no connection was free");
-    };
-    const timer = setInterval(check, this.patience.connectionMs);
-    try {
-      const branch = await Promise.race([begun, this.yielded]);
-      this.connections++;
-      return branch;
-    } catch (error) {
-      begun.then((branch) => branch.settle("aborted")).catch(() => {});
-      throw error;
-    } finally {
-      clearInterval(timer);
-    }
+    for (const wait of this.used.values()) if (wait !== undefined) this.watch(wait);
+    return new Promise((resolve, reject) => {
+      let hasYielded = false;
+      const check = (): void => {
+        if (this.connections === 0 || run.inAdvance.includes(name)) return;
+        run.inAdvance = [...databases].toSorted();
+        this.yield(name, "no connection was free");
+      };
+      // A wait can close a cycle only if the attempt has another branch. The first wait gets a timer once there is a second.
+      let timer: NodeJS.Timeout | undefined;
+      const pending = {
+        watch: () => (timer ??= setInterval(check, this.patience.connectionMs)),
+        giveUp: (error: Yielded) => ((hasYielded = true), end(), reject(error)),
+      };
+      const end = () => (clearInterval(timer), this.connecting.delete(pending));
+      this.connecting.add(pending);
+      if (databases.size > 1 || this.connections > 0) for (const each of this.connecting) each.watch();
+      const onBegun = (branch: Branch): void => {
+        end();
+        this.connections++;
+        if (hasYielded) branch.settle("aborted").catch(() => {});
+        else resolve(branch);
+      };
+      begun.then(onBegun, (error: unknown) => (end(), reject(error)));
+    });
   }
 
-  /** Runs a statement of the application. Call it for one statement of a branch at a time. */
-  async statement<T>(name: string, branch: Branch, send: () => Promise<T>): Promise<T> {
-    if (!isDatabaseBranch(branch)) return send();
-    this.idle.delete(branch);
+  /**
+   * Notes that a branch is about to run a statement. Call {@link end} after it. Returns a promise if the statement must
+   * wait for something of ours.
+   */
+  start(name: string, branch: DatabaseBranch): Promise<unknown> | undefined {
+    const needsTicket = this.run.isSerializable && !this.used.has(branch);
+    const wait: Wait = { name, stop: undefined };
+    this.used.set(branch, wait);
     // Label the statement with the transaction's age, so that younger transactions give way in a deadlock. A
     // transaction in only one database needs no label, because it cannot close a cycle across databases.
-    if (this.databases.size > 1) branch.label = this.label;
-    const wait = { name, isOver: false };
-    const stop = repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
-    try {
-      if (this.probes.has(branch)) await this.probes.get(branch);
-      if (this.run.isSerializable && !this.used.has(branch)) {
-        await this.unlessStopped(async () => branch.takeTicket?.());
-      }
-      this.used.add(branch);
-      return await this.unlessStopped(send);
-    } finally {
-      stop();
-      wait.isOver = true;
-      if (this.used.has(branch)) this.idle.add(branch);
-    }
+    if (this.databases.size > 1) branch.label ||= labelOf(this.run.timestamp, this.attempt);
+    this.watch(wait);
+    return needsTicket ? branch.takeTicket?.() : this.probes.get(branch);
   }
 
-  /** Prevents all further statements and deadlock checks on this attempt's connections. */
+  end(branch: DatabaseBranch): void {
+    const wait = this.used.get(branch);
+    if (wait === undefined) return;
+    wait.stop?.();
+    this.used.set(branch, undefined);
+  }
+
+  /** Prevents all further deadlock checks on this attempt's connections. */
   stop(): void {
     this.isStopped = true;
   }
 
-  /** Refuses to send once the work has ended, because a statement sent after the rollback would commit on its own. */
-  private unlessStopped<T>(send: () => Promise<T>): Promise<T> {
-    return this.isStopped ? Promise.reject(new Error("the transaction has ended")) : send();
+  private watch(wait: Wait): void {
+    if (this.databases.size > 1)
+      wait.stop ??= repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
   }
 
   private get patience(): (typeof PATIENCE)[keyof typeof PATIENCE] {
@@ -136,8 +143,8 @@ export class Waits {
 
   private probeIdleBranches(wait: Wait): void {
     if (this.isStopped) return;
-    for (const branch of this.idle) {
-      if (!this.probes.has(branch)) this.probes.set(branch, this.probe(branch, wait));
+    for (const [branch, running] of this.used) {
+      if (running === undefined && !this.probes.has(branch)) this.probes.set(branch, this.probe(branch, wait));
     }
   }
 
@@ -147,7 +154,7 @@ export class Waits {
     this.probes.delete(branch);
     const { timestamp, guesses } = this.run;
     const older = blocked.filter(({ text }) => (LABEL.exec(text)?.[1] ?? timestamp) < timestamp && !guesses.has(text));
-    if (older.length === 0 || wait.isOver) return;
+    if (older.length === 0 || ![...this.used.values()].includes(wait)) return;
     for (const { text, isCertain } of older) if (!isCertain) guesses.add(text);
     this.yield(
       wait.name,
@@ -157,7 +164,9 @@ export class Waits {
 
   private yield(name: string, reason: string): void {
     this.run.contention.yieldedMs = performance.now();
-    this.reject(new Yielded(name, reason));
+    const error = new Yielded(name, reason);
+    this.onYield(error);
+    for (const each of this.connecting) each.giveUp(error);
   }
 }
 

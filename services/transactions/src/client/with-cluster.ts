@@ -135,6 +135,10 @@ export class WithCluster implements Coordination {
     return error instanceof CannotPrepare && key === "" && !tx.hasKeys ? error.participant : undefined;
   }
 
+  async ready(signal: AbortSignal): Promise<void> {
+    await this.cluster(Infinity, signal);
+  }
+
   async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
     const { ledger, decider } = parseTxId(tx)!;
     if (decider === undefined) return (await this.ledger.abort(tx, Infinity, signal)).outcome;
@@ -196,10 +200,10 @@ export class WithCluster implements Coordination {
    */
   private async register(candidate: Candidate, deadlineMs: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const { name } = candidate;
+    const { name, type, secret } = candidate;
     const url = candidate.url.replace(/^(\w+:\/\/[^:/@]*):[^/]*@/, "$1@");
     try {
-      await this.ledger.register({ ...candidate, url }, deadlineMs, signal);
+      await this.ledger.register({ name, type, url, secret }, deadlineMs, signal);
     } catch (error) {
       const remedy = `quorate tx add ${name} ${url.split("?")[0]} --password-file FILE`;
       const reason = `it is not registered, and this client could not register it: run ${remedy} (${messageOf(error)})`;

@@ -29,7 +29,7 @@ import { newTxId, type DistributedTransaction } from "./transaction.ts";
 const RECOVERY_CONNECTIONS = 2;
 /**
  * Interval between removals of old marker rows, which record committed branches. It is long because every instance of
- * the application does this, and each removal scans the whole table.
+ * the application does this.
  */
 const SWEEP_MS = 300_000;
 /**

@@ -26,6 +26,11 @@ export interface ParticipantAddress {
    * is called for each new connection, so it suits short-lived tokens.
    */
   readonly secret?: string | PasswordFunction;
+  /**
+   * The URLs of a database's read replicas. A pool with one of these addresses reads from the replica outside `run`.
+   * Inside `run` it is read-only, and reads from the participant as the participant's user.
+   */
+  readonly replicas?: readonly string[] | undefined;
 }
 
 export interface Known extends Checked {
@@ -49,20 +54,26 @@ export function candidatesOf(
   addresses: Readonly<Record<string, string | ParticipantAddress | undefined>>,
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
-    if (typeof address === "object") checkOptionNames(address, { url: true, secret: true }, `participants.${name}`);
+    if (typeof address === "object")
+      checkOptionNames(address, { url: true, secret: true, replicas: true }, `participants.${name}`);
     // The address is undefined if it comes from an environment variable that is not set.
-    const { url = "", secret = "" } = typeof address === "string" ? { url: address } : { ...address };
+    const { url = "", secret = "", replicas } = typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
       throw new TypeError(`${name}: a name must have at most 32 lower-case letters, digits, - and _`);
     }
     const type = typeOf(name, url);
-    if (typeof secret === "function" && (type === "postgres" || type === "mariadb")) {
-      return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };
+    const isDatabase = type === "postgres" || type === "mariadb";
+    const isReplica = (each: unknown) => typeof each === "string" && URL.canParse(each) && typeOf(name, each) === type;
+    if (replicas !== undefined && !(isDatabase && Array.isArray(replicas) && replicas.every(isReplica))) {
+      throw new TypeError(`${name}: replicas must be a list of the URLs of its database's read replicas`);
+    }
+    if (typeof secret === "function" && isDatabase) {
+      return { name, type, url, replicas, secret: "", newPassword: checkedPassword(name, secret) };
     }
     if (typeof secret !== "string" || !/^(|env:\w+|file:.+)$/.test(secret)) {
       throw new TypeError(`${name}: its secret must be env:NAME or file:PATH, or for a database a function`);
     }
-    return { name, type, url, secret };
+    return { name, type, url, replicas, secret };
   });
 }
 

@@ -179,7 +179,7 @@ test("a query without an answer frees its place in the pool", async (t) => {
   const orders = new PostgresParticipant({ name: "orders", url, password, connections: 1, queryMs: 100 });
   t.after(() => shutDown(orders));
   await assertReplacesConnections(orders, hang);
-  await assertReplacesBranchConnections(orders, hangAt, "BEGIN", "RESET ALL");
+  await assertReplacesBranchConnections(orders, hangAt, "RESET ALL");
 });
 
 test("the server limits the silence of a branch's link by TCP", async () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { mariaDbKeyword, mayEndTransaction, postgresKeywords } from "./keywords.ts";
+import { firstWord, mayEndTransaction, statementsOf } from "./keywords.ts";
 
 test("the keywords of PostgreSQL follow comments and empty statements", () => {
   for (const start of ["", ";", "-- /* a\n", "/* -- a */", "/* a /* b */ c */", "/*/ a **/"]) {
-    const words = postgresKeywords(`${start}commit ${start}and chain`);
+    const words = statementsOf("postgres", `${start}commit ${start}and chain`).map(({ tokens }) => tokens.join(" "));
     assert.deepEqual(words, start === ";" ? ["COMMIT", "AND CHAIN"] : ["COMMIT AND CHAIN"]);
   }
 });
@@ -33,6 +33,7 @@ test("only the first words of a statement of PostgreSQL end the transaction", ()
 
 test("the keyword of MariaDB follows comments, or is in one that the server executes", () => {
   for (const text of ["# a\nuse b", "-- a\n use b", "/* /* a */ use b", "/*!40101 use b */", "/*!40101*/ use b"]) {
-    assert.equal(mariaDbKeyword(text), "USE");
+    assert.equal(firstWord(text), "USE");
+    assert.equal(statementsOf("mariadb", `DO '\\';', ` + "`;`" + `; ${text}`)[1]?.tokens[0], "USE");
   }
 });

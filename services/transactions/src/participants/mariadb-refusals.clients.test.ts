@@ -47,10 +47,14 @@ test("the name of an open or prepared branch is refused, and that branch still c
   const tx = manager.newTx();
   const first = await participant.begin(tx, limits);
   t.after(() => first.abandon());
+  const useAgain = async () => {
+    const second = await participant.begin(tx, limits);
+    await second.query("DO 1").finally(() => second.settle("aborted"));
+  };
   await first.query("INSERT INTO items VALUES ('lamp', 1)");
-  await assert.rejects(participant.begin(tx, limits), { message: USED_TWICE });
+  await assert.rejects(useAgain(), { message: USED_TWICE });
   await first.prepare();
-  await assert.rejects(participant.begin(tx, limits), { message: USED_TWICE });
+  await assert.rejects(useAgain(), { message: USED_TWICE });
   await first.settle("committed");
   assert.equal(await countItems(), 1);
 });

@@ -85,7 +85,7 @@ export async function assertFreesPool(t: TestContext): Promise<void> {
   const resetPacket = "\x01\0\0\0\x1f";
   hangAt(resetPacket);
   await single.committed(["q.l.1.1"]).catch(() => {});
-  await assertReplacesBranchConnections(single, hangAt, "XA START", resetPacket);
+  await assertReplacesBranchConnections(single, hangAt, resetPacket);
   await assertReplacesConnections(single, () => hangAt("autocommit"));
 }
 

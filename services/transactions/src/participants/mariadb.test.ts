@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import type { PoolConnection, QueryOptions } from "mysql2/promise";
 
-import { MariaDbBranch } from "./mariadb-branch.ts";
+import { MariaDbBranch, type MariaDbBranchOptions } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 
 /** The result of a commit to which the server answers with an error. */
@@ -18,13 +18,10 @@ function commitWith(code: string): Promise<string> {
         : Promise.resolve([{ affectedRows: 1 }]);
     },
   } as unknown as PoolConnection;
-  return new MariaDbBranch(
-    connection,
-    "q.l.1.1",
-    { name: "stock", branches: "branches" },
-    1000,
-    () => new Error("ended"),
-  ).commit();
+  const login = { isMariaDb: false, level: "READ COMMITTED", assignments: [] };
+  const limits = { lockMs: 1, idleMs: 1 };
+  const options = { connection, login, limits, tx: "q.l.1.1", participant: "stock", branches: "branches" };
+  return new MariaDbBranch(options as unknown as MariaDbBranchOptions).commit();
 }
 
 test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {

@@ -20,9 +20,10 @@ import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "
 
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
-import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
-import { branchSettings, runAll, seconds } from "./mariadb-statements.ts";
+import { endOf, MariaDbBranch, xid } from "./mariadb-branch.ts";
 import { cancelInMariaDb } from "./mariadb-cancel.ts";
+import { giveBack, type Login, loginOf, seconds, socketOf } from "./mariadb-session.ts";
+import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
   codeOf,
@@ -51,9 +52,6 @@ const READ_ONLY = "SELECT @@global.read_only AS setting";
  * sets the limit in MariaDB, the second in MySQL.
  */
 const LIMITED_SELECT = "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
-const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
-/** Number of old marker rows that are removed in one batch. */
-const SWEPT = 1000;
 const CONNECT_MS = 5000;
 const DENIED = ["ER_DBACCESS_DENIED_ERROR", "ER_TABLEACCESS_DENIED_ERROR"];
 
@@ -102,8 +100,9 @@ export class MariaDbParticipant implements Participant {
   private readonly hasPassword: boolean;
   private readonly url: URL;
   private readonly identity: string | undefined;
-  /** Connections that have been verified to lead to the registered database. */
-  private readonly identified = new WeakSet<object>();
+  /** What each connection's session was like after its login. These connections lead to the registered database. */
+  private readonly logins = new WeakMap<object, Login>();
+  private readonly oldMarkers: OldMarkers;
   private readonly queryMs: number;
   private readonly pool: Pool;
   private readonly cancelSession: (sessionLock: string) => Promise<void>;
@@ -125,6 +124,12 @@ export class MariaDbParticipant implements Participant {
     this.hasPassword = this.url.password !== "" || options.newPassword !== undefined;
     this.schema = mariaDbSchema(name, url);
     this.branches = `${this.schema}.branches`;
+    this.oldMarkers = new OldMarkers(name, {
+      name: this.branches,
+      literal: (text) => this.pool.escape(text),
+      rows: (text) => this.rows(text),
+      remove: (branches) => this.remove(branches),
+    });
     this.identityQuery = `SELECT concat(id, '@', database()) AS identity FROM ${this.schema}.identity`;
     this.pool = createPool({
       uri: this.url.href,
@@ -256,13 +261,8 @@ export class MariaDbParticipant implements Participant {
     throw new ParticipantError(this.name, reason);
   }
 
-  async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
-    const rows = await this.rows<{ branch: string } & RowDataPacket>(
-      `SELECT branch FROM ${this.branches}
-        WHERE state = 'follows' AND ${OLDER_THAN} AND branch LIKE ? LIMIT ${SWEPT}`,
-      [olderThanMs / 1000, branchId(`q.${ledger}.%`, this.name)],
-    );
-    return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
+  markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
+    return this.oldMarkers.followers(ledger, olderThanMs);
   }
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
@@ -277,14 +277,8 @@ export class MariaDbParticipant implements Participant {
     });
   }
 
-  async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
-    await this.remove(txs.map((tx) => branchId(tx, this.name)));
-    const text = `SELECT branch FROM ${this.branches} WHERE state <> 'follows' AND ${OLDER_THAN} LIMIT ${SWEPT}`;
-    let old: readonly { branch: string }[];
-    do {
-      old = await this.rows<{ branch: string } & RowDataPacket>(text, [ageMs / 1000]);
-      await this.remove(old.map(({ branch }) => branch));
-    } while (old.length === SWEPT);
+  forget(txs: readonly TxId[], ageMs: number): Promise<void> {
+    return this.oldMarkers.forget(txs, ageMs);
   }
 
   /**
@@ -292,7 +286,6 @@ export class MariaDbParticipant implements Participant {
    * locks every row that it examines, so it would then wait for the rows of prepared branches.
    */
   private async remove(branches: readonly string[]): Promise<void> {
-    if (branches.length === 0) return;
     const text = `DELETE FROM ${this.branches} WHERE branch = ?`;
     const deletions = branches.map((branch): Statement => [text, [branch]]);
     // If the connection hangs, the server would keep the locks for hours, and later removals would wait for them.
@@ -311,7 +304,7 @@ export class MariaDbParticipant implements Participant {
     // waits for a replica's acknowledgement.
     const refuse = `INSERT IGNORE INTO ${this.branches} (branch, state)
       VALUES (?, 'refused'), (?, 'refused')`;
-    await this.rows(refuse, [branch, randomUUID()]);
+    await this.rows(refuse, [branch, `${tx}.${randomUUID()}`]);
     const [row] = await this.rows<{ state: string } & RowDataPacket>(
       `SELECT state FROM ${this.branches} WHERE branch = ?`,
       [branch],
@@ -341,50 +334,48 @@ export class MariaDbParticipant implements Participant {
     for (const connection of all?.toArray() ?? []) socketOf(connection).destroy();
   }
 
-  /** Begins a branch. @throws ParticipantError */
+  /** Takes a connection for a branch. Its transaction begins with its first statement. @throws ParticipantError */
   async begin(tx: TxId, limits: BranchLimits): Promise<MariaDbBranch> {
-    const { idleMs, level, savepoint } = limits;
-    const sessionLock = randomUUID();
     if (!this.isChecked) await this.checkEngines();
     this.isChecked = true;
-    let connection: PoolConnection | undefined;
-    let timer: NodeJS.Timeout | undefined;
-    try {
-      connection = await this.connect();
-      timer = destroyAfter(socketOf(connection.connection), idleMs);
-      const start = [...branchSettings(connection, limits, sessionLock), `XA START ${xid(tx, this.name)}`];
-      await runAll(connection, savepoint === undefined ? start : [...start, savepoint]);
-    } catch (error) {
-      connection?.destroy();
-      throw this.explain(error);
-    } finally {
-      clearTimeout(timer);
-    }
+    const { name: participant, branches, queryMs: resetMs, cancelSession } = this;
     const explain = (error: unknown): Error => this.explain(error);
-    return new MariaDbBranch(
-      connection,
-      tx,
-      { name: this.name, branches: this.branches },
-      this.queryMs,
-      explain,
-      level === "SERIALIZABLE",
-      () => this.cancelSession(sessionLock),
-    );
+    try {
+      const { connection, login } = await this.connect();
+      return new MariaDbBranch({
+        connection,
+        login,
+        tx,
+        participant,
+        branches,
+        limits,
+        resetMs,
+        explain,
+        cancelSession,
+      });
+    } catch (error) {
+      throw explain(error);
+    }
   }
 
   /**
-   * Takes a connection from the pool, and verifies on first use that it leads to the registered database.
+   * Takes a connection from the pool. On first use, verifies that it leads to the registered database, and notes its
+   * settings.
    * @throws the driver's error, or ParticipantError if the connection leads to another database
    */
-  private async connect(): Promise<PoolConnection> {
-    const { name, identity, identified } = this;
+  private async connect(): Promise<{ readonly connection: PoolConnection; readonly login: Login }> {
+    const { name, identity, logins } = this;
     const connection = await this.pool.getConnection();
     const socket = socketOf(connection.connection);
-    if (identity === undefined || identified.has(socket)) return connection;
+    if (logins.has(socket)) return { connection, login: logins.get(socket)! };
     const timer = destroyAfter(socket, CONNECT_MS);
     try {
-      const [rows] = await connection.query<IdentityRow[]>(this.identityQuery);
-      checkIdentity({ name, identity }, rows[0]?.identity);
+      if (identity !== undefined) {
+        const [rows] = await connection.query<IdentityRow[]>(this.identityQuery);
+        checkIdentity({ name, identity }, rows[0]?.identity);
+      }
+      logins.set(socket, await loginOf(connection));
+      return { connection, login: logins.get(socket)! };
     } catch (error) {
       connection.destroy();
       if (hasCause(error, ...NO_TABLE)) checkIdentity({ name, identity }, undefined);
@@ -392,8 +383,6 @@ export class MariaDbParticipant implements Participant {
     } finally {
       clearTimeout(timer);
     }
-    identified.add(socket);
-    return connection;
   }
 
   /**
@@ -451,7 +440,7 @@ export class MariaDbParticipant implements Participant {
     statements: readonly Statement[],
     limitMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
-    const connection = await this.connect();
+    const { connection } = await this.connect();
     const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");

@@ -19,6 +19,8 @@ export type OpenParticipant = ParticipantTypes[ParticipantType];
 export interface Candidate extends Omit<Registration, "identity"> {
   /** The application's `secret`, if that is a function. It cannot be registered with a cluster. */
   readonly newPassword?: PasswordFunction | undefined;
+  /** The addresses of the database's read replicas. Only the pools use them. */
+  readonly replicas?: readonly string[] | undefined;
 }
 
 /** What is needed to open a participant. If it includes an identity, every connection is verified against it. */

@@ -41,10 +41,8 @@ export interface BranchLimits {
   readonly lockMs: number;
   /** The database rolls back if the client sends nothing for this time. */
   readonly idleMs: number;
-  /** The isolation level, as written in SQL. If undefined, the database's default applies. */
-  readonly level?: string | undefined;
-  /** A `SAVEPOINT` statement to run as soon as the branch has begun. Sending both together saves a round trip. */
-  readonly savepoint?: string | undefined;
+  /** The isolation level of the whole run, if it has one. */
+  readonly level?: "SERIALIZABLE" | undefined;
 }
 
 export interface ParticipantOptions {

@@ -1,106 +1,91 @@
-/** A branch of a transaction in PostgreSQL. */
+/**
+ * A branch of a transaction in PostgreSQL. Our own statements, such as `BEGIN` and those between two units, wait in a
+ * list and travel with the next request.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import { branchId, parseBranchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
-import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
-import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
-import { destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
+import { type BlockedStatement, type DatabaseBranch, type Entry, type Level, type Vote } from "./database-branch.ts";
+import { endingOf, mayBeSeveral, mayEndTransaction, statementsOf } from "./keywords.ts";
+import { type BranchLimits, destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
-import { afterRollback, blockedStatements, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
+import { blockedStatements, claimKey, HELD_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
+import { PrefixedQuery, runBatch } from "./postgres-requests.ts";
+import * as session from "./postgres-session.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
-import { postgresVote, showsWrite } from "./votes.ts";
 
-/**
- * SQL that resets the session settings, cursors, temporary tables and advisory locks that a branch has left behind. It
- * returns a row only on a primary, not on a standby.
- */
-const CLEAN = `SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; DISCARD TEMP;
-  SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()`;
-/**
- * SQL that restores the connection's role and search path before the prepare. A prepared transaction belongs to the
- * current role, and other roles could not end it. Deferred triggers are run first, so that they still see the
- * application's settings.
- */
-const RESTORE = "SET CONSTRAINTS ALL IMMEDIATE; RESET ROLE; RESET search_path";
 /**
  * SQL that turns on `synchronous_commit` if it is off, because a commit decision must be on disk before the other
  * branches commit. A prepare does not need this, since it is always flushed.
  */
 const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
   WHERE current_setting('synchronous_commit') = 'off'`;
-/** Matches statements that would commit or prepare a branch independently of the others. */
-const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
+/** SQL that asks whether the branch has written. A row lock counts as a write. */
+const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'written'
+  WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable' ELSE 'unwritten' END AS vote`;
+const SAVEPOINT = "SAVEPOINT quorate_unit";
+const WRITES = new Set(["INSERT", "UPDATE", "DELETE", "MERGE"]);
 const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
-/** The commands that normally leave nothing in the session once their transaction has ended. */
-const TRANSIENT = new Set([
-  "SELECT",
-  "INSERT",
-  "UPDATE",
-  "DELETE",
-  "MERGE",
-  "SHOW",
-  "SAVEPOINT",
-  "RELEASE",
-  "ROLLBACK",
-]);
-/**
- * Matches statements that may change the session although their command is in `TRANSIENT`. The last alternative matches
- * a `SELECT` that only calls a function.
- */
-const LASTING = /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
+
+export interface PostgresBranchOptions {
+  readonly client: pg.PoolClient;
+  /** The branch's name. */
+  readonly branch: string;
+  readonly facts: session.SessionFacts;
+  readonly limits: BranchLimits;
+  /** Timeout for a session that waits for its outcome, and for the request that ends the branch. */
+  readonly resetMs: number;
+  readonly explain: (error: unknown) => Error;
+}
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
 export class PostgresBranch implements DatabaseBranch {
   label = "";
+  readonly defaultLevel: Level;
+  level: Level;
+  isEmpty = true;
+  private readonly options: PostgresBranchOptions;
+  private readonly limits: readonly string[];
   /** The branch's connection, or undefined once it was released or destroyed. */
   private client: pg.PoolClient | undefined;
+  /** Our statements that have yet to be sent. */
+  private pending: string[] = [];
+  /** Why the branch can only be rolled back: one of our own statements has failed, or the application has tried to end it. */
+  private failure: Error | undefined;
+  /** Whether the rollback or the commit has begun. A statement that is sent after it would commit on its own. */
+  private isEnding = false;
   private isPrepared = false;
-  /** Whether a result has shown a write. */
+  /** Whether an earlier unit may have left settings and deferred triggers in the transaction. */
+  private hasUnit = false;
+  private hasSavepoint = false;
+  /** Whether a statement of the current unit has failed. */
+  private hasFailed = false;
+  /** Whether a result has shown a write, so that the vote needs no query. */
   private hasWritten = false;
   private mayHoldLocks = false;
-  /**
-   * Whether a statement has failed, or may have changed the session's role, settings or locks. Only then is the session
-   * reset, because a reset costs more than half as much as a whole small transaction. What a trigger or a nested function
-   * leaves in the session goes unnoticed, and stays there as it would in an ordinary pool.
-   */
-  private needsReset = false;
   /** Whether a cursor is open. The driver sends no statement until the application has read or closed it. */
   private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
   /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
   private isCancelled = false;
-  private readonly beginAt: (level: string) => string;
-  private readonly branch: string;
-  private readonly resetMs: number;
-  private readonly explain: (error: unknown) => Error;
 
-  /**
-   * @param resetMs - Timeout for resetting the connection after the branch has ended.
-   * @param beginAt - Returns the SQL that begins this branch at an isolation level.
-   */
-  constructor(
-    client: pg.PoolClient,
-    branch: string,
-    resetMs: number,
-    explain: (error: unknown) => Error,
-    beginAt: (level: string) => string,
-  ) {
-    this.beginAt = beginAt;
-    this.client = client;
-    this.branch = branch;
-    this.resetMs = resetMs;
-    this.explain = explain;
+  constructor(options: PostgresBranchOptions) {
+    this.options = options;
+    this.client = options.client;
+    this.defaultLevel = options.facts.level;
+    this.level = options.limits.level ?? this.defaultLevel;
+    this.limits = session.limitsOf(options.facts, options.limits);
   }
 
   /**
    * Runs a query within the transaction, and resolves to the result of `pg`.
    * @param query - The text, or the driver's options with the text.
-   * @throws the driver's error, or QuorateError `participant` if the database cannot be used or the query would commit by
-   *   itself. A query takes effect only if the whole transaction commits.
+   * @throws the driver's error, or QuorateError `participant` if the database cannot be used or the query would end the
+   *   transaction. A query takes effect only if the whole transaction commits.
    * @example
    * await tx.postgres("orders").query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]);
    */
@@ -108,36 +93,94 @@ export class PostgresBranch implements DatabaseBranch {
     query: string | pg.QueryConfig | pg.QueryArrayConfig,
     values?: readonly unknown[],
   ): Promise<pg.QueryResult<Row>> {
-    const options = typeof query === "string" ? { text: query } : query;
-    const { text } = options;
-    const client = this.connection();
-    if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
-    const mayEnd = mayEndTransaction(text);
-    const commit = mayEnd ? COMMITS.exec(postgresKeywords(text)[0] ?? "")?.[0] : undefined;
-    if (commit !== undefined) {
-      throw this.explain(new Error(`${commit} is refused: run() commits all participants`));
+    const given: pg.QueryConfig = typeof query === "string" ? { text: query } : query;
+    const { text } = given;
+    const options = {
+      ...given,
+      text,
+      values: (values as unknown[] | undefined) ?? given.values ?? [],
+      ...this.labelled(text),
+    };
+    if (!Array.isArray(options.values)) throw new TypeError("the values of a query must be an array");
+    // If a later statement of the text might end the transaction, use the extended protocol, in which the server refuses
+    // a text with several statements.
+    if (mayEndTransaction(text)) Object.assign(options, this.refuseEnding(text));
+    // The driver would take the answers to our statements for those to a named one.
+    if (options.name || mayBeSeveral(text)) await this.flush();
+    const client = this.working();
+    try {
+      const result = await new Promise<pg.QueryResult<Row>>((resolve, reject) => {
+        const callback = (error: unknown, value: pg.QueryResult<Row>) => (error ? reject(error) : resolve(value));
+        client.query(new PrefixedQuery(this.takePending(), options, callback, (error) => (this.failure ??= error)));
+      });
+      // For several statements the driver returns an array, which its types do not declare.
+      for (const { command, rowCount } of [result].flat()) {
+        this.hasWritten ||= WRITES.has(command) && rowCount !== 0;
+        this.mayHoldLocks ||= !LOCK_FREE.has(command);
+      }
+      return result;
+    } catch (error) {
+      this.hasFailed = true;
+      // Replace the stack trace with one that leads to the application's query.
+      if (error instanceof Error) Error.captureStackTrace(error);
+      throw error;
     }
-    // The check above sees only the first statement of the text. So if a later one might end the transaction, use the
-    // extended protocol, in which the server refuses a text with several statements.
-    const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
-    const neededReset = this.needsReset || LASTING.test(text);
-    this.needsReset = true;
-    const result = await client.query<Row>(
-      { ...checked, text, ...this.labelled(text) },
-      values === undefined ? undefined : [...values],
-    );
-    // For several statements the driver returns an array, which its types do not declare.
-    const results: readonly pg.QueryResult[] = Array.isArray(result) ? result : [result];
-    this.needsReset = neededReset || results.some(({ command }) => !TRANSIENT.has(command));
-    for (const each of results) {
-      this.hasWritten ||= showsWrite(each);
-      this.mayHoldLocks ||= !LOCK_FREE.has(each.command);
-    }
-    return result;
   }
 
-  async takeTicket(): Promise<void> {
-    await this.explained(this.query(TAKE_TICKET));
+  /**
+   * Starts a cursor or a stream on the branch's connection, on behalf of a pool.
+   * @internal
+   */
+  async submit(query: pg.Submittable & { readonly cursor?: object }, text: string): Promise<void> {
+    if (mayEndTransaction(text)) throw this.error("a cursor must not end the transaction");
+    await this.flush();
+    const client = this.working();
+    // A stream keeps its SQL text in its `cursor` object.
+    Object.assign(query.cursor ?? query, this.labelled(text));
+    // We do not see how the cursor ends, so `keep` must ask the database.
+    this.mayHoldLocks = this.hasCursor = this.hasFailed = true;
+    client.once("drain", () => (this.hasCursor = false)).query(query);
+  }
+
+  enter({ guest, type, isReadOnly }: Entry): void {
+    // A unit that is alone in the transaction needs no savepoint, because a `ROLLBACK` undoes it.
+    this.hasSavepoint = isReadOnly || (type !== "direct" && type !== "own" && !this.isEmpty);
+    this.hasFailed = false;
+    const pending = this.begun();
+    if (this.hasUnit) {
+      pending.push(session.FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...session.RESET_ROLE);
+      pending.push(...session.RESET_SESSION, ...this.limits);
+      if (type !== "single" && this.options.facts.deferrable === "immediate") pending.push(session.INITIALLY_IMMEDIATE);
+    }
+    this.hasUnit = true;
+    for (const { sql } of guest.settings) pending.push(sql);
+    if (this.hasSavepoint) pending.push(SAVEPOINT);
+    // The access mode ends with the savepoint.
+    if (isReadOnly) pending.push("SET TRANSACTION READ ONLY");
+  }
+
+  keep(): Promise<unknown> | undefined {
+    const release = this.hasSavepoint ? [`RELEASE ${SAVEPOINT}`] : [];
+    // Deferred triggers always fire before the next unit, with the settings of their own. Where there are any, they fire
+    // now, so that their error reaches the `COMMIT`. The same request shows whether a failed statement has aborted the unit.
+    if (!this.hasFailed && this.options.facts.deferrable === "none") return void this.pending.push(...release);
+    return runBatch(this.working(), [...this.takePending(), session.FIRE_DEFERRED, ...release], []);
+  }
+
+  async undo(): Promise<void> {
+    const undo = this.hasSavepoint ? [`ROLLBACK TO ${SAVEPOINT}`, `RELEASE ${SAVEPOINT}`] : ["ROLLBACK"];
+    await runBatch(this.working(), [...this.takePending(), ...undo], []);
+    if (this.hasSavepoint) return;
+    this.isEmpty = true;
+    this.hasUnit = this.hasWritten = this.mayHoldLocks = false;
+  }
+
+  async holdsLocks(): Promise<boolean> {
+    return (await this.query(HELD_LOCKS)).rowCount !== 0;
+  }
+
+  takeTicket(): Promise<unknown> {
+    return this.explained(this.query(TAKE_TICKET));
   }
 
   async cancel(): Promise<void> {
@@ -146,138 +189,166 @@ export class PostgresBranch implements DatabaseBranch {
     await cancelInPostgres(this.client).catch(() => {});
   }
 
-  async renew(level: string): Promise<void> {
-    // End the old transaction with COMMIT, because ROLLBACK would also undo the application's `SET` statements. A branch
-    // is renewed only before it has written a row, so no row is committed early.
-    await this.explained(this.connection().query(`COMMIT; ${this.beginAt(level)}`));
-    this.mayHoldLocks = false;
-  }
-
   async blocked(): Promise<readonly BlockedStatement[]> {
     // Skip the query if the branch cannot hold any locks yet. The query would take the transaction's snapshot, and
     // after that the application could no longer set the isolation level.
-    return this.mayHoldLocks ? blockedStatements(this.connection()) : [];
+    return this.mayHoldLocks ? blockedStatements(this.working()) : [];
   }
 
-  async vote(): Promise<Vote> {
-    return this.hasWritten ? "written" : this.explained(postgresVote(this.connection()));
-  }
-
-  /**
-   * Starts a cursor or a stream on the branch's connection, on behalf of a pool.
-   * @internal
-   */
-  submit(query: pg.Submittable & { readonly cursor?: object }, text: string): void {
-    const client = this.connection();
-    if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
-    if (mayEndTransaction(text)) throw this.explain(new Error("a cursor must not end the transaction"));
-    // A stream keeps its SQL text in its `cursor` object.
-    Object.assign(query.cursor ?? query, this.labelled(text));
-    this.mayHoldLocks = true;
-    this.hasCursor = true;
-    this.needsReset = true;
-    client.once("drain", () => (this.hasCursor = false)).query(query);
+  vote(): Vote | Promise<Vote> {
+    // A branch that has failed counts as written, so that the attempt to commit it reports the failure.
+    if (this.hasWritten || this.failure !== undefined || this.client?.getTransactionStatus() === "E") return "written";
+    return this.isEmpty
+      ? "unwritten"
+      : this.explained(this.query<{ vote: Vote }>(VOTE)).then(({ rows }) => rows[0]!.vote);
   }
 
   async claim(): Promise<void> {
-    const client = this.connection();
-    // A transaction that has failed or ended cannot take the lock. It cannot commit either, and `commit` will say why.
-    if (client.getTransactionStatus() !== "T") return;
-    const { tx } = parseBranchId(this.branch)!;
-    await client.query(`SELECT pg_advisory_xact_lock_shared(${claimKey(tx)})`);
+    // A transaction that has failed cannot take the lock. It cannot commit either, and `commit` will say why.
+    if (this.client?.getTransactionStatus() === "E") return;
+    await this.query(`SELECT pg_advisory_xact_lock_shared(${claimKey(parseBranchId(this.options.branch)!.tx)})`);
   }
 
   async prepare(): Promise<void> {
+    const { branch, resetMs, explain } = this.options;
     // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer does not take our server
     // connection away. Otherwise, sessions that wait for this branch's locks could occupy all of the pooler's
     // connections. None would be left for committing the branch.
-    const keep = `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${this.resetMs}`;
+    const keep = ["BEGIN", `SET LOCAL idle_in_transaction_session_timeout = ${resetMs}`];
+    const tags: string[] = [];
     try {
-      await this.end("follows", `PREPARE TRANSACTION '${this.branch}'; ${keep}`, [this.branch]);
+      await this.end("follows", [branch], [`PREPARE TRANSACTION '${branch}'`, ...keep], tags);
     } catch (error) {
-      const hasRemedy = obstacleToPrepare(error) !== undefined || lacksPreparedSlot(error);
-      throw hasRemedy ? this.explain(error) : error;
+      throw obstacleToPrepare(error) !== undefined || lacksPreparedSlot(error) ? explain(error) : error;
+    } finally {
+      this.isPrepared = tags.includes("PREPARE TRANSACTION");
     }
-    this.isPrepared = true;
-    if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
+    if (this.isOnlyLocal) throw this.error("the wait for the standby was cancelled");
   }
 
   async commit(markers: readonly string[] = [], tx?: TxId): Promise<"committed" | "unknown"> {
-    const client = this.connection();
-    const own = tx === undefined ? this.branch : branchId(tx, parseBranchId(this.branch)!.participant);
+    const { branch } = this.options;
+    const own = tx === undefined ? branch : branchId(tx, branch.slice(branch.lastIndexOf(".") + 1));
+    // Force a durable commit only if it is the decision for other branches too. The commit of a single branch keeps the
+    // durability that the application has configured.
+    const commit = markers.length > 0 ? [DURABLE, "COMMIT"] : ["COMMIT"];
+    const tags: string[] = [];
     try {
-      await this.end("decides", "COMMIT", [own, ...markers]);
+      await this.end("decides", [own, ...markers], [...commit, ...session.CLEAN], tags);
     } catch (error) {
-      // After a FATAL error the transaction may have committed.
+      // After a FATAL error the transaction may have committed. An error after the tag `COMMIT` concerns only the reset.
       const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
-      if (isAnswer || error instanceof ParticipantError) throw error;
-      return "unknown";
+      if (!tags.includes("COMMIT")) {
+        if (isAnswer || error instanceof ParticipantError) throw error;
+        return "unknown";
+      }
     }
     if (this.isOnlyLocal) return "unknown";
-    this.release(client);
+    this.release(tags);
     return "committed";
   }
 
-  /**
-   * Inserts the marker rows and runs `statement`, which prepares or commits the branch.
-   * @throws the driver's error
-   */
-  private async end(state: "follows" | "decides", statement: string, markers: readonly string[]): Promise<void> {
-    // Guard against an application that has ended the transaction or run `RESET ALL`. The setting `quorate.branch` is
-    // empty then, so the row gets an empty name, which the table's constraint rejects.
-    const guarded = (name: string) => `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
-    const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
-    const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
-    const restore = state === "follows" || this.needsReset ? `${RESTORE}; ` : "";
-    // Force a durable commit only if it is the decision for other branches too. The commit of a single branch keeps the
-    // durability that the application has configured.
-    const durable = state === "decides" && markers.length > 1 ? `${DURABLE}; ` : "";
-    const text = `${restore}${insert}; ${durable}${statement}`;
-    const client = this.connection();
-    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
-    // its `routine` field, because its text depends on the server's language.
-    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
-      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
-    };
-    let results: readonly pg.QueryResult[];
-    try {
-      results = await allResults(client.on("notice", onNotice), text);
-    } catch (error) {
-      this.needsReset = true;
-      const isEnded = error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
-      throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
-    } finally {
-      client.off("notice", onNotice);
-    }
-    // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
-    if (results.some(({ command }) => command === "ROLLBACK"))
-      throw this.explain(new Error("an earlier statement of the transaction has failed"));
-  }
-
   async settle(outcome: Outcome): Promise<void> {
-    const client = this.connection();
+    const { branch, resetMs, explain } = this.options;
+    const { client } = this;
+    if (client === undefined) throw this.error("the transaction has ended");
+    this.isEnding = true;
     // An open cursor blocks further statements, so close the connection, which makes the server roll back.
     if (this.hasCursor && outcome === "aborted") return this.abandon();
+    const unprepared = outcome === "committed" ? "COMMIT" : "ROLLBACK";
+    const end = this.isPrepared
+      ? ["ROLLBACK", endOf(outcome, branch)]
+      : client.getTransactionStatus() === "I" && this.isEmpty
+        ? []
+        : [unprepared];
+    const tags: string[] = [];
+    const timer = destroyAfter(client.connection.stream, resetMs);
     try {
-      if (this.isPrepared) await afterRollback(client, endOf(outcome, this.branch));
-      else await client.query(outcome === "committed" ? "COMMIT" : "ROLLBACK");
+      // All of this is one request, so that a pooler does not take the connection away in between.
+      await runBatch(client, [...end, ...session.RESET_ROLE, ...session.CLEAN], tags, this.isPrepared);
     } catch (error) {
-      this.abandon();
-      throw this.explain(error);
+      if (tags.length < end.length) throw explain(error);
+    } finally {
+      clearTimeout(timer);
+      this.release(tags);
     }
-    this.release(client);
-  }
-
-  private release(client: pg.PoolClient): void {
-    if (this.isCancelled) return this.abandon();
-    this.client = undefined;
-    if (this.needsReset) void giveBack(client, this.resetMs);
-    else client.release();
   }
 
   abandon(): void {
     this.client?.release(true);
     this.client = undefined;
+  }
+
+  /**
+   * Inserts the marker rows and runs `statements`, which prepare or commit the branch.
+   * @throws the driver's error
+   */
+  private async end(
+    state: string,
+    markers: readonly string[],
+    statements: readonly string[],
+    tags: string[],
+  ): Promise<void> {
+    const client = this.working();
+    const rows = markers.map((name) => `('${name}', '${state}')`).join(", ");
+    // The deferred triggers fire first, so that they still see the application's role. The marker rows need ours, and a
+    // prepared transaction can be ended only by the role that has prepared it.
+    const insert = [session.FIRE_DEFERRED, ...session.RESET_ROLE, `INSERT INTO quorate_tx.branches VALUES ${rows}`];
+    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
+    // its `routine` field, because its text depends on the server's language.
+    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
+      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
+    };
+    this.isEnding = true;
+    try {
+      await runBatch(client.on("notice", onNotice), [...this.takePending(), ...insert, ...statements], tags);
+    } finally {
+      client.off("notice", onNotice);
+    }
+  }
+
+  /**
+   * Returns the connection to the pool if its reset has completed. A connection to a standby is closed instead, because
+   * a new one may reach the primary.
+   */
+  private release(tags: readonly string[]): void {
+    const isClean = tags.at(-1) === "SELECT 1" && tags.at(-2) === "DISCARD TEMP";
+    this.client?.release(!isClean || this.isCancelled || this.failure !== undefined);
+    this.client = undefined;
+  }
+
+  /** Refuses a query whose first statement would end the transaction, and returns the options for any other. */
+  private refuseEnding(text: string): object {
+    const [first] = statementsOf("postgres", text);
+    const ending = first && endingOf(first);
+    if (ending === undefined) return { queryMode: "extended" };
+    // The application expects its earlier statements to be undone, so they must not commit.
+    if (/^(ROLLBACK|ABORT)/.test(ending)) throw (this.failure ??= this.error(ENDED));
+    throw this.error(`${ending} is refused: run() commits all participants`);
+  }
+
+  /** Returns the list of pending statements, after it has added the beginning of the transaction if that is missing. */
+  private begun(): string[] {
+    if (!this.isEmpty) return this.pending;
+    this.isEmpty = false;
+    return (this.pending = [
+      this.level === this.defaultLevel ? "BEGIN" : `BEGIN ISOLATION LEVEL ${this.level}`,
+      ...this.limits,
+    ]);
+  }
+
+  private takePending(): readonly string[] {
+    const pending = this.begun();
+    this.pending = [];
+    return pending;
+  }
+
+  /** Sends the pending statements in a request of their own. */
+  private async flush(): Promise<void> {
+    const client = this.working();
+    const pending = this.takePending();
+    if (pending.length > 0)
+      await runBatch(client, pending, []).catch((error: Error) => Promise.reject((this.failure ??= error)));
   }
 
   /**
@@ -289,11 +360,17 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   private explained<T>(call: Promise<T>): Promise<T> {
-    return call.catch((error: unknown) => Promise.reject(this.explain(error)));
+    return call.catch((error: unknown) => Promise.reject(this.options.explain(error)));
   }
 
-  private connection(): pg.PoolClient {
-    if (this.client === undefined) throw this.explain(new Error("the transaction has ended"));
+  private error(reason: string): Error {
+    return this.options.explain(new Error(reason));
+  }
+
+  /** Returns the connection for a further statement of the transaction. */
+  private working(): pg.PoolClient {
+    if (this.failure !== undefined) throw this.failure;
+    if (this.client === undefined || this.isEnding) throw this.error("the transaction has ended");
     return this.client;
   }
 }
@@ -312,19 +389,6 @@ export function obstacleToPrepare(error: unknown): string | undefined {
 }
 
 /**
- * Resets a connection and returns it to the pool. A connection to a standby is closed instead, because a new one may
- * reach the primary.
- */
-async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
-  try {
-    if ((await resultWithin(client, CLEAN, limitMs)).rowCount === 0) return client.release(true);
-  } catch {
-    return client.release(true);
-  }
-  client.release();
-}
-
-/**
  * Runs statements and returns the result of the last one. Destroys the connection if there is no answer within
  * `limitMs`.
  */
@@ -335,20 +399,11 @@ export async function resultWithin<Row extends pg.QueryResultRow>(
 ): Promise<pg.QueryResult<Row>> {
   const timer = destroyAfter(client.connection.stream, limitMs);
   try {
-    return (await allResults<Row>(client, statements)).at(-1)!;
+    // For several statements the driver returns an array, which its types do not declare.
+    return [await client.query<Row>(statements)].flat().at(-1)!;
   } finally {
     clearTimeout(timer);
   }
-}
-
-/** Runs one or several statements in one round trip. */
-async function allResults<Row extends pg.QueryResultRow>(
-  client: pg.PoolClient,
-  statements: string,
-): Promise<readonly pg.QueryResult<Row>[]> {
-  // For several statements the driver returns an array, which its types do not declare.
-  const result = await client.query<Row>(statements);
-  return Array.isArray(result) ? result : [result];
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, the query for statements that
- * a branch blocks, and a way to end a prepared branch without losing the connection to a pooler.
+ * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, and the queries for a branch's
+ * own locks and for the statements that it blocks.
  */
 
 import pg from "pg";
@@ -17,6 +17,10 @@ import type { BlockedStatement } from "./database-branch.ts";
  * allows plain reads of the table.
  */
 export const TAKE_TICKET = "LOCK quorate_tx.identity IN EXCLUSIVE MODE";
+
+/** Returns a row if the session holds a lock that a plain read would not take. Every write takes such a lock. */
+export const HELD_LOCKS = `SELECT FROM pg_locks WHERE pid = pg_backend_pid()
+  AND locktype IN ('relation', 'advisory', 'transactionid') AND mode NOT IN ('AccessShareLock', 'SIReadLock') LIMIT 1`;
 
 /**
  * Returns the arguments that name a transaction's claim (see `ResourceBranch.claim`) as an advisory lock. The first
@@ -60,24 +64,4 @@ export async function blockedStatements(client: pg.ClientBase): Promise<readonly
     await client.query(LEAVE);
     return [];
   }
-}
-
-/**
- * Ends the open transaction of the session, and runs a statement that is not allowed within one. Both are sent as one
- * request of the extended protocol, so a pooler does not take the connection away in between.
- */
-export function afterRollback(client: pg.ClientBase, text: string): Promise<unknown> {
-  const query = new pg.Query({ text, queryMode: "extended" } as pg.QueryConfig); // pg's types omit `queryMode`.
-  const submit = query.submit.bind(query);
-  query.submit = (connection) => {
-    connection.stream.cork();
-    connection.parse({ name: "", text: "ROLLBACK", types: [] }, true);
-    connection.bind({}, true);
-    connection.execute({}, true);
-    submit(connection);
-    connection.stream.uncork();
-  };
-  return new Promise((resolve, reject) => {
-    client.query(query).on("end", resolve).on("error", reject);
-  });
 }

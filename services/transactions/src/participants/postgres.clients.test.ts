@@ -95,7 +95,10 @@ test("PREPARE TRANSACTION of a failed transaction returns ROLLBACK without an er
 test("a transaction that the application has ended itself is not regarded as prepared", async () => {
   const work = transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    await tx.postgres("orders").query("ROLLBACK");
+    await tx
+      .postgres("orders")
+      .query("ROLLBACK")
+      .catch(() => {});
   });
   await assert.rejects(work, /the application has ended the transaction/);
   assert.equal(alice.balance, 100);
@@ -309,7 +312,7 @@ test("neither COMMIT nor a query after ROLLBACK commits a part of a transaction"
   const insert = "INSERT INTO items VALUES ('lamp', 1)";
   await assert.rejects(run("BEGIN", insert, "/* a library */ commit"), /COMMIT is refused/);
   await assert.rejects(run("ROLLBACK", insert), /the application has ended the transaction/);
-  await assert.rejects(run(insert, "RESET ALL"), /has used RESET ALL/);
+  await assert.rejects(run(insert, "ROLLBACK AND CHAIN"), /the application has ended the transaction/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
   await run("SAVEPOINT s", insert, "ROLLBACK TO s", insert);
   assert.deepEqual([await countItems(), alice.balance], [1, 99]);
@@ -471,6 +474,6 @@ test("a wrong password is refused at the registration", async () => {
 test("a rollback does not wait for a cursor that the application has left open", async () => {
   const branch = await participant.begin(manager.newTx(), limits);
   const cursor = { submit() {}, handleError() {} };
-  branch.submit(cursor, "SELECT 1");
+  await branch.submit(cursor, "SELECT 1");
   await branch.settle("aborted");
 });

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { test, type TestContext } from "node:test";
 
+import { factsOf, limitsOf } from "./postgres-session.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 /** A message of the server, in the protocol of PostgreSQL. */
@@ -33,24 +34,19 @@ test("a server that fails right after the login does not end the process", async
   await assert.rejects(orders.inDoubt("l"), { name: "ParticipantError" });
 });
 
-test("a branch sets tcp_user_timeout only on servers that have this setting", async (t) => {
-  const firstQuery = async (version: string): Promise<string> => {
-    const reported = message("S", `server_version\0${version}\0`);
-    let query = "";
-    const orders = await serve(t, (socket) => {
-      socket.once("data", () => {
-        socket.write(Buffer.concat([message("R", "\0\0\0\0"), reported, message("Z", "I")]));
-        socket.on("data", (bytes) => {
-          query += bytes.toString();
-          socket.end();
-        });
-      });
-    });
-    await assert.rejects(orders.begin("q.l.1.1", { lockMs: 1, idleMs: 60_000 }));
-    return query;
-  };
-  assert.match(await firstQuery("12.1 (Debian)"), /tcp_user_timeout = 60000/);
-  const old = await firstQuery("11.22");
-  assert.match(old, /tcp_keepalives_idle = '60'/);
+const limitsAt = (row: object) => {
+  const facts = factsOf({ level: "read committed", lock: "0", idle: "0", version: "120001", deferred: null, ...row });
+  return limitsOf(facts, { lockMs: 5000, idleMs: 60_000 }).join();
+};
+
+test("a branch sets tcp_user_timeout only on servers that have this setting", () => {
+  assert.match(limitsAt({}), /tcp_user_timeout = 60000/);
+  const old = limitsAt({ version: "110022" });
+  assert.match(old, /tcp_keepalives_idle = 60/);
   assert.doesNotMatch(old, /tcp_user_timeout/);
+});
+
+test("a branch replaces only those limits of the server that are longer than its own", () => {
+  assert.doesNotMatch(limitsAt({ lock: "200", idle: "1000" }), /lock_timeout|idle_in/);
+  assert.match(limitsAt({ lock: "6000", idle: "61000" }), /lock_timeout = 5000.*idle_in\w+ = 60000/);
 });

@@ -15,6 +15,7 @@ import pg from "pg";
 
 import { lossWarning } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
+import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
   CannotPrepare,
@@ -29,6 +30,7 @@ import {
 import { usePgPassword } from "./passwords.ts";
 import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
 import { claimKey } from "./postgres-locks.ts";
+import { FACTS, factsOf, type SessionFacts } from "./postgres-session.ts";
 import { POSTGRES_SCHEMA, schemaError, schemaStatements } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -52,7 +54,8 @@ const WRITABLE =
  * that waits for recovery to end prepared branches.
  */
 const READ_LOCK_MS = 2000;
-const OLDER_THAN = "at < now() - interval '1 ms' *";
+/** How long the facts about a session are trusted. A migration or a reload of the configuration may change them. */
+const FACTS_MS = 10_000;
 const CONNECT_MS = 5000;
 
 /** Remedies by SQLSTATE. */
@@ -69,12 +72,6 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
 
-/** A setting that the server reports at the login. */
-interface Parameter {
-  readonly parameterName: string;
-  readonly parameterValue: string;
-}
-
 export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   /** The schema of our tables. */
@@ -85,19 +82,27 @@ export class PostgresParticipant implements Participant {
   /** Connections that have been verified to lead to the registered database. */
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
+  private readonly oldMarkers: OldMarkers;
   private readonly pool: pg.Pool;
   /** All connections with an open socket, including those that the pool has already removed. */
   private readonly clients = new Set<pg.Client>();
-  /** Connections to PostgreSQL 12 or newer. Older servers reject the setting `tcp_user_timeout`. */
-  private readonly withUserTimeout = new WeakSet<pg.ClientBase>();
+  /** What each connection's session was like when a branch last asked, and when that was by `performance.now`. */
+  private readonly facts = new WeakMap<object, { readonly facts: SessionFacts; readonly atMs: number }>();
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
-    const { clients, withUserTimeout } = this;
+    const { clients } = this;
     this.name = name;
     this.url = url;
     this.identity = options.identity;
     this.queryMs = queryMs;
+    this.oldMarkers = new OldMarkers(name, {
+      name: "quorate_tx.branches",
+      literal: (text) => pg.escapeLiteral(text),
+      rows: (text) => this.rows(text),
+      remove: (branches) =>
+        this.rows(`DELETE FROM quorate_tx.branches WHERE branch IN (${branches.map(pg.escapeLiteral).join()})`),
+    });
     this.pool = new pg.Pool({
       // Use a subclass to give each new connection the current password. The driver's own way, a password function, is
       // ignored when it is given a URL.
@@ -109,10 +114,6 @@ export class PostgresParticipant implements Participant {
           // resolved.
           this.on("error", ignore);
           clients.add(this.once("end", () => clients.delete(this)));
-          this.connection.on("parameterStatus", ({ parameterName, parameterValue }: Parameter) => {
-            if (parameterName !== "server_version") return;
-            if (Number.parseInt(parameterValue, 10) >= 12) withUserTimeout.add(this);
-          });
         }
       },
       max: connections,
@@ -193,13 +194,8 @@ export class PostgresParticipant implements Participant {
     }
   }
 
-  async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
-    const pattern = pg.escapeLiteral(branchId(`q.${ledger}.%`, this.name));
-    const rows = await this.rows<{ branch: string }>(
-      `SELECT branch FROM quorate_tx.branches
-        WHERE state = 'follows' AND ${OLDER_THAN} ${olderThanMs} AND branch LIKE ${pattern} LIMIT 1000`,
-    );
-    return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
+  markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
+    return this.oldMarkers.followers(ledger, olderThanMs);
   }
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
@@ -215,9 +211,8 @@ export class PostgresParticipant implements Participant {
     });
   }
 
-  async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
-    const which = `branch = ANY(${this.branchArray(txs)}) OR (state <> 'follows' AND ${OLDER_THAN} ${ageMs})`;
-    await this.rows(`DELETE FROM quorate_tx.branches WHERE ${which}`);
+  forget(txs: readonly TxId[], ageMs: number): Promise<void> {
+    return this.oldMarkers.forget(txs, ageMs);
   }
 
   async decide(tx: TxId): Promise<Outcome> {
@@ -249,33 +244,22 @@ export class PostgresParticipant implements Participant {
     for (const client of this.clients) client.connection.stream.destroy();
   }
 
-  /** Begins a branch. @throws ParticipantError */
-  async begin(tx: TxId, { lockMs, idleMs, level, savepoint = "" }: BranchLimits): Promise<PostgresBranch> {
-    const branch = branchId(tx, this.name);
-    const settings = {
-      // This setting disappears when the transaction ends, so the branch can tell if the application has ended it.
-      "quorate.branch": branch,
-      lock_timeout: lockMs,
-      idle_in_transaction_session_timeout: idleMs,
-      // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect
-      // a dead link then.
-      tcp_keepalives_idle: Math.ceil(idleMs / 1000),
-      tcp_keepalives_interval: 1,
-    };
-    const set = Object.entries(settings).map(([name, value]) => `SET LOCAL ${name} = '${value}'`);
-    const beginAt = (own: string | undefined): string =>
-      [own === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${own}`, ...set].join("; ");
+  /** Takes a connection for a branch. Its transaction begins with its first statement. @throws ParticipantError */
+  async begin(tx: TxId, limits: BranchLimits): Promise<PostgresBranch> {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.connect();
-      // TCP sends no keepalives while data is unacknowledged, so that case needs its own timeout.
-      if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
-      await resultWithin(client, `${beginAt(level)}; ${savepoint}`, idleMs);
+      let known = this.facts.get(client);
+      if (known === undefined || known.atMs + FACTS_MS < performance.now()) {
+        const { rows } = await resultWithin(client, FACTS, limits.idleMs);
+        this.facts.set(client, (known = { facts: factsOf(rows[0]!), atMs: performance.now() }));
+      }
+      const [branch, explain] = [branchId(tx, this.name), (error: unknown) => this.explain(error)];
+      return new PostgresBranch({ client, branch, facts: known.facts, limits, resetMs: this.queryMs, explain });
     } catch (error) {
       client?.release(true);
       throw this.explain(error);
     }
-    return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error), beginAt);
   }
 
   /**

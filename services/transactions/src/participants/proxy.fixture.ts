@@ -48,18 +48,15 @@ export async function assertReplacesConnections(participant: Participant, hang: 
   }
 }
 
-/** Checks that a connection is replaced if it hangs in a branch's first request, or in the reset after the branch. */
+/** Checks that a connection is replaced if it hangs in the reset after a branch. */
 export async function assertReplacesBranchConnections(
   participant: OpenParticipant,
   hangAt: Proxy["hangAt"],
-  first: string,
   reset: string,
 ): Promise<void> {
   const begin = (random: string, idleMs: number) => {
     return answerOf<Branch>("test", participant.begin(`q.l.1.${random}`, { lockMs: 1, idleMs }));
   };
-  hangAt(first);
-  await assert.rejects(begin("a", 100), isTemporary);
   const branch = await begin("b", 5000);
   hangAt(reset);
   await branch.settle("aborted");

@@ -73,8 +73,7 @@ function postgresStatements(role: string | undefined): readonly string[] {
   const tables = [
     `CREATE SCHEMA IF NOT EXISTS ${schema}`,
     `CREATE TABLE IF NOT EXISTS ${schema}.branches (
-  branch text COLLATE "C" CONSTRAINT quorate_branches_pkey PRIMARY KEY
-    CONSTRAINT quorate_in_transaction CHECK (branch <> ''),
+  branch text COLLATE "C" CONSTRAINT quorate_branches_pkey PRIMARY KEY,
   state text NOT NULL,
   at timestamptz NOT NULL DEFAULT now())`,
     `CREATE TABLE IF NOT EXISTS ${schema}.identity (id text PRIMARY KEY)`,

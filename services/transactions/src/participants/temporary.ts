@@ -7,6 +7,9 @@ import { codeOf, ParticipantError } from "./participant.ts";
 /** The error with which an attempt gives up and rolls back, because it may be part of a deadlock across databases. */
 export class Yielded extends ParticipantError {}
 
+/** The error with which an attempt ends, so that the work runs again with a branch at another isolation level. */
+export class Restart extends ParticipantError {}
+
 const CODES = new Set([
   // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start, too many connections.
   "40001",
@@ -42,7 +45,7 @@ const LOST =
 export function isTemporary(error: unknown): boolean {
   const code = codeOf(error);
   if (CODES.has(code) || code.startsWith("08") || LOST.test(messageOf(error))) return true;
-  if (error instanceof Yielded || lacksPreparedSlot(error)) return true;
+  if (error instanceof Yielded || error instanceof Restart || lacksPreparedSlot(error)) return true;
   return error instanceof Error && error.cause !== undefined && isTemporary(error.cause);
 }
 
@@ -53,4 +56,9 @@ export function isTemporary(error: unknown): boolean {
 export function lacksPreparedSlot(error: unknown): boolean {
   // The cast is safe because only the driver's errors have this code.
   return codeOf(error) === "53200" && (error as { routine?: string }).routine === "MarkAsPreparing";
+}
+
+/** Whether an error means that a statement has not got a lock, either after a timeout or because it would not wait. */
+export function isLockRefusal(error: unknown): boolean {
+  return ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error));
 }

@@ -7,8 +7,8 @@
  * connections. The limit applies to the pool that lends the real ones.
  */
 
-import type { Settings } from "./settings.ts";
-import type { Statement } from "./statements.ts";
+import type { Session } from "./session.ts";
+import type { Change, Statement } from "./statements.ts";
 
 /** A database driver's pool, which lends real connections. */
 export interface Lender<Connection extends object> {
@@ -19,24 +19,24 @@ export interface Lender<Connection extends object> {
   end(): Promise<void>;
 }
 
-/** For each real connection, the `SET` statements that were sent on it, by setting name. */
-const applied = new WeakMap<object, Map<string, string>>();
+/** For each real connection, the settings that were made on it. */
+const applied = new WeakMap<object, readonly Change[]>();
 
 /**
- * Shares one pool of real connections for each server among virtual connections, and closes a pool when the last of its
+ * Shares one pool of real connections among the virtual connections that have the same options, and closes a pool when the last of its
  * virtual connections closes.
  */
 export class SharedLenders<Pool extends Lender<object>> {
-  private readonly pools = new Map<string | undefined, { readonly pool: Pool; count: number }>();
+  private readonly pools = new Map<string, { readonly pool: Pool; count: number }>();
 
-  /** @param replica - The address of a read replica, or undefined for the primary. */
-  join(replica: string | undefined, create: () => Pool): Pool {
-    const shared = this.pools.get(replica) ?? { pool: create(), count: 0 };
-    this.pools.set(replica, shared);
+  join(options: object, create: () => Pool): Pool {
+    const key = JSON.stringify(options);
+    const shared = this.pools.get(key) ?? { pool: create(), count: 0 };
+    this.pools.set(key, shared);
     shared.count++;
     const end = async (): Promise<void> => {
       if (--shared.count > 0) return;
-      this.pools.delete(replica);
+      this.pools.delete(key);
       await shared.pool.end();
     };
     return { ...shared.pool, end };
@@ -64,10 +64,14 @@ export class Borrower<Connection extends object> {
   /** Runs a statement once the earlier ones have finished. */
   run<Result>(
     statement: Statement,
-    settings: Settings,
+    session: Session,
     send: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
-    const result = this.last.then(() => this.send(statement, settings, send));
+    const { settings } = session;
+    const before = settings.own;
+    const sent: Promise<Result> = this.last.then(() => this.send(statement, before, after, send));
+    const result = session.noteOutside(statement, sent);
+    const after = settings.own;
     this.last = result.catch(() => {});
     return result;
   }
@@ -81,19 +85,19 @@ export class Borrower<Connection extends object> {
     await this.lender.end();
   }
 
+  /** Runs a statement that changes the connection's settings from `before` to `after`. */
   private async send<Result>(
     statement: Statement,
-    settings: Settings,
+    before: readonly Change[],
+    after: readonly Change[],
     send: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
     const { lender, held } = this;
     const { type } = statement;
-    const connection = held ?? (await lender.acquire());
+    const connection = held ?? (await this.acquireFor(before));
     try {
-      if (!applied.has(connection)) applied.set(connection, new Map());
-      await settings.apply(applied.get(connection)!, (sql) => lender.execute(connection, sql));
       const result = await send(connection);
-      if (type === "setting" && statement.name === "ALL") applied.delete(connection);
+      applied.set(connection, after);
       // Keep the connection after `SET TRANSACTION` too, because MariaDB applies those modes to the next transaction on
       // the same connection.
       this.held = type === "modes" || lender.isInTransaction(connection) ? connection : undefined;
@@ -105,5 +109,26 @@ export class Borrower<Connection extends object> {
       if (this.held === undefined) lender.release(connection, type !== "query");
       throw error;
     }
+  }
+
+  /** Borrows a connection, and gives it these settings. One that has another borrower's settings is closed instead. */
+  private async acquireFor(settings: readonly Change[]): Promise<Connection> {
+    const { lender } = this;
+    const connection = await lender.acquire();
+    const known = applied.get(connection) ?? [];
+    if (
+      known.some((each, index) => each !== settings[index] && (each.sql === "" || each.sql !== settings[index]?.sql))
+    ) {
+      lender.release(connection, true);
+      return this.acquireFor(settings);
+    }
+    try {
+      for (const { sql } of settings.slice(known.length)) await lender.execute(connection, sql);
+    } catch (error) {
+      lender.release(connection, true);
+      throw error;
+    }
+    applied.set(connection, settings);
+    return connection;
   }
 }

@@ -24,8 +24,8 @@ export class VirtualConnection extends EventEmitter {
 
   constructor(options: RouterOptions, onRelease: () => void = () => {}) {
     super();
-    // Copy the configuration, because Knex modifies it.
-    this.config = { ...options.config };
+    // Knex modifies the configuration, so each connection gets an object of its own.
+    this.config = Object.create(options.config);
     this.options = options;
     this.router = new Router(options);
     this.onRelease = onRelease;
@@ -86,7 +86,7 @@ export class VirtualConnection extends EventEmitter {
 
   end(callback?: Callback): void {
     this.stream.destroyed = true;
-    const ended = this.router.session.reset().then(() => this.options.borrower?.end());
+    const ended = Promise.resolve(this.router.session.reset()).then(() => this.options.borrower?.end());
     callbackify(() => ended)(callback ?? (() => {}));
   }
 

@@ -10,10 +10,12 @@ import mysql from "mysql2";
 import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
+import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import { codeOf, ParticipantError } from "../participants/participant.ts";
 import type { Borrower } from "./borrower.ts";
-import { type Database, Session } from "./session.ts";
-import { classify } from "./statements.ts";
+import type { Database } from "./database.ts";
+import { Session } from "./session.ts";
+import { type Change, classify } from "./statements.ts";
 
 type Callback = (error: unknown, ...results: unknown[]) => void;
 export type Method = "query" | "execute";
@@ -32,6 +34,7 @@ export interface Core extends EventEmitter, Record<Method, (...args: unknown[]) 
 interface Query extends EventEmitter {
   readonly sql: string;
   readonly values: unknown;
+  readonly timeout: number | undefined;
   readonly onResult: Callback | undefined;
   readonly _queryOptions: object;
   /** The connection that a row stream pauses for backpressure. */
@@ -42,6 +45,8 @@ export interface RouterOptions {
   readonly database: Database;
   readonly pool: mysql.Pool;
   readonly config: Config;
+  /** The settings that the pool's options make at the login, unless a branch has them too. */
+  readonly login: readonly Change[];
   /** The transaction in which the connection was taken from its pool. */
   readonly owner?: DistributedTransaction;
   readonly borrower?: Borrower<Core>;
@@ -70,16 +75,20 @@ const { createQuery } = (mysql as unknown as { Connection: { createQuery: (...ar
 export class Router {
   readonly session: Session;
   private readonly options: RouterOptions;
-  private readonly clientOptions: Config;
+  /** The real connection that this router is attached to, with the driver's own methods. */
+  private socket: Core | undefined;
 
   constructor(options: RouterOptions) {
     this.options = options;
-    this.session = new Session(options.database, options.owner);
-    this.clientOptions = Object.fromEntries(CLIENT_OPTIONS.map((name) => [name, options.config[name]]));
+    this.session = new Session(options.database, options.login, options.owner);
   }
 
   /** Patches a real connection so that its queries go through this router. */
   attach(core: Core): void {
+    this.socket = Object.assign(Object.create(core), {
+      query: core.query.bind(core),
+      execute: core.execute.bind(core),
+    });
     for (const method of ["query", "execute"] as const) {
       const own = core[method].bind(core);
       core[method] = (...args) => this.send(method, args, isInTransaction(core)) ?? own(...args);
@@ -103,21 +112,24 @@ export class Router {
     const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? pool.format(sql, values) : sql);
     const tx = session.route(statement, isInOwnTransaction);
     const send = (core: Core, text = sql) => this.sendOn(core, method, query, text);
-    if (tx !== undefined) {
-      const inBranch = () =>
-        tx.query(database.name, "mariadb", (branch) =>
-          branch
-            .lend(sql, ({ connection }, labelled) => send(connection as unknown as Core, labelled))
-            .catch(async (error: unknown) => {
-              // When the query's `timeout` expires, the driver stops waiting but the statement keeps running. Cancel
-              // it, because it would block the branch's only connection.
-              if (codeOf(error) === "PROTOCOL_SEQUENCE_TIMEOUT") await branch.cancel();
-              throw error;
-            }),
-        );
-      return answer(query, session.run(tx, statement, inBranch));
+    if (tx === undefined) {
+      if (borrower !== undefined) return answer(query, borrower.run(statement, session, send));
+      if (statement.type !== "setting") return undefined;
+      return answer(query, session.noteOutside(statement, send(this.socket!)));
     }
-    return borrower && answer(query, borrower.run(statement, session.settings, send));
+    const inBranch = (branch: MariaDbBranch) => {
+      const result = branch.lend(sql, ({ connection }, labelled) => send(connection as unknown as Core, labelled));
+      if (query.timeout === undefined) return result;
+      return result.catch(async (error: unknown) => {
+        // When the query's `timeout` expires, the driver stops waiting but the statement keeps running. Cancel it,
+        // because it would block the branch's only connection.
+        if (codeOf(error) === "PROTOCOL_SEQUENCE_TIMEOUT") await branch.cancel();
+        throw error;
+      });
+    };
+    // Nobody listens to the query of a pool's hook, so its failure fails the run instead of ending the process.
+    const onUnheard = (error: unknown) => tx.sharedBranch(database.name, "mariadb").fail(error);
+    return answer(query, session.run(tx, statement, inBranch, emptyResult), onUnheard);
   }
 
   refusePrepare(): never {
@@ -132,7 +144,15 @@ export class Router {
   private async sendOn(core: Core, method: Method, query: Query, sql: string): Promise<unknown[]> {
     const { config } = core;
     let onLoss: (error: unknown) => void = () => {};
-    core.config = Object.assign(Object.create(Object.getPrototypeOf(config)), config, this.clientOptions);
+    const own = this.options.config;
+    // Copying the options is slow, and most pools have the same as the branch.
+    if (CLIENT_OPTIONS.some((name) => own[name] !== config[name])) {
+      core.config = Object.assign(
+        Object.create(Object.getPrototypeOf(config)),
+        config,
+        Object.fromEntries(CLIENT_OPTIONS.map((name) => [name, own[name]])),
+      );
+    }
     try {
       return await new Promise((resolve, reject) => {
         const options = { ...query._queryOptions, sql };
@@ -157,20 +177,24 @@ export function isInTransaction({ serverStatus }: Core): boolean {
   return (serverStatus & 1) !== 0;
 }
 
+function emptyResult(): unknown[] {
+  return [{ fieldCount: 0, affectedRows: 0, insertId: 0, info: "", warningStatus: 0, changedRows: 0 }];
+}
+
 /**
- * Completes a query as the driver would, in its caller's async context. A string as the result stands for a statement
- * without rows.
+ * Completes a query as the driver would, in its caller's async context.
+ * @param onUnheard - Receives the error of a query that has neither a callback nor a listener.
  */
-function answer(query: Query, result: Promise<unknown[] | string>): Query {
+function answer(query: Query, result: Promise<unknown[]>, onUnheard?: (error: unknown) => void): Query {
   const end = inCallerContext((error: unknown, results: unknown[]) => {
     if (query.onResult !== undefined) query.onResult(error, ...results);
+    else if (error !== null && onUnheard !== undefined && query.listenerCount("error") === 0) onUnheard(error);
     else if (error !== null) query.emit("error", error);
     query.emit("end");
   });
-  const header = { fieldCount: 0, affectedRows: 0, insertId: 0, info: "", warningStatus: 0, changedRows: 0 };
   // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
-    (results) => process.nextTick(end, null, typeof results === "string" ? [header] : results),
+    (results) => process.nextTick(end, null, results),
     (error: unknown) => process.nextTick(end, error, []),
   );
   return query;

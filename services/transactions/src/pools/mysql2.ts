@@ -9,15 +9,24 @@ import mysql from "mysql2";
 
 import { inCallerContext } from "@quorate/calls";
 
+import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { withPassword } from "../participants/participant.ts";
 import { useMysqlPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
-import { Checkouts } from "./checkouts.ts";
+import {
+  type Database,
+  databaseOf,
+  type DriverOptions,
+  DRIVERS,
+  driverStateOf,
+  missingParameter,
+  placeOf,
+} from "./database.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
-import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
-import { placeOf } from "./replicas.ts";
-import { type Database, databaseOf, missingParameter } from "./session.ts";
+import { type Config, type Core, isInTransaction, Router, type RouterOptions } from "./mysql2-router.ts";
+
+export type { DriverOptions };
 
 /**
  * The members of the `mysql2` module that {@link mysqlDriver} replaces. The returned object has all its other members
@@ -29,7 +38,7 @@ export interface MysqlDriver {
   readonly createConnection: typeof mysql.createConnection;
 }
 
-/** The pool options that the participant's address replaces, unless they describe a read replica. */
+/** The pool options that the address of the participant or its replica replaces. */
 const ADDRESS = new Set(["uri", "host", "port", "socketPath", "user", "password", "database"]);
 /**
  * The login flags that change query results, each with the URL parameter that sets it. A transaction's connections are
@@ -44,20 +53,25 @@ const LOGIN_FLAGS = new Map([
  * Creates a `mysql2` pool for a participant; `promise()` returns the `mysql2/promise` version. Within
  * `transactions.run`, its queries run in the transaction's branch, and `BEGIN`, `COMMIT` and `ROLLBACK` become
  * savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `createPool`. Leave out the address to use the participant's. Any other address is that of
- *   a read replica, which serves the pool's queries outside `run`.
+ * @param options - The options of `createPool`. Leave out the address to use the participant's. A replica from the participant's
+ *   `replicas` serves the pool's queries outside `run`.
  * @throws QuorateError `participant` if the installed `mysql2` is too old
- * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`, or the address lacks an option
- * that takes effect at the login
+ * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`, if the options name another
+ *   server, user or database, or if the address lacks an option that takes effect at the login
  * @example
  * const pool = mysqlPool(transactions, "stock").promise();
  * await transactions.run(() => pool.query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]));
  */
 export function mysqlPool(transactions: Transactions, name: string, options: mysql.PoolOptions = {}): mysql.Pool {
-  const database = placeOf(databaseOf(transactions, name, "mariadb"), options);
-  const pool = plainPool(database, options);
-  const routing = { database, pool, config: configOf(pool) };
-  const checkouts = new Checkouts<VirtualConnection>();
+  return routedPool(databaseOf(transactions, name, "mariadb"), options);
+}
+
+function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Pool {
+  const { transactions, name } = participant;
+  const routing = routingOf(placeOf(participant, options), options);
+  const { pool } = routing;
+  /** The virtual connections that each transaction has released. Their settings still hold, and the hooks need not run again. */
+  const checkouts = new WeakMap<DistributedTransaction, VirtualConnection[]>();
   pool.on("connection", (connection) => {
     if (!(connection instanceof VirtualConnection)) new Router(routing).attach(coreOf(connection));
   });
@@ -68,12 +82,19 @@ export function mysqlPool(transactions: Transactions, name: string, options: mys
     const bound = inCallerContext(callback);
     const owner = transactions.current;
     if (owner === undefined) return getConnection(bound);
-    const known = checkouts.take(owner);
+    const idle = checkouts.get(owner) ?? [];
+    checkouts.set(owner, idle);
+    const known = idle.pop();
     const connection: VirtualConnection =
-      known ?? new VirtualConnection({ ...routing, owner }, () => checkouts.release(owner, connection));
-    if (known === undefined) pool.emit("connection", connection);
-    pool.emit("acquire", connection);
-    process.nextTick(bound, null, connection);
+      known ?? new VirtualConnection({ ...routing, owner }, () => idle.includes(connection) || idle.push(connection));
+    const handOut = (): void => {
+      if (known === undefined) pool.emit("connection", connection);
+      pool.emit("acquire", connection);
+      process.nextTick(bound, null, connection);
+    };
+    // As with a real connection, the application's hooks are not called while the database is down.
+    if (known !== undefined || pool.listenerCount("connection") === 1) return handOut();
+    owner.branch(name, "mariadb").then(handOut, (error: unknown) => process.nextTick(bound, error));
   };
   return pool;
 }
@@ -83,32 +104,40 @@ export function mysqlPool(transactions: Transactions, name: string, options: mys
  * mysqlPool}. Its `createConnection` is for an ORM's own pool, which must be unlimited: such a connection has no
  * socket, and outside `run` it borrows a real one for each query or transaction.
  * @param options - The options of `createPool` for the real connections, such as `connectionLimit`. They override the
- *   ORM's options.
+ *   ORM's options. Pass the ORM to `deferCommitHooks`, or add `hasCommitHooks: false` here.
  * @throws QuorateError `participant` if the installed `mysql2` is too old
  * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`
  * @example
- * const stock = new DataSource({ type: "mysql", database: "shop", driver: mysqlDriver(transactions, "stock"), entities });
+ * const stock = new DataSource({ type: "mysql", url, driver: mysqlDriver(transactions, "stock"), entities });
+ * await deferCommitHooks(transactions, stock).initialize();
  */
-export function mysqlDriver(transactions: Transactions, name: string, options: mysql.PoolOptions = {}): MysqlDriver {
-  const participant = databaseOf(transactions, name, "mariadb");
-  const shared = new SharedLenders<Lender<Core> & { readonly pool: mysql.Pool }>();
+export function mysqlDriver(
+  transactions: Transactions,
+  name: string,
+  options: mysql.PoolOptions & DriverOptions = {},
+): MysqlDriver {
+  const participant = { ...databaseOf(transactions, name, "mariadb"), driver: driverStateOf(options) };
+  const { hasCommitHooks: _, ...own } = options;
+  const shared = new SharedLenders<Lender<Core> & { readonly routing: RouterOptions }>();
   const merged = (config?: string | object): mysql.PoolOptions => ({
     ...(typeof config === "string" ? { uri: config } : config),
-    ...options,
+    ...own,
   });
   const createConnection = (config?: string | mysql.ConnectionOptions): mysql.Connection => {
     const database = placeOf(participant, merged(config));
-    const lender = shared.join(database.replica, () => lenderOf(plainPool(database, merged(config))));
-    const { pool } = lender;
-    const borrower = new Borrower(lender);
-    const connection = new VirtualConnection({ database, pool, config: configOf(pool), borrower });
+    const lender = shared.join({ ...merged(config), uri: database.url }, () =>
+      lenderOf(routingOf(database, merged(config))),
+    );
+    const connection = new VirtualConnection({ ...lender.routing, borrower: new Borrower(lender) });
     process.nextTick(() => connection.emit("connect"));
     // The virtual connection has all the members that ORMs use.
     return connection as unknown as mysql.Connection;
   };
-  const createPool = (config?: string | mysql.PoolOptions) => mysqlPool(transactions, name, merged(config));
+  const createPool = (config?: string | mysql.PoolOptions) => routedPool(participant, merged(config));
   const createPoolCluster = (config?: mysql.PoolClusterOptions) => clusterOf(config, createPool);
-  return { ...mysql, createPool, createPoolCluster, createConnection };
+  const driver = { ...mysql, createPool, createPoolCluster, createConnection };
+  DRIVERS.set(driver, participant.driver);
+  return driver;
 }
 
 /** Creates a cluster of our pools. TypeORM uses a cluster for a primary with read replicas. */
@@ -129,34 +158,35 @@ function clusterOf(
   return cluster;
 }
 
-function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
-  const { url, password } = database;
-  const uri = withPassword(url, password());
+/** Creates an ordinary pool, and returns what its routers need. @throws TypeError if a branch cannot log in as it does */
+function routingOf(database: Database, options: mysql.PoolOptions): RouterOptions {
+  const { url, password, transactions, name } = database;
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
-  const isReplica = database.replica !== undefined;
-  const pool = mysql.createPool(isReplica ? options : { ...Object.fromEntries(own), uri });
+  const pool = mysql.createPool({ ...Object.fromEntries(own), uri: withPassword(url, password()) });
   const config = configOf(pool);
   useMysqlPassword(pool, database.newPassword);
-  // The checks below are left to the primary's pool, because a replica may well log in differently.
-  if (isReplica) return pool;
-  // This pool never connects. We create it only to see which options the driver derives from the URL alone, because a
-  // transaction's own connections get no other options.
-  const branches = configOf(mysql.createPool({ uri }));
-  for (const [flag, parameter] of LOGIN_FLAGS) {
+  // The driver accepts no function for the password, so a getter supplies the current one.
+  if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
+  // This pool never connects. We create it only to see which options the driver derives from the participant's URL,
+  // because a transaction's own connections get no other options.
+  const branches = configOf(mysql.createPool({ uri: transactions.addressOf(name)!.url }));
+  // The checks are left to the primary's pool, because a replica may well log in differently.
+  for (const [flag, parameter] of database.isReplica ? [] : LOGIN_FLAGS) {
     if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;
     throw missingParameter(database, parameter);
   }
-  if (config["ssl"] && !branches["ssl"]) {
+  if (config["ssl"] && !branches["ssl"] && !database.isReplica) {
     throw missingParameter(database, 'ssl={"verifyIdentity":true}');
   }
-  // The driver accepts no function for the password, so a getter supplies the current one.
-  if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
-  return pool;
+  const sql = `SET collation_connection = ${Number(config["charsetNumber"])}`;
+  const collation = { type: "set", names: ["COLLATION_CONNECTION"], sql } as const;
+  return { database, pool, config, login: config["charsetNumber"] === branches["charsetNumber"] ? [] : [collation] };
 }
 
-function lenderOf(pool: mysql.Pool): Lender<Core> & { readonly pool: mysql.Pool } {
+function lenderOf(routing: RouterOptions): Lender<Core> & { readonly routing: RouterOptions } {
+  const { pool } = routing;
   return {
-    pool,
+    routing,
     acquire: async () => coreOf(await promisify(pool.getConnection.bind(pool))()),
     release: (core, isBroken) => (isBroken ? core.destroy() : core.release()),
     execute: (core, sql) => (core as unknown as mysql.Connection).promise().query(sql),

@@ -3,23 +3,27 @@
  * database.
  */
 
+import { EventEmitter } from "node:events";
+
 import pg from "pg";
 
 import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
+import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import type { Borrower } from "./borrower.ts";
-import { type Database, Session } from "./session.ts";
-import { classify, type Statement, withoutTransaction } from "./statements.ts";
+import type { Database } from "./database.ts";
+import { Session } from "./session.ts";
+import { type Change, classify, postgresChange, type Statement, withoutTransaction } from "./statements.ts";
 
 /**
  * Where a client sends queries that are made outside `Transactions.run`: to its own socket, to a borrowed client, or
- * nowhere. The last case is a client that was taken from the pool inside `run`, and serves only that transaction.
+ * nowhere. The last case is for the clients that a pool hands out inside `run`, which serve only that transaction.
  */
 export type Outside =
   | { readonly type: "socket" }
   | { readonly type: "borrowed"; readonly borrower: Borrower<pg.PoolClient> }
-  | { readonly type: "nowhere"; readonly owner: DistributedTransaction };
+  | { readonly type: "nowhere" };
 
 type Callback = (error: unknown, result?: unknown) => void;
 type Options = pg.QueryConfig & { readonly callback?: Callback };
@@ -34,29 +38,39 @@ interface Submittable extends pg.Submittable {
 }
 
 /** Settings that the driver sends at the login. */
-const LOGIN_SETTINGS = ["statement_timeout", "lock_timeout"] as const;
+const LOGIN_SETTINGS = ["statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "application_name"];
 
 export class RoutedClient extends pg.Client {
   readonly session: Session;
-  private readonly participant: string;
+  /** Whether the pool is calling its hooks for this client. They do not await their queries. */
+  isInHook = false;
+  private readonly place: Database;
   private readonly outside: Outside;
-  /** The `query_timeout` option. The branch's connection does not have it, so it is passed with each query. */
-  private readonly timeout: { readonly query_timeout?: number };
-  private readonly parsers: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
+  private readonly config: pg.ClientConfig;
 
   constructor(database: Database, config: pg.ClientConfig, outside: Outside) {
     super(config);
-    this.participant = database.name;
+    this.place = database;
     this.outside = outside;
-    this.timeout = config.query_timeout ? { query_timeout: config.query_timeout } : {};
-    this.session = new Session(database, outside.type === "nowhere" ? outside.owner : undefined);
+    this.config = config;
+    this.session = new Session(
+      database,
+      loginSettings(this, new pg.Client(database.transactions.addressOf(database.name)!.url)),
+    );
     // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
     // omit both.
     if (outside.type !== "socket") Object.assign(this, { ref() {}, unref() {} });
-    for (const [name, value] of loginSettings(config)) {
-      const sql = `SELECT set_config(${pg.escapeLiteral(name)}, ${pg.escapeLiteral(value)}, false)`;
-      this.session.settings.record(name.toUpperCase(), sql);
-    }
+  }
+
+  /**
+   * Returns a new client for a transaction, which inherits this one's options. The driver's constructor would cost more
+   * than the rest of a small transaction, mostly for a socket that is never used.
+   */
+  copyFor(owner: DistributedTransaction): RoutedClient {
+    const client: RoutedClient = Object.create(this);
+    Reflect.apply(EventEmitter, client, []);
+    const session = new Session(this.place, this.session.settings.login, owner);
+    return Object.assign(client, { session, _types: new pg.TypeOverrides(this.config.types) });
   }
 
   // The driver's overloads of these three methods cannot be inherited, so they return `never`.
@@ -69,7 +83,7 @@ export class RoutedClient extends pg.Client {
     const { outside, session } = this;
     const reset = session.reset();
     if (outside.type === "socket") return super.end(callback as never) as never;
-    return deliver(outside.type === "borrowed" ? outside.borrower.end() : reset, callback);
+    return deliver(outside.type === "borrowed" ? outside.borrower.end() : Promise.resolve(reset), callback);
   }
 
   override query(...args: unknown[]): never {
@@ -80,49 +94,63 @@ export class RoutedClient extends pg.Client {
     const { outside, session } = this;
     const isInTransaction =
       outside.type === "borrowed" ? outside.borrower.isInTransaction : /[TE]/.test(this.getTransactionStatus() ?? "");
+    const values: unknown[] | undefined = Array.isArray(second) ? second : (query as Options).values;
     const inner = withoutTransaction(text);
-    const statement = classify("postgres", inner);
+    const statement = classify("postgres", inner, values);
     const tx = session.route(statement, isInTransaction);
-    if (tx === undefined && outside.type === "socket") {
+    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as Callback | undefined;
+    const isPlain = statement.type === "query" && statement.steps.length === 0;
+    if (tx === undefined && outside.type === "socket" && (isPlain || "submit" in query)) {
       return super.query(...(args as [string])) as never;
     }
-    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as Callback | undefined;
     if ("submit" in query) return this.submit(tx, statement, Object.assign(query, { callback })) as never;
-    const values: unknown[] | undefined = Array.isArray(second) ? second : query.values;
-    const options = { types: this.parsers, ...query, ...(values && { values }), callback: undefined };
-    if (tx === undefined)
+    const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
+    const options = { types, ...query, text, ...(values && { values }), callback: undefined };
+    if (tx !== undefined) return deliver(this.inBranch(tx, statement, { ...options, text: inner }), callback);
+    if (outside.type !== "socket")
       return deliver(
         this.borrow(statement, (client) => client.query(options)),
         callback,
       );
-    const send = () =>
-      tx.query(this.participant, "postgres", (branch) =>
-        branch.query({ ...this.timeout, ...options, text: inner }).catch(async (error: unknown) => {
-          // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
-          // it would block the branch's only connection.
-          if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();
-          throw error;
-        }),
-      );
-    return deliver(session.run(tx, statement, send, values).then(resultOf), callback);
+    return deliver(session.noteOutside(statement, super.query(options)), callback);
+  }
+
+  private inBranch(tx: DistributedTransaction, statement: Statement, options: pg.QueryConfig): Promise<unknown> {
+    // The branch's connection does not have this option of the pool, so it is passed with each query.
+    const timed = { query_timeout: this.config.query_timeout, ...options };
+    const send = (branch: PostgresBranch) =>
+      !timed.query_timeout
+        ? branch.query(options)
+        : branch.query(timed).catch(async (error: unknown) => {
+            // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
+            // it would block the branch's only connection.
+            if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();
+            throw error;
+          });
+    const result = this.session.run(tx, statement, send, emptyResult);
+    // The failure of a hook's query fails the run, because the connection may now lack a setting.
+    if (this.isInHook) result.catch((error: unknown) => tx.sharedBranch(this.place.name, "postgres").fail(error));
+    return result;
   }
 
   private submit(tx: DistributedTransaction | undefined, statement: Statement, query: Submittable): Submittable {
     let isSubmitted = false;
-    const send = (submit: () => void): Promise<void> => {
+    const send = async (submit: () => unknown): Promise<void> => {
       const end = endOf(query);
-      submit();
+      await submit();
       isSubmitted = true;
       return end;
     };
-    const { participant, session } = this;
     const checked: Statement = statement.type === "query" ? statement : { type: "unsupported" };
     const sql = checked.type === "query" ? checked.sql : "";
     const result =
       tx === undefined
-        ? this.borrow(statement, (client) => send(() => client.query(query)))
-        : session.run(tx, checked, () =>
-            tx.query(participant, "postgres", (branch) => send(() => branch.submit(query, sql))),
+        ? this.borrow(statement, (client) => send(() => void client.query(query)))
+        : this.session.run(
+            tx,
+            checked,
+            (branch: PostgresBranch) => send(() => branch.submit(query, sql)),
+            () => {},
           );
     result.catch((error: unknown) => isSubmitted || query.handleError(error, this.connection));
     return query;
@@ -132,7 +160,7 @@ export class RoutedClient extends pg.Client {
     // The cast is safe, because only a client that borrows connections gets here. The other clients without a socket
     // send all their statements to the transaction that owns them.
     const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
-    return borrower.run(statement, this.session.settings, send);
+    return borrower.run(statement, this.session, send);
   }
 }
 
@@ -148,9 +176,8 @@ export function deliver(result: Promise<unknown>, callback: unknown): never {
   return undefined as never;
 }
 
-function resultOf(result: pg.QueryResult | string): pg.QueryResult {
-  if (typeof result !== "string") return result;
-  return { command: result, rowCount: null, oid: 0, rows: [], fields: [] };
+function emptyResult(command: string): pg.QueryResult {
+  return { command, rowCount: null, oid: 0, rows: [], fields: [] };
 }
 
 /** Returns a promise that settles when the driver has finished delivering a cursor's or stream's results. */
@@ -173,13 +200,22 @@ function endOf(query: Submittable): Promise<void> {
 }
 
 /**
- * Extracts the session settings from the driver's options, such as `options: "-c search_path=shop"`, as pairs of name
- * and value.
+ * Returns the settings that a client makes at its login, such as `options: "-c search_path=shop"`, unless a branch logs
+ * in with the same.
  */
-function loginSettings(config: pg.ClientConfig): readonly (readonly [string, string])[] {
-  const flags = (config.options ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
-  return [
-    ...LOGIN_SETTINGS.flatMap((name) => (config[name] ? [[name, String(config[name])] as const] : [])),
-    ...[...flags].map(([, name, value]) => [name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")] as const),
-  ];
+function loginSettings(client: pg.Client, branch: pg.Client): readonly Change[] {
+  const [own, common] = [client, branch].map((each) => {
+    // The driver's types omit the member in which it has merged the options, the URL and the environment.
+    const { connectionParameters: all } = each as unknown as {
+      connectionParameters: Record<string, string | undefined>;
+    };
+    const flags = (all["options"] ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
+    return [
+      ...[...flags].map(([, name, value]) =>
+        postgresChange(name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")),
+      ),
+      ...LOGIN_SETTINGS.flatMap((name) => (all[name] ? postgresChange(name, String(all[name])) : [])),
+    ];
+  });
+  return own!.filter(({ sql }) => !common!.some((each) => each.sql === sql));
 }

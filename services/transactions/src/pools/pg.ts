@@ -14,10 +14,18 @@ import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
-import { Checkouts } from "./checkouts.ts";
+import {
+  type Database,
+  databaseOf,
+  type DriverOptions,
+  DRIVERS,
+  driverStateOf,
+  missingParameter,
+  placeOf,
+} from "./database.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
-import { placeOf } from "./replicas.ts";
-import { type Database, databaseOf, missingParameter } from "./session.ts";
+
+export type { DriverOptions };
 
 /** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
 export interface PgDriver {
@@ -38,10 +46,11 @@ const TWO_COPIES =
 /**
  * Creates a `pg.Pool` for a participant. Within `transactions.run`, its queries run in the transaction's branch, and
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
- *   a read replica, which serves the pool's queries outside `run`.
+ * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. A replica from the participant's
+ *   `replicas` serves the pool's queries outside `run`.
  * @throws QuorateError `participant` if the installed `pg` is too old
- * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, if the options name another server,
+ *   user or database, or if only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
@@ -55,13 +64,19 @@ export function pgPool(transactions: Transactions, name: string, options: pg.Poo
  * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
  * `run` it borrows a real connection for each query or transaction.
  * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
+ *   Pass the ORM to `deferCommitHooks`, or add `hasCommitHooks: false` here.
  * @throws QuorateError `participant` if the installed `pg` is too old
  * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
+ * await deferCommitHooks(transactions, orders).initialize();
  */
-export function pgDriver(transactions: Transactions, name: string, options: pg.PoolConfig = {}): PgDriver {
-  const database = databaseOf(transactions, name, "postgres");
+export function pgDriver(
+  transactions: Transactions,
+  name: string,
+  options: pg.PoolConfig & DriverOptions = {},
+): PgDriver {
+  const database = { ...databaseOf(transactions, name, "postgres"), driver: driverStateOf(options) };
   const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
     constructor(config: pg.PoolConfig = {}) {
@@ -72,11 +87,16 @@ export function pgDriver(transactions: Transactions, name: string, options: pg.P
     constructor(given: string | pg.ClientConfig = {}) {
       const config = typeof given === "string" ? { connectionString: given } : given;
       const place = placeOf(database, { ...config, ...options });
-      const lender = shared.join(place.replica, () => lenderOf(place, { ...config, max: 10, ...options }));
-      super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
+      const all = withAddress(place, { ...config, ...options });
+      const lender = shared.join({ ...all, connectionString: place.url }, () =>
+        lenderOf(place, { ...config, max: 10, ...options }),
+      );
+      super(place, all, { type: "borrowed", borrower: new Borrower(lender) });
     }
   }
-  return { ...pg, Pool, Client };
+  const driver = { ...pg, Pool, Client };
+  for (const each of [driver, Client]) DRIVERS.set(each, database.driver);
+  return driver;
 }
 
 /**
@@ -105,7 +125,9 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
  */
 class RoutedPool extends pg.Pool {
   private readonly participant: Database;
-  private readonly checkouts = new Checkouts<RoutedClient>();
+  /** The virtual clients that each transaction has released. Their settings still hold, and the hooks need not run again. */
+  private readonly checkouts = new WeakMap<DistributedTransaction, RoutedClient[]>();
+  private template: RoutedClient | undefined;
 
   constructor(database: Database, options: pg.PoolConfig) {
     checkTls(database, options);
@@ -139,16 +161,26 @@ class RoutedPool extends pg.Pool {
 
   private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
     const { participant, checkouts, options } = this;
-    const known = checkouts.take(tx);
-    const client = known ?? new RoutedClient(participant, options, { type: "nowhere", owner: tx });
+    const idle = checkouts.get(tx) ?? [];
+    checkouts.set(tx, idle);
+    const known = idle.pop();
+    const client =
+      known ??
+      (this.template ??= new RoutedClient(participant, withAddress(participant, options), { type: "nowhere" })).copyFor(
+        tx,
+      );
     const release = (): void => {
       void client.session.reset();
-      checkouts.release(tx, client);
+      if (!idle.includes(client)) idle.push(client);
     };
     const pooled = Object.assign(client, { release });
-    if (known === undefined) {
+    if (known === undefined && (options.onConnect !== undefined || this.listenerCount("connect") > 0)) {
+      // As with a real connection, the hooks are not called while the database is down.
+      await tx.branch(participant.name, "postgres");
       await Promise.resolve(options.onConnect?.(pooled));
+      client.isInHook = true;
       this.emit("connect", pooled);
+      client.isInHook = false;
     }
     this.emit("acquire", pooled);
     return pooled;
@@ -179,14 +211,18 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
  * Throws if the pool's options ask for TLS but the address does not. Branches connect with the address alone, so
  * queries within `run` would be sent unencrypted.
  */
-function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
-  // This client never connects. It only parses the address.
-  if (ssl && !new pg.Client(database.url).ssl) {
+function checkTls(database: Database, options: pg.PoolConfig): void {
+  // These clients never connect. They only parse the addresses.
+  const { url } = database.transactions.addressOf(database.name)!;
+  if (!database.isReplica && (options.ssl || new pg.Client(database.url).ssl) && !new pg.Client(url).ssl) {
     throw missingParameter(database, "sslmode=verify-full");
   }
 }
 
-function withAddress({ url, password, replica }: Database, config: pg.ClientConfig): pg.ClientConfig {
-  if (replica !== undefined) return config;
-  return { ...config, connectionString: withPassword(url, password()) };
+function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {
+  const address = new URL(withPassword(url, password()));
+  // The driver would let the URL's list of settings replace the pool's own.
+  const settings = [address.searchParams.get("options"), config.options].filter(Boolean);
+  if (settings.length > 1) address.searchParams.set("options", settings.join(" "));
+  return { ...config, connectionString: address.href };
 }

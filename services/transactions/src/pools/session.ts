@@ -9,75 +9,37 @@
 import { unreachable } from "@quorate/kernel";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
-import type { Transactions } from "../client/transactions.ts";
-import { checkDriver, followSecret } from "../participants/open.ts";
+import type { DatabaseBranch } from "../participants/database-branch.ts";
 import { ParticipantError } from "../participants/participant.ts";
-import type { PasswordFunction } from "../participants/passwords.ts";
-import { effectsOf } from "./effects.ts";
-import { type PooledDatabase, Savepoint } from "./savepoints.ts";
+import type { Database } from "./database.ts";
 import { Settings } from "./settings.ts";
-import type { DatabaseType, Modes, Statement } from "./statements.ts";
-
-/** The database that a pool connects to. */
-export interface Database extends PooledDatabase {
-  readonly transactions: Transactions;
-  readonly url: string;
-  readonly password: () => string | undefined;
-  /** The participant's `secret`, if that is a function. */
-  readonly newPassword: PasswordFunction | undefined;
-  /** The pool's own address, without its password, if that differs from the participant's; see replicas.ts. */
-  readonly replica?: string;
-}
+import { Unit } from "./shared-branch.ts";
+import type { Change, Modes, Statement } from "./statements.ts";
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
-const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = { postgres: /^postgres(ql)?:/, mariadb: /^(mysql|mariadb):/ };
 const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
-  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
-
-/**
- * Looks up a pool's database among the client's participants.
- * @throws TypeError unless `name` has an address of this database type, or ParticipantError if the driver is too old
- */
-export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
-  if (typeof (transactions as Partial<Transactions> | undefined)?.addressOf !== "function") {
-    throw new TypeError("the first argument must be a Transactions object");
-  }
-  const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
-  if (!SCHEMES[type].test(url)) {
-    const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
-    throw new TypeError(`${name}: its pool needs an address: new Transactions({ participants: { ${example} } })`);
-  }
-  checkDriver(name, type);
-  return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
-}
-
-/**
- * Builds the error for an option that is set on the pool but missing from the participant's URL. A transaction's
- * connections are configured only by that URL, so they would not get the option.
- * @param parameter - The URL parameter that sets the option.
- */
-export function missingParameter({ name }: Database, parameter: string): TypeError {
-  return new TypeError(`${name}: branches need the same options as the pool: add ?${parameter} to the address`);
-}
+  "within run(), BEGIN, SET TRANSACTION and SET ROLE each need a query of its own, and WITH CONSISTENT SNAPSHOT is not available";
+const EARLY_HOOKS =
+  "the ORM would call its after-commit hooks before run() has committed: pass it to deferCommitHooks(transactions, orm), or give its driver the option hasCommitHooks: false";
 
 export class Session {
-  readonly settings: Settings = new Settings();
+  readonly settings: Settings;
   private readonly database: Database;
   /** The transaction in which the connection was taken from its pool. */
   private readonly owner: DistributedTransaction | undefined;
-  /**
-   * The transaction that the application has begun on this connection inside `Transactions.run`. It is emulated as a
-   * savepoint.
-   */
-  private open: { readonly tx: DistributedTransaction; readonly savepoint: Savepoint } | undefined;
+  /** The transaction that the application has begun on this connection inside `Transactions.run`. */
+  private open: { readonly tx: DistributedTransaction; readonly unit: Unit } | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
+  /** The settings from before the last `BEGIN` outside `run`, which a `ROLLBACK` restores in PostgreSQL. */
+  private committed: readonly Change[] | undefined;
 
-  constructor(database: Database, owner?: DistributedTransaction) {
+  constructor(database: Database, login: readonly Change[], owner?: DistributedTransaction) {
     this.database = database;
+    this.settings = new Settings(login);
     this.owner = owner;
   }
 
@@ -89,54 +51,100 @@ export class Session {
   route(statement: Statement, isInTransaction: boolean): DistributedTransaction | undefined {
     if (this.open !== undefined) return this.open.tx;
     if (isInTransaction) return undefined;
-    const tx = this.owner ?? this.database.transactions.current;
-    if (statement.type !== "setting" || (tx !== undefined && statement.name === "ALL")) return tx;
-    // Remember the setting for later queries. An ORM may open and configure a connection during one transaction, and
-    // keep using it after that transaction has ended.
-    this.settings.record(statement.name, statement.sql);
-    return this.owner;
+    // An ORM may open and configure a connection during one run, and keep using it after that run has ended.
+    return statement.type === "setting" ? this.owner : (this.owner ?? this.database.transactions.current);
   }
 
   /**
-   * Runs a statement in a branch, and emulates transaction control with savepoints.
-   * @param send - Sends the statement unchanged.
-   * @param values - The parameters of a statement for PostgreSQL.
+   * Notes a statement that is sent outside `run`, so that its settings also hold in later branches. That happens at once,
+   * because a pool's hooks do not await their statements. If `result` rejects, the settings are taken back.
    */
-  async run<Result>(
+  noteOutside<Result>(statement: Statement, result: Promise<Result>): Promise<Result> {
+    const { settings } = this;
+    const before = settings.own;
+    this.note(statement);
+    const after = settings.own;
+    if (after === before) return result;
+    return result.catch((error: unknown) => {
+      const later = settings.own.filter((each) => !after.includes(each));
+      settings.own = before;
+      for (const change of later) settings.record(change);
+      throw error;
+    });
+  }
+
+  private note(statement: Statement): void {
+    const { settings } = this;
+    if (statement.type === "rollback" && this.database.type === "postgres")
+      settings.own = this.committed ?? settings.own;
+    if (!("steps" in statement)) this.committed = statement.type === "begin" ? settings.own : undefined;
+    else for (const step of statement.steps) if ("names" in step && step.type !== "local") settings.record(step);
+  }
+
+  /**
+   * Runs a statement in a branch, and emulates transaction control.
+   * @param send - Sends the statement unchanged.
+   * @param answer - Builds the driver's result for a statement that is not sent.
+   */
+  run<Branch extends DatabaseBranch, Result>(
     tx: DistributedTransaction,
     statement: Statement,
-    send: () => Promise<Result>,
-    values?: readonly unknown[],
-  ): Promise<Result | Command> {
-    const { name, type } = this.database;
-    const savepoint = this.open?.savepoint;
-    if (statement.type === "setting" && statement.name === "ALL") {
-      throw new ParticipantError(name, "a branch cannot reset all settings: reset each by its name");
+    send: (branch: Branch) => Promise<Result>,
+    answer: (command: Command) => Result,
+  ): Promise<Result> {
+    try {
+      const result = this.start(tx, statement, send, answer);
+      return typeof result === "string" ? Promise.resolve(answer(result)) : result;
+    } catch (error) {
+      return Promise.reject(error);
     }
-    // Report success now, and send the setting together with the next query. A pool's hooks do not await their `SET`
-    // statements, so nobody would handle an error here.
-    if (statement.type === "setting" && savepoint === undefined) return "SET";
-    if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
-    const savepoints = tx.savepointsOf(this.database);
+  }
+
+  private start<Branch extends DatabaseBranch, Result>(
+    tx: DistributedTransaction,
+    statement: Statement,
+    send: (branch: Branch) => Promise<Result>,
+    answer: (command: Command) => Result,
+  ): Promise<Result> | Command {
+    const { name, type, isReplica, driver } = this.database;
+    const unit = this.open?.unit;
+    // Report success now, and send the setting with the next query. A pool's hooks do not await their `SET` statements, so
+    // nobody would handle an error here. Only PostgreSQL's settings are part of a transaction.
+    if (statement.type === "setting" && (unit === undefined || type === "mariadb")) {
+      this.note(statement);
+      return "SET";
+    }
+    if (statement.type === "rollback") return this.reset()?.then(answer) ?? "ROLLBACK";
+    if (!tx.isWorking) throw new ParticipantError(name, LATE);
+    const shared = tx.sharedBranch(name, type);
+    if (driver?.hasEarlyHooks === true) throw shared.fail(EARLY_HOOKS);
+    const restriction = isReplica ? { isReadOnly: true } : {};
     switch (statement.type) {
       case "begin":
-        if (savepoint === undefined) await this.begin(tx, statement.modes);
-        return "BEGIN";
+        if (unit !== undefined) return "BEGIN";
+        // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the unit.
+        this.open = { tx, unit: this.newUnit("transaction", { ...statement.modes, ...restriction }) };
+        return (
+          shared.begin(this.open.unit)?.then(
+            () => answer("BEGIN"),
+            (error: unknown) => ((this.open = undefined), Promise.reject(error)),
+          ) ?? "BEGIN"
+        );
       case "modes":
-        if (savepoint !== undefined) await savepoints.setModes(savepoint, statement.modes);
-        else if (type === "mariadb") this.nextModes = { ...this.nextModes, ...statement.modes };
+        if (unit === undefined) this.nextModes = type === "mariadb" ? { ...this.nextModes, ...statement.modes } : {};
+        else if (unit.statements === 0) unit.modes = { ...unit.modes, ...statement.modes, ...restriction };
+        else
+          throw new ParticipantError(
+            name,
+            "within run(), SET TRANSACTION must come before a transaction's first statement",
+          );
         return "SET";
       case "commit":
         this.open = undefined;
-        return savepoint === undefined ? "COMMIT" : savepoints.commit(savepoint);
-      case "rollback":
-        await this.reset();
-        return "ROLLBACK";
+        return unit === undefined ? "COMMIT" : shared.finish(unit, "COMMIT").then(answer);
       case "setting":
       case "query":
-        this.refuseWriteToReplica(statement.sql);
-        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send, values);
-        return savepoints.alone(this.settings, statement.sql, send, values);
+        return shared.query(unit ?? this.newUnit("single", restriction), statement, send);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
@@ -144,36 +152,16 @@ export class Session {
     }
   }
 
-  /** Rolls back the open savepoint, as when the connection is released or closed. */
-  async reset(): Promise<void> {
+  /** Rolls back the open transaction, as when the connection is released or closed. */
+  reset(): Promise<Command> | undefined {
     const { open, database } = this;
     this.open = undefined;
-    await open?.tx.savepointsOf(database).rollback(open.savepoint);
+    return open?.tx.sharedBranch(database.name, database.type).finish(open.unit, "ROLLBACK");
   }
 
-  /**
-   * Refuses a write inside `run` through a pool that counts as a read replica's. The write would go to the participant,
-   * although the pool's address may in fact lead to an unrelated database.
-   */
-  private refuseWriteToReplica(sql: string): void {
-    const { name, replica } = this.database;
-    if (replica === undefined || effectsOf(sql).written === undefined) return;
-    throw new ParticipantError(
-      name,
-      `within run(), a pool for ${replica} cannot write, because that is not the participant's address, so it counts as a read replica: give the ORM the participant's address for its primary, or none`,
-    );
-  }
-
-  private async begin(tx: DistributedTransaction, own: Modes): Promise<void> {
-    const modes = { ...this.nextModes, ...own };
+  private newUnit(type: "transaction" | "single", modes: Modes): Unit {
+    const unit = new Unit(type, this.settings, { ...this.nextModes, ...modes });
     this.nextModes = {};
-    // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
-    const open = (this.open = { tx, savepoint: new Savepoint(modes, this.settings) });
-    try {
-      await tx.savepointsOf(this.database).begin(open.savepoint);
-    } catch (error) {
-      if (this.open === open) this.open = undefined;
-      throw error;
-    }
+    return unit;
   }
 }

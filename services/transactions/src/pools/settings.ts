@@ -1,48 +1,52 @@
 /**
- * The session settings that the application has made on a connection. They are replayed on the real connections that
- * run its queries.
+ * The session settings of one of the application's connections. They are repeated on the real connection that runs its
+ * queries.
  */
 
-import { type Level, levelIn } from "./statements.ts";
+import type { Guest } from "../participants/database-branch.ts";
+import { type Change, type Modes, modesIn } from "./statements.ts";
 
-export class Settings {
-  /** The connection's default isolation level, if one of the settings has changed it. */
-  level: Level | undefined;
-  /** The last statement for each setting, in the order of their execution. */
-  private readonly statements = new Map<string, string>();
+/** Matches the names of the settings that choose the isolation level or the access mode of later transactions. */
+const TRANSACTION_MODE = /^(CHARACTERISTICS|TRANSACTION|(DEFAULT_TRANSACTION|TRANSACTION|TX)_(ISOLATION|READ_ONLY))$/;
 
-  record(name: string, sql: string): void {
-    this.statements.delete(name);
-    if (name === "ALL") this.statements.clear();
-    else this.statements.set(name, sql);
-    const isolation = [...this.statements.values()].findLast((each) => /isolation/i.test(each));
-    this.level = levelIn(isolation ?? "");
+export class Settings implements Guest {
+  /** What the application's statements have set. The list is replaced and never changed, so a rollback can restore it. */
+  own: readonly Change[] = [];
+  /** What the pool's options set at the login. */
+  readonly login: readonly Change[];
+
+  constructor(login: readonly Change[] = []) {
+    this.login = login;
   }
 
-  /**
-   * Sends the settings that another connection lacks.
-   * @param applied - What that connection has received; it is updated.
-   */
-  async apply(applied: Map<string, string>, execute: (sql: string) => Promise<unknown>): Promise<void> {
-    for (const [name, sql] of this.statements) {
-      if (applied.get(name) === sql) continue;
-      try {
-        await execute(sql);
-      } catch (error) {
-        // Forget an invalid setting, so that it fails only once, as it would on an ordinary connection.
-        if (isRejected(error)) this.statements.delete(name);
-        throw error;
-      }
-      applied.set(name, sql);
-    }
+  /** The settings for a branch. The modes are left out, because they cannot change once a transaction has begun. */
+  get settings(): readonly Change[] {
+    return [...this.login, ...this.own].filter(({ names }) => !names.every(isMode));
+  }
+
+  /** The modes of a transaction that asks for none. */
+  get modes(): Modes {
+    const changes = [...this.login, ...this.own].filter(({ names }) => names.some(isMode));
+    return Object.assign({}, ...changes.map(({ sql }) => modesIn(sql)));
+  }
+
+  record(change: Change): void {
+    const kept = this.own.filter((earlier) => !replaces(change, earlier));
+    this.own = change.type === "reset" ? kept : [...kept, change];
   }
 }
 
-/**
- * Whether an error's SQLSTATE means a wrong name or value. The general class `HY` counts because MariaDB uses it for an
- * unknown variable.
- */
-function isRejected(error: unknown): boolean {
-  const { code, sqlState = code } = Object(error) as Record<string, unknown>;
-  return /^(22|42|HY)/.test(String(sqlState));
+/** Whether a change makes an earlier one obsolete. */
+export function replaces({ type, names, sql }: Change, earlier: Change): boolean {
+  const [name] = names;
+  // PostgreSQL's `RESET ALL` spares the role, and `DISCARD ALL` does not.
+  if (name === "ALL") return /^DISCARD/i.test(sql) || !/^(ROLE|SESSION_AUTHORIZATION)$/.test(earlier.names[0]!);
+  if (type !== "unknown" && sql === earlier.sql) return true;
+  // These statements may change only a part of what the earlier one has set, or build on its value.
+  if (name === "CHARACTERISTICS" || name === "TRANSACTION" || /=[^]*@@/.test(sql)) return false;
+  return earlier.names.every((each) => names.includes(each));
+}
+
+function isMode(name: string): boolean {
+  return TRANSACTION_MODE.test(name);
 }

@@ -130,13 +130,13 @@ class DatabasePoller implements ParticipantPoller {
     this.listing = { txs, atMs };
     this.noteDoubts(this.listing, earlier);
     // Leave a newly prepared branch to its client, which is probably about to finish it. A branch is handled once a
-    // second poll sees it, or once its deadline has passed. The very first poll handles all branches, since it cannot
-    // tell which are new.
+    // second poll sees it, or once its deadline has passed. The very first poll cannot tell which are new, so it
+    // finishes all that are decided, and aborts none before its deadline.
     const due = [...txs].filter((tx) => {
       const { decider, deadlineMs } = parseTxId(tx)!;
       return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);
     });
-    const outcomes = yield* this.deciders.outcomes({ ...options, clock }, due);
+    const outcomes = yield* this.deciders.outcomes({ ...options, clock, mayBeNew: earlier === undefined }, due);
     const failure = yield* settleAll(options, this.name, participant, outcomes);
     if (failure !== undefined) throw failure;
   }

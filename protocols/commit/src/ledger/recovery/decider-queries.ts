@@ -14,6 +14,8 @@ import { FORGOTTEN, type UndecidableBranches, unknownDecider } from "./undecidab
 
 type Options = Pick<RecoveryOptions, "participants" | "intervalMs" | "pollMs"> & {
   readonly clock: LedgerClock;
+  /** Whether the branches may have been prepared just now, so that their clients need not have a claim yet. */
+  readonly mayBeNew?: boolean;
   /** Receives the errors of the deciding databases. */
   readonly onFailure?: (error: unknown, name: string) => void;
 };
@@ -37,7 +39,7 @@ export class DeciderQueries {
   /**
    * Asks the deciding databases for the outcomes of `txs`. It waits at most a quarter of the polling interval, and
    * outcomes that arrive after that are returned by a later call. A transaction that has not committed is aborted if
-   * its deadline has passed or its deciding session has ended.
+   * its deadline has passed or its deciding session holds no claim.
    */
   *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { timers } = options.clock;
@@ -71,7 +73,7 @@ export class DeciderQueries {
     this.busy.delete(decider);
   }
 
-  private *ask({ participants, clock }: Options, name: string, tx: TxId): Task<void> {
+  private *ask({ participants, clock, mayBeNew = false }: Options, name: string, tx: TxId): Task<void> {
     const { ledger, deadlineMs } = parseTxId(tx)!;
     const isLate = deadlineMs < clock.nowMs;
     const decider = yield* wait(participants.get(name, ledger));
@@ -82,7 +84,7 @@ export class DeciderQueries {
     }
     // Once the deciding session has ended, the client can no longer commit. Waiting for the deadline would only keep
     // the other branches' locks for longer.
-    const isOver = isLate || (yield* wait(decider.isClaimed?.(parseBranchId(tx)!.tx))) === false;
+    const isOver = isLate || (!mayBeNew && (yield* wait(decider.isClaimed?.(parseBranchId(tx)!.tx))) === false);
     const outcome = yield* outcomeAt(participants, tx, clock, isOver);
     if (outcome !== undefined) this.received.set(tx, outcome);
     else if (mayBeForgotten(tx, clock.nowMs)) this.undecidable.report(tx, FORGOTTEN);

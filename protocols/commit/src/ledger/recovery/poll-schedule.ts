@@ -42,6 +42,7 @@ interface PollState {
   /** Whether the last poll has succeeded; undefined until the first one ends. */
   isUp: boolean | undefined;
   busy: boolean;
+  /** When the last sweep ended. It is infinite while one is running. */
   sweptMs: number;
   poller: ParticipantPoller;
 }
@@ -82,12 +83,13 @@ export class PollSchedule {
   }
 
   private *tryPoll(name: string, poll: PollState): Task<void> {
-    const { timers, intervalMs, longestIntervalMs, pollMs, onEvent } = this.options;
+    const { timers, intervalMs, longestIntervalMs, pollMs, sweepMs, maySweep, onEvent } = this.options;
     poll.busy = true;
     try {
-      yield* withDeadline(timers, timers.now() + pollMs, this.pollOnce(name, poll));
+      yield* withDeadline(timers, timers.now() + pollMs, poll.poller.poll());
       if (poll.failures > 0) onEvent({ type: "reachable", participant: name });
       poll.failures = 0;
+      if (timers.now() >= poll.sweptMs + sweepMs && maySweep(name)) start(this.sweep(name, poll));
     } catch (error) {
       this.options.onFailure?.(error, name);
       const isLate = error instanceof Timeout;
@@ -101,13 +103,22 @@ export class PollSchedule {
     poll.dueMs = timers.now() + delayMs;
   }
 
-  private *pollOnce(name: string, poll: PollState): Task<void> {
-    const { timers, sweepMs, maySweep } = this.options;
-    const { poller } = poll;
-    yield* poller.poll();
-    if (timers.now() < poll.sweptMs + sweepMs || !maySweep(name)) return;
+  /** Removes old marker rows beside the polls, so that a long backlog keeps no prepared branch waiting. */
+  private *sweep(name: string, poll: PollState): Task<void> {
+    const { timers, maySweep, onFailure, onEvent, sweepMs, pollMs } = this.options;
+    poll.sweptMs = Infinity;
+    const endMs = timers.now() + Math.max(sweepMs, pollMs);
+    const isSafe = () => this.polls.get(name) === poll && timers.now() < endMs && maySweep(name);
+    try {
+      yield* withDeadline(timers, endMs, poll.poller.sweep(isSafe));
+    } catch (error) {
+      onFailure?.(error, name);
+      // A sweep that has only run out of time goes on in the next one.
+      if (!(error instanceof Timeout) && poll.failures++ === 0) {
+        onEvent({ type: "unreachable", participant: name, reason: messageOf(error) });
+      }
+    }
     poll.sweptMs = timers.now();
-    yield* poller.sweep(() => maySweep(name));
   }
 
   private newPollState(name: string): PollState {

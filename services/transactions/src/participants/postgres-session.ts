@@ -1,0 +1,69 @@
+/** What a branch must know about its PostgreSQL session, and the statements with which it keeps units apart there. */
+
+import { type Level, levelIn } from "./database-branch.ts";
+import type { BranchLimits } from "./participant.ts";
+
+/** The state of a session that has just logged in. */
+export interface SessionFacts {
+  readonly level: Level;
+  /** The server's own limits for this role and connection, in milliseconds. 0 means no limit. */
+  readonly lockMs: number;
+  readonly idleMs: number;
+  readonly hasUserTimeout: boolean;
+  /** Whether the database has deferrable constraints or triggers, and whether any of them is `INITIALLY IMMEDIATE`. */
+  readonly deferrable: "none" | "deferred" | "immediate";
+}
+
+const inMs = (name: string): string => `(extract(epoch FROM current_setting('${name}')::interval) * 1000)::text`;
+/** Reads the {@link SessionFacts}. All columns are text, because the application may have replaced the driver's parsers. */
+export const FACTS: string = `SELECT current_setting('default_transaction_isolation') AS level,
+  ${inMs("lock_timeout")} AS lock, ${inMs("idle_in_transaction_session_timeout")} AS idle,
+  current_setting('server_version_num') AS version,
+  (SELECT bool_and(condeferred)::text FROM pg_constraint WHERE condeferrable) AS deferred`;
+
+/** Fires the deferred triggers and checks the deferred constraints, as a `COMMIT` would. */
+export const FIRE_DEFERRED = "SET CONSTRAINTS ALL IMMEDIATE";
+/** Returns to the role of the login. `RESET ALL` does not do that. */
+export const RESET_ROLE: readonly string[] = ["RESET SESSION AUTHORIZATION", "RESET ROLE"];
+/** Takes back all other settings, whatever has made them, and removes cursors and temporary tables. */
+export const RESET_SESSION: readonly string[] = ["RESET ALL", "CLOSE ALL", "DISCARD TEMP"];
+/**
+ * Resets a session for its next branch. The last statement returns a row only on a primary, and not on a standby.
+ */
+export const CLEAN: readonly string[] = [
+  ...RESET_SESSION,
+  "SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()",
+];
+/**
+ * `SET CONSTRAINTS` cannot return to the declared modes. So a later unit defers all constraints, and this statement then
+ * makes those immediate again that are declared so. It reads the catalog, so it is sent only where there are any.
+ */
+export const INITIALLY_IMMEDIATE = `DO $$ BEGIN EXECUTE coalesce((
+  SELECT 'SET CONSTRAINTS ' || string_agg(DISTINCT format('%s.%I', connamespace::regnamespace, conname), ', ') || ' IMMEDIATE'
+  FROM pg_constraint WHERE condeferrable AND NOT condeferred AND has_schema_privilege(connamespace, 'USAGE')
+    AND NOT pg_is_other_temp_schema(connamespace)), ''); END $$`;
+
+export function factsOf(row: Readonly<Record<string, string | null>>): SessionFacts {
+  return {
+    level: levelIn(row["level"]!)!,
+    lockMs: Number(row["lock"]),
+    idleMs: Number(row["idle"]),
+    hasUserTimeout: Number(row["version"]) >= 120_000,
+    deferrable: row["deferred"] === null ? "none" : row["deferred"] === "true" ? "deferred" : "immediate",
+  };
+}
+
+/** Returns the statements that set a branch's time limits. They leave a stricter limit of the server alone. */
+export function limitsOf(facts: SessionFacts, { lockMs, idleMs }: BranchLimits): readonly string[] {
+  const limit = (name: string, ms: number, ownMs: number) =>
+    ownMs > 0 && ownMs <= ms ? [] : `SET LOCAL ${name} = ${ms}`;
+  return [
+    limit("lock_timeout", lockMs, facts.lockMs),
+    limit("idle_in_transaction_session_timeout", idleMs, facts.idleMs),
+    // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect a
+    // dead link then. TCP sends none while data is unacknowledged, so that case needs its own timeout.
+    `SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}`,
+    "SET LOCAL tcp_keepalives_interval = 1",
+    facts.hasUserTimeout ? `SET LOCAL tcp_user_timeout = ${idleMs}` : [],
+  ].flat();
+}
