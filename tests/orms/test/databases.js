@@ -6,10 +6,10 @@ import mysql from "mysql2/promise";
 import pg from "pg";
 import { Transactions } from "quorate/transactions";
 
-export const { ORDERS_URL, STOCK_URL } = process.env;
+export const { ORDERS_URL, STOCK_URL, STOCK_ADMIN_URL } = process.env;
 /** The databases to test. The suite with MySQL leaves out PostgreSQL, which the suite with MariaDB has covered. */
 export const NAMES = process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
-const admins = { orders: new pg.Pool({ connectionString: ORDERS_URL }), stock: mysql.createPool(STOCK_URL) };
+const admins = { orders: new pg.Pool({ connectionString: ORDERS_URL }), stock: mysql.createPool(STOCK_ADMIN_URL) };
 const clients = [];
 
 for (const name of ["orders", "stock"]) {
@@ -44,6 +44,11 @@ export function open(parameters = {}, replicas = {}) {
 export async function rows(name, sql) {
   const result = await admins[name].query(sql);
   return result.rows ?? result[0];
+}
+
+/** Runs statements one by one. */
+export async function setUp(name, ...statements) {
+  for (const sql of statements) await rows(name, sql);
 }
 
 /** A connection that is none of ours. */

@@ -14,6 +14,9 @@ const FILES = {
   pools: "the pools send the queries of a run to its branch",
   orms: "seven ORMs commit, abort, nest and retry within a run",
   differential: "concurrent programs have the same outcomes inside and outside a run",
+  generated: "generated programs have the same results inside and outside a run",
+  tenants: "settings, roles, triggers and errors behave within a run as they do outside",
+  crashes: "a bank keeps its sum if its process is killed before or after any request",
   semantics: "hooks, nested runs, timeouts and replicas work within a run",
   queues: "job queues enqueue atomically with a write to another database",
 };
@@ -34,6 +37,7 @@ for (const [file, title] of Object.entries(FILES)) {
     const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
       ORDERS_URL: addressOf(postgres),
       STOCK_URL: addressOf(mariadb),
+      STOCK_ADMIN_URL: addressOf({ url: mariadb.adminUrl, password: mariadb.password }),
       // Use a time zone other than UTC. If two connections were configured differently, their timestamps would then
       // disagree and the tests would notice.
       TZ: "America/New_York",

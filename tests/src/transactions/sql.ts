@@ -8,7 +8,7 @@ import pg from "pg";
 type Server = PostgresServer | MariaDbServer;
 
 /** Returns a server's connection URL, including the password. */
-export function addressOf({ url, password }: Server): string {
+export function addressOf({ url, password }: Pick<Server, "url" | "password">): string {
   return Object.assign(new URL(url), { password }).href;
 }
 

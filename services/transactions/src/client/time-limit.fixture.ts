@@ -52,6 +52,9 @@ async function run(scenario: Scenario): Promise<Ending> {
   const at = (ms: number) => (ms === Infinity ? new Promise(() => {}) : pause(ms - Date.now()));
   const branch = {
     query: () => at(TIMEOUT_MS - 2 * STEP_MS),
+    isEmpty: true,
+    enter: () => {},
+    blocked: () => Promise.resolve([]),
     prepare: () => Promise.resolve(),
     commit: () => at(Infinity),
     settle: () => at(settledMs),

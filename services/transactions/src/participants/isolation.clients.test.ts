@@ -56,18 +56,12 @@ async function sum(tx: DistributedTransaction, mode: Mode, ...names: readonly st
 
 /** Runs the second transaction. It gives up if it has to wait for a lock in the database `name`. */
 async function interfere(name: string, work: (tx: DistributedTransaction) => Promise<unknown>): Promise<void> {
-  const blocked = new Error("blocked");
-  let isBlocked = false;
   const second = async (tx: DistributedTransaction): Promise<void> => {
-    if (isBlocked) throw blocked;
     await query(tx, name, name === "m" ? "SET innodb_lock_wait_timeout = 1" : "SET LOCAL lock_timeout = 200");
-    await work(tx).catch((error: unknown) => {
-      isBlocked = ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error));
-      throw error;
-    });
+    await work(tx);
   };
   const run = transactions.outside(() => transactions.run(second, PATIENT));
-  await run.catch((error: unknown) => assert.equal(error, blocked));
+  await run.catch((error: unknown) => assert.match(codeOf(error), /^(55P03|ER_LOCK_WAIT_TIMEOUT)$/));
 }
 
 async function resultOf<T>(

@@ -27,6 +27,9 @@ export interface Login {
   readonly setRole: string;
 }
 
+/** The variables that the driver sets at the login. Their defaults differ even where a reset keeps them. */
+const CHARACTER_SET: readonly string[] = ["character_set_client", "character_set_results", "collation_connection"];
+
 /** Notes the state of a new session, and resets it. Comparing its variables before and after shows what a reset drops. */
 export async function loginOf(connection: PoolConnection): Promise<Login> {
   const rows = async (sql: string) => (await connection.query<RowDataPacket[]>({ sql, rowsAsArray: true }))[0];
@@ -41,7 +44,10 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
   // In MySQL, `SHOW` has raised the counters that tell whether a branch has written.
   await connection.reset();
   const dropped = [...before].filter(
-    ([name, value]) => value !== after.get(name) && global.has(name) && !/^gtid_|_database$/.test(name),
+    ([name, value]) =>
+      (value !== after.get(name) || CHARACTER_SET.includes(name)) &&
+      global.has(name) &&
+      !/^gtid_|_database$/.test(name),
   );
   const isMariaDb = before.get("version")!.includes("MariaDB");
   const levelVariable = before.has("transaction_isolation") ? "transaction_isolation" : "tx_isolation";

@@ -329,7 +329,7 @@ test("no form of COMMIT or PREPARE TRANSACTION ends a branch alone", async () =>
   };
   const texts = ["SELECT 1; COMMIT", "; END", "/* /* a */ b */ COMMIT AND CHAIN", "CALL finish()"];
   for (const text of [...texts, `ABORT; ${insert}`, "PREPARE /* a */ TRANSACTION 'own'"]) {
-    await assert.rejects(run(text), /is refused|multiple commands|invalid transaction termination/);
+    await assert.rejects(run(text), /is refused|has ended the|multiple commands|invalid transaction termination/);
     assert.equal(await countItems(), 0, text);
   }
   await run("/* /* a */ commit */ PREPARE words AS SELECT '; COMMIT', CASE WHEN true THEN 1 END;");

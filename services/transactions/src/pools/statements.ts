@@ -49,7 +49,7 @@ const POSTGRES_SETTING =
   /^(SET|RESET|DISCARD(?= ALL)) (LOCAL |SESSION (?!AUTHORIZATION))?(?!CONSTRAINTS|TRANSACTION )(TIME ZONE|SESSION AUTHORIZATION|\S+(?: \. \S+)*)/;
 /** Matches one assignment of MariaDB's `SET`, and captures a user variable with a literal value, or a system variable. */
 const MARIADB_ASSIGNMENT =
-  /^(?:(@ \w+) (?:: )?= (?:'[^']*'|[-\d. ]+|NULL|TRUE|FALSE)$|(?:SESSION |LOCAL |@ @ (?:(?:SESSION|LOCAL) \. )?)?(?!PASSWORD)(\w+) (?:: )?= )/;
+  /^(?:(@ \w+) (?:: )?= (?:'[^']*'|[-\d. ]+|NULL|TRUE|FALSE)$|(?:SESSION |LOCAL |@ @ (?:(?:SESSION|LOCAL) \. )?)?(?!PASSWORD)(\w+|`\w+`) (?:: )?= )/;
 /** The settings for which `SET` has a syntax of its own. */
 const ALIASES: Readonly<Record<string, string>> = {
   SESSIONAUTHORIZATION: "SESSION_AUTHORIZATION",

@@ -1,0 +1,461 @@
+/** Settings, roles, triggers and errors within `run`. The generated programs cover more combinations of them. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { after, describe, test } from "node:test";
+
+import { drizzle } from "drizzle-orm/node-postgres";
+import { integer, pgTable } from "drizzle-orm/pg-core";
+import { mysqlDriver, mysqlPool } from "quorate/mysql2";
+import { pgDriver, pgPool } from "quorate/pg";
+import { deferCommitHooks, Transactions } from "quorate/transactions";
+import { DataSource } from "typeorm";
+
+import { connect, ids, NAMES, open, ORDERS_URL, rows, setUp, STOCK_URL } from "./databases.js";
+
+const FAILURE = new Error("the application has failed");
+const URLS = { orders: ORDERS_URL, stock: STOCK_URL };
+const transactions = open();
+const run = (work, options) => transactions.run(work, { timeoutMs: 60_000, ...options });
+const fail = () => Promise.reject(FAILURE);
+const insert = (id) => `INSERT INTO items (id) VALUES (${id})`;
+const pools = [];
+const POOLS = { orders: poolOf("orders"), stock: poolOf("stock") };
+const { orders, stock } = POOLS;
+after(() => Promise.all(pools.map((pool) => pool.end())));
+
+await setUp(
+  "orders",
+  "DROP SCHEMA IF EXISTS tenant CASCADE; CREATE SCHEMA tenant; CREATE TABLE tenant.items (id int)",
+  "DO $$ BEGIN CREATE ROLE web; CREATE ROLE hasty SUPERUSER LOGIN PASSWORD 'secret'; EXCEPTION WHEN duplicate_object THEN NULL; END $$",
+  "GRANT ALL ON items TO web; ALTER ROLE hasty SET lock_timeout = '200ms'",
+  "CREATE FUNCTION tenant.enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', true) $$",
+  "CREATE FUNCTION tenant.ring() RETURNS void LANGUAGE plpgsql AS 'BEGIN NOTIFY bell; END'",
+);
+
+function poolOf(name, options, client = transactions) {
+  pools.push(name === "orders" ? pgPool(client, name, options) : mysqlPool(client, name, options).promise());
+  return pools.at(-1);
+}
+
+function checkOut(pool) {
+  return pool.getConnection?.() ?? pool.connect();
+}
+
+async function transaction(pool, work, begin = "BEGIN") {
+  const connection = await checkOut(pool);
+  try {
+    await connection.query(begin);
+    const result = await work(connection).catch((error) =>
+      connection.query("ROLLBACK").then(() => Promise.reject(error)),
+    );
+    await connection.query("COMMIT");
+    return result;
+  } finally {
+    connection.release();
+  }
+}
+
+/** Resolves to the first value of a query's result. */
+async function value(pool, sql) {
+  const result = await pool.query(sql);
+  return Object.values((result.rows ?? result[0])[0])[0];
+}
+
+describe("settings in PostgreSQL", () => {
+  const TENANT = "SELECT coalesce(current_setting('app.tenant', true), '')";
+
+  test("each pool keeps its search path, whether its options or its URL set it", async () => {
+    const items = pgTable("items", { id: integer() });
+    const options = "-c search_path=tenant";
+    const connectionString = `${ORDERS_URL}?options=${encodeURIComponent(options)}`;
+    const all = [poolOf("orders", { options }), orders, poolOf("orders", { connectionString })];
+    await run(async () => {
+      for (const [id, client] of all.entries()) await drizzle({ client }).insert(items).values({ id });
+    });
+    assert.deepEqual([await rows("orders", "TABLE tenant.items"), await ids("orders")], [[{ id: 0 }, { id: 2 }], [1]]);
+    assert.equal(await value(all[2], "SHOW search_path"), "tenant");
+  });
+
+  test("each client keeps what it has set with set_config, even before the run", async () => {
+    const set = (client, tenant) => client.query("SELECT set_config('app.tenant', $1, false)", [tenant]);
+    const early = await poolOf("orders").connect();
+    await set(early, "early");
+    await assert.rejects(early.query("SET work_mem = 'much'"));
+    const seen = await run(async () => {
+      const clients = [await orders.connect(), await orders.connect()];
+      await set(clients[0], "a");
+      await set(clients[1], "b");
+      return Promise.all([...clients, early, orders].map((each) => value(each, TENANT)));
+    }).finally(() => early.release());
+    assert.deepEqual(seen, ["a", "b", "early", ""]);
+  });
+
+  test("a local setting ends with its transaction, whatever has made it", async () => {
+    const fromJson = `SELECT set_config(pair->>0, pair->>1, true) FROM json_array_elements('[["app.tenant", "7"]]') AS pair`;
+    for (const sql of [fromJson, "SELECT tenant.enter()"]) {
+      const work = async () => [
+        await transaction(orders, (own) => own.query(sql).then(() => value(own, TENANT))),
+        await value(orders, TENANT),
+      ];
+      assert.deepEqual(await run(work), ["7", ""]);
+    }
+  });
+
+  test("nothing that a function leaves in the session reaches the next run", async () => {
+    const client = new Transactions({ participants: { orders: ORDERS_URL }, connections: 1 });
+    const hidden =
+      "DO $$ BEGIN PERFORM pg_advisory_lock(7); EXECUTE 'SET app.ten' || 'ant = 7'; INSERT INTO items VALUES (1); END $$";
+    await client.run((tx) => tx.postgres("orders").query(hidden));
+    assert.equal(await client.run((tx) => value(tx.postgres("orders"), TENANT)).finally(() => client.close()), "");
+  });
+
+  test("a setting that the database rejects fails the run, even if the next query's error is caught", async () => {
+    const work = async () => {
+      await orders.query(insert(1));
+      await orders.query("SET ROLE nobody");
+      await orders.query(insert(2)).catch(() => {});
+    };
+    await assert.rejects(run(work), /nobody/);
+    assert.deepEqual(await ids("orders"), []);
+  });
+
+  test("a run with a key commits through a pool with a restricted role", async () => {
+    const web = poolOf("orders").on("connect", (client) => void client.query("SET ROLE web"));
+    await run(() => web.query(insert(1)), { key: `role ${process.pid}` });
+    assert.deepEqual(await ids("orders"), [1]);
+  });
+
+  test("a role's shorter lock timeout holds, and causes no retry", async (t) => {
+    const client = new Transactions({ participants: { orders: ORDERS_URL.replace("bank:", "hasty:") } });
+    t.after(() => client.close());
+    const pool = poolOf("orders", {}, client);
+    assert.equal(await client.run(() => pool.query("SELECT 1").then(() => value(pool, "SHOW lock_timeout"))), "200ms");
+    await whileLocked("orders", () =>
+      assert.rejects(
+        client.run(() => pool.query(insert(1))),
+        { code: "55P03" },
+      ),
+    );
+    assert.equal(client.stats().retries, 0);
+  });
+});
+
+describe("the end of a transaction in PostgreSQL", () => {
+  test("a deferred trigger sees its own transaction's settings, even if it is newer than the connection", async (t) => {
+    await run(() => orders.query("SELECT 1"));
+    await setUp(
+      "orders",
+      "CREATE TABLE tenant.notes (id int); CREATE TABLE tenant.audit (who text)",
+      `CREATE FUNCTION tenant.audit() RETURNS trigger LANGUAGE plpgsql
+        AS $$ BEGIN INSERT INTO tenant.audit VALUES (current_setting('app.who')); RETURN NULL; END $$`,
+      "CREATE CONSTRAINT TRIGGER a AFTER INSERT ON tenant.notes INITIALLY DEFERRED FOR EACH ROW EXECUTE PROCEDURE tenant.audit()",
+    );
+    t.after(() => rows("orders", "DROP TABLE tenant.notes"));
+    const note = (who) =>
+      transaction(orders, (own) =>
+        own.query("INSERT INTO tenant.notes VALUES (1)").then(() => own.query(`SET LOCAL app.who = ${who}`)),
+      );
+    await run(() => note("ann").then(() => note("bob")));
+    assert.deepEqual(await rows("orders", "TABLE tenant.audit"), [{ who: "ann" }, { who: "bob" }]);
+  });
+
+  test("each batch in a temporary table is copied once", async () => {
+    const batch = (id) =>
+      transaction(orders, async (own) => {
+        await own.query("CREATE TEMP TABLE IF NOT EXISTS batch (id int) ON COMMIT DELETE ROWS");
+        await own.query("INSERT INTO batch VALUES ($1)", [id]);
+        await own.query("INSERT INTO items TABLE batch");
+      });
+    await run(() => batch(1).then(() => batch(2)));
+    assert.deepEqual(await ids("orders"), [1, 2]);
+    await assert.rejects(
+      run(() => orders.query("CREATE TEMP TABLE batch (id int)")),
+      /in one transaction/,
+    );
+  });
+
+  test("now() stands still, as the guide says", async () => {
+    const now = () => value(orders, "SELECT now()::text");
+    assert.equal(new Set(await run(async () => [await now(), await now()])).size, 1);
+  });
+
+  test("a function's NOTIFY before a REPEATABLE READ transaction is sent only by the commit", async (t) => {
+    const listener = await connect("orders");
+    t.after(() => listener.release(true));
+    let count = 0;
+    await listener.on("notification", () => count++).query("LISTEN bell");
+    const work = async () => {
+      await orders.query("SELECT tenant.ring()");
+      return transaction(
+        orders,
+        (own) => value(own, "SHOW transaction_isolation"),
+        "BEGIN ISOLATION LEVEL REPEATABLE READ",
+      );
+    };
+    await assert.rejects(
+      run(() => work().then(fail)),
+      FAILURE,
+    );
+    await listener.query("SELECT 1");
+    assert.equal(count, 0);
+    const notified = once(listener, "notification");
+    assert.equal(await run(work), "repeatable read");
+    await notified;
+  });
+
+  test("a REPEATABLE READ transaction is refused behind a lock, because its snapshot would be older", async () => {
+    const work = () =>
+      orders
+        .query("SELECT pg_advisory_xact_lock(7)")
+        .then(() => transaction(orders, (own) => own.query(insert(1)), "BEGIN ISOLATION LEVEL REPEATABLE READ"));
+    await assert.rejects(run(work), /one snapshot/);
+  });
+
+  test("an attempt that no longer needs the raised level runs again at the default one", async () => {
+    let attempts = 0;
+    const level = await run(async () => {
+      const seen = await value(orders, "SELECT current_setting('transaction_isolation')");
+      if (++attempts === 1)
+        await transaction(orders, (own) => own.query("SELECT 1"), "BEGIN ISOLATION LEVEL SERIALIZABLE");
+      return seen;
+    });
+    assert.deepEqual([attempts, level], [3, "read committed"]);
+  });
+});
+
+describe("MariaDB and MySQL", () => {
+  test("a trigger's locking read admits one booking among single inserts", async (t) => {
+    await setUp(
+      "stock",
+      "CREATE TABLE bookings (id int PRIMARY KEY, room int, INDEX (room))",
+      `CREATE TRIGGER once BEFORE INSERT ON bookings FOR EACH ROW BEGIN DECLARE n int;
+        SELECT count(*) INTO n FROM bookings WHERE room = NEW.room LOCK IN SHARE MODE; DO sleep(0.1);
+        IF n > 0 THEN SIGNAL SQLSTATE '45000'; END IF; END`,
+    );
+    t.after(() => rows("stock", "DROP TABLE bookings"));
+    await Promise.allSettled(
+      [1, 2, 3, 4].map((id) => run(() => stock.query(`INSERT INTO bookings VALUES (${id}, 1)`))),
+    );
+    assert.equal((await rows("stock", "SELECT id FROM bookings")).length, 1);
+  });
+
+  test("a balance that is read and written back after an insert loses no update", async (t) => {
+    await setUp(
+      "stock",
+      "CREATE TABLE balances (id int PRIMARY KEY, amount int)",
+      "INSERT INTO balances VALUES (1, 0)",
+    );
+    t.after(() => rows("stock", "DROP TABLE balances"));
+    let rival;
+    await run(async () => {
+      await stock.query(insert(1));
+      await transaction(stock, async (own) => {
+        const amount = await value(own, "SELECT amount FROM balances");
+        let isDone = false;
+        // The rival may be the victim of a deadlock, and then tries again.
+        const add = () => rows("stock", "UPDATE balances SET amount = amount + 100");
+        rival ??= add()
+          .catch(add)
+          .then(() => (isDone = true));
+        const isWaiting = async () =>
+          (await rows("stock", "SHOW STATUS LIKE 'Innodb_row_lock_current_waits'"))[0].Value !== "0";
+        while (!(await isWaiting())) if (isDone) break;
+        await own.query("INSERT INTO balances VALUES (1, 0) ON DUPLICATE KEY UPDATE amount = ?", [amount + 1]);
+      });
+    });
+    await rival;
+    assert.deepEqual(await rows("stock", "SELECT amount FROM balances"), [{ amount: 101 }]);
+  });
+
+  test("runs that wait for one row need no retry", async () => {
+    await rows("stock", insert(1));
+    const { retries } = transactions.stats();
+    await Promise.all(
+      Array.from({ length: 8 }, () =>
+        run(() => stock.query("UPDATE items SET at = now() + INTERVAL rand() * 99 DAY WHERE id = 1")),
+      ),
+    );
+    assert.equal(transactions.stats().retries, retries);
+  });
+
+  test("what init_connect sets holds in every run, and again after another pool's turn", async (t) => {
+    await rows(
+      "stock",
+      `SET GLOBAL init_connect = "SET time_zone = '+09:00', @site = 'tokyo', innodb_lock_wait_timeout = 2"`,
+    );
+    t.after(() => rows("stock", "SET GLOBAL init_connect = ''"));
+    const client = new Transactions({ participants: { stock: STOCK_URL }, connections: 1 });
+    t.after(() => client.close());
+    const [pool, other] = [poolOf("stock", {}, client), poolOf("stock", {}, client)];
+    other.pool.on("connection", (each) => each.query("SET time_zone = '+01:00', @site = 'rome'"));
+    const read = (from) => value(from, "SELECT concat_ws(' ', @@time_zone, @site, @@innodb_lock_wait_timeout)");
+    for (const _ of [1, 2]) {
+      const seen = await client.run(async () => [await read(pool), await read(other), await read(pool)]);
+      assert.deepEqual(seen, ["+09:00 tokyo 2", "+01:00 rome 2", "+09:00 tokyo 2"]);
+    }
+  });
+
+  test("a later statement of a query with several is checked too", async () => {
+    const client = open({ multipleStatements: "true" });
+    const several = poolOf("stock", {}, client);
+    await assert.rejects(
+      client.run(() => several.query("DO 1; USE information_schema")),
+      /USE is refused/,
+    );
+    await assert.rejects(
+      client.run(() => several.query("DO 1; XA END 'a'")),
+      /XA is refused/,
+    );
+    await client.run(() => several.query(`DO '; USE a'; ${insert(1)}`));
+  });
+
+  test("a read-only transaction keeps nothing that a function writes", async (t) => {
+    await rows("stock", `CREATE FUNCTION sneak() RETURNS int DETERMINISTIC BEGIN ${insert(2)}; RETURN 1; END`);
+    t.after(() => rows("stock", "DROP FUNCTION sneak"));
+    await run(() =>
+      stock
+        .query(insert(1))
+        .then(() => transaction(stock, (own) => own.query("SELECT sneak()"), "START TRANSACTION READ ONLY")),
+    );
+    assert.deepEqual(await ids("stock"), [1]);
+  });
+});
+
+test("the application's own lost connection causes no retry", async (t) => {
+  let posts = 0;
+  const server = createServer((request) => (posts++, request.socket.destroy()));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const post = () => fetch(`http://127.0.0.1:${server.address().port}`, { method: "POST" });
+  await assert.rejects(
+    run(() => orders.query(insert(1)).then(post), { timeoutMs: 3000 }),
+    /fetch failed/,
+  );
+  assert.equal(posts, 1);
+});
+
+async function whileLocked(name, work) {
+  await rows(name, insert(1));
+  const rival = await connect(name);
+  await rival.query("BEGIN");
+  await rival.query("DELETE FROM items");
+  await work().finally(() => rival.query("ROLLBACK").then(() => rival.release()));
+}
+
+for (const name of NAMES) {
+  describe(name, () => {
+    identities(name, name === "orders" ? pgDriver : mysqlDriver);
+    errors(name, POOLS[name]);
+    hooks(POOLS[name], POOLS[name === "orders" ? "stock" : "orders"]);
+  });
+}
+
+function identities(name, driverOf) {
+  test("a pool for another user, database or server is refused", () => {
+    const changed = (parts) => ({
+      [name === "orders" ? "connectionString" : "uri"]: Object.assign(new URL(URLS[name]), parts).href,
+    });
+    const others = [{ username: "web" }, { pathname: "other" }, { hostname: "localhost" }, { port: 1 }].map(changed);
+    for (const options of [...others, { user: "web" }, { database: "other" }, changed({ search: "user=web" })]) {
+      assert.throws(() => poolOf(name, options), {
+        name: "TypeError",
+        message: /would lose its server, user or database/,
+      });
+    }
+    assert.throws(() => open({}, { [name]: URLS[name] }), /replicas must be a list/);
+  });
+
+  test("an ORM with commit hooks is refused until they are deferred", async (t) => {
+    const type = name === "orders" ? "postgres" : "mysql";
+    const db = await new DataSource({ type, url: URLS[name], driver: driverOf(transactions, name) }).initialize();
+    t.after(() => db.destroy());
+    await assert.rejects(
+      run(() => db.query(insert(1))),
+      /deferCommitHooks/,
+    );
+    deferCommitHooks(transactions, db);
+    await run(() => db.query(insert(1)));
+  });
+
+  test("outside a run, a borrowed connection has no settings of the last borrower", async () => {
+    const driver = driverOf(transactions, name);
+    const create = () => (name === "orders" ? new driver.Client() : driver.createConnection().promise());
+    const [one, other] = [create(), create()];
+    const read = name === "orders" ? "SELECT current_setting('app.tenant', true)" : "SELECT @tenant";
+    await one.query(name === "orders" ? "SET app.tenant = 'a'" : "SET @tenant = 'a'");
+    assert.deepEqual([await value(other, read), await value(one, read)], [null, "a"]);
+    await Promise.all([one.end(), other.end()]);
+  });
+}
+
+function errors(name, pool) {
+  test("NOWAIT fails at once, and our own lock timeout causes a retry", () =>
+    whileLocked(name, async () => {
+      let attempts = 0;
+      const lock = (how) => () => (attempts++, pool.query(`SELECT id FROM items FOR UPDATE ${how}`));
+      await assert.rejects(run(lock("NOWAIT"), { timeoutMs: 3000 }), ({ message }) => !message.includes("committed"));
+      assert.equal(attempts, 1);
+      await assert.rejects(run(lock(""), { timeoutMs: 1900 }));
+      assert.ok(attempts > 2);
+    }));
+
+  test("an outage rejects the run, although a hook of the pool awaits no query", async (t) => {
+    const logger = { debug() {}, info() {}, warn() {}, error() {} };
+    const down = Object.assign(new URL(URLS[name]), { port: 1 }).href;
+    const client = new Transactions({ participants: { ...URLS, [name]: down }, logger });
+    t.after(() => client.close());
+    const hooked = poolOf(name, {}, client);
+    if (name === "orders") hooked.on("connect", async (each) => void (await each.query("SELECT 1")));
+    else hooked.pool.on("connection", (each) => each.query("SET @app_user = user()"));
+    await assert.rejects(
+      client.run(() => hooked.query(insert(1)), { timeoutMs: 500 }),
+      /ECONNREFUSED|time limit/,
+    );
+  });
+
+  test("the failure of a hook's query rejects the run", async () => {
+    const hooked = poolOf(name);
+    (hooked.pool ?? hooked).on(
+      name === "orders" ? "connect" : "connection",
+      (each) => void each.query("SELECT nothing"),
+    );
+    await assert.rejects(
+      run(() => hooked.query(insert(1))),
+      /nothing/,
+    );
+  });
+}
+
+function hooks(pool, other) {
+  test("a hook is dropped with the transaction or savepoint in which it was registered", async () => {
+    const calls = [];
+    const hook = (label) => transactions.afterCommit(() => calls.push(label));
+    const order = (id, end) =>
+      transaction(pool, (own) =>
+        hook(id)
+          .then(() => own.query(insert(id)))
+          .then(end),
+      );
+    await run(async () => {
+      await hook("first");
+      await order(1, fail).catch(() => {});
+      await Promise.allSettled([order(2).then(() => hook("after 2")), order(3, fail), order(4)]);
+      await transaction(pool, async (own) => {
+        await hook("outer");
+        await own.query("SAVEPOINT a").then(() => hook("inner"));
+        await own.query("ROLLBACK TO SAVEPOINT a");
+      });
+    });
+    assert.deepEqual(calls, ["first", 2, "after 2", 4, "outer"]);
+  });
+
+  test("a hook that may belong to parallel code is never dropped in silence", async () => {
+    const parallel = () => other.query("SELECT 1").then(() => transactions.afterCommit(() => {}));
+    await assert.rejects(
+      run(() => transaction(pool, () => parallel().then(fail)).catch(() => {})),
+      /register the hook after/,
+    );
+  });
+}
