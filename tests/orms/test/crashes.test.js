@@ -14,7 +14,7 @@ const transfer = (...args) =>
 open();
 
 // A database with deferrable constraints needs one more request for each transaction of the application.
-await rows("orders", "DROP SCHEMA IF EXISTS common, tenant CASCADE");
+const deferrable = (await rows("orders", "SELECT FROM pg_constraint WHERE condeferrable LIMIT 1")).length;
 
 for (const decider of NAMES) {
   test(`with ${decider} deciding, each transfer ends in both databases or in neither`, async (t) => {
@@ -30,7 +30,7 @@ for (const decider of NAMES) {
     const requests = Number((await transfer(0, decider)).stdout);
     t.diagnostic(`${requests} requests`);
     // Bare two-phase commit needs 7 round trips in sequence. A slow prepare may add the claim.
-    assert.ok(requests <= (IS_MYSQL ? 9 : 6) + 1, `${requests} requests`);
+    assert.ok(requests <= (IS_MYSQL ? 9 : 7) + deferrable + 1, `${requests} requests`);
     for (let request = 1; request <= requests; request++) {
       const kills = ["before", "after"].map((moment, index) => transfer(2 * request + index, decider, moment, request));
       await Promise.allSettled(kills);

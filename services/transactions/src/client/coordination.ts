@@ -8,6 +8,7 @@ import { type CommitDriver, resolveOutcome } from "@quorate/commit/ledger";
 
 import type { Connections } from "../participants/directory.ts";
 import { ExpiringTimers, perform } from "../tasks.ts";
+import type { Stop } from "./stop.ts";
 import type { DistributedTransaction, AttemptOptions } from "./transaction.ts";
 
 /** The settings of one attempt. */
@@ -17,9 +18,10 @@ export interface Plan {
   readonly decidedBy: string | undefined;
   /** The deadline for all attempts at the transaction together, by `performance.now`. */
   readonly deadlineMs: number;
-  /** Aborts when the run is cancelled or its client is closed. Its reason is the error that the run rejects with. */
-  readonly signal: AbortSignal;
+  readonly stop: Stop;
 }
+
+export type Begun = Pick<AttemptOptions, "name" | "readKeys">;
 
 export interface Coordination {
   readonly participants: Connections;
@@ -33,11 +35,11 @@ export interface Coordination {
   /**
    * Starts an attempt. Returns two functions: one names the attempt's transaction, and the other reads from key spaces.
    */
-  begin(plan: Plan): Promise<Pick<AttemptOptions, "name" | "readKeys">>;
+  begin(plan: Plan): Begun | Promise<Begun>;
   /** Runs after the application's work, while the branches still accept queries. */
-  afterWork(tx: DistributedTransaction, plan: Plan): Promise<void>;
+  afterWork?(tx: DistributedTransaction, plan: Plan): Promise<void> | undefined;
   /** Calls `step`, which prepares the transaction's branches. */
-  prepare(step: () => Promise<void>): Promise<void>;
+  prepare?(step: () => Promise<void>): Promise<void>;
   /**
    * Returns the functions through which the commit protocol records a decision in the ledger (the store of commit
    * decisions).

@@ -3,9 +3,9 @@
  * JTA and Spring, so that two atomic functions make up an atomic one.
  */
 
-import { cancelled, QuorateError, waitFor } from "@quorate/calls";
+import { QuorateError, waitFor } from "@quorate/calls";
 
-import { within } from "../time.ts";
+import { TimeLimit, within } from "../time.ts";
 import { type TransactionRunOptions } from "./run.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 
@@ -23,17 +23,15 @@ export async function joinRun<T>(
   const { timeoutMs, signal } = options;
   const obstacle = obstacleTo(tx, options);
   if (obstacle !== undefined) throw new QuorateError("refused", `${obstacle}; ${SEPARATE}`);
-  const stopListening = tx.interruptOn(signal, cancelled);
   tx.joinedRuns++;
   try {
     const result = waitFor(Promise.resolve(work(tx)), { signal }, "no answer");
     return await (timeoutMs === undefined ? result : within(performance.now() + timeoutMs, result));
   } catch (error) {
-    tx.failJoinedRun(error);
+    tx.failJoinedRun(error, error instanceof TimeLimit || signal?.aborted === true);
     throw error;
   } finally {
     tx.joinedRuns--;
-    stopListening();
   }
 }
 

@@ -7,6 +7,7 @@
  */
 
 import type { Outcome } from "@quorate/commit";
+import { Future, type Reply } from "@quorate/commit/ledger";
 
 import { isDatabaseBranch } from "../participants/database-branch.ts";
 import type { Branch } from "../participants/participant.ts";
@@ -21,6 +22,7 @@ const END_MS = 5000;
  * @param decider - The database that stores the decision if other participants must prepare.
  * @param removed - Receives the removed branches, for {@link endReadOnly}.
  * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
+ * @returns The remaining branches, as replies that have already arrived.
  * @throws the error of a branch
  */
 export async function removeReadOnly(
@@ -28,26 +30,31 @@ export async function removeReadOnly(
   decider: string | undefined,
   removed: Branch[],
   hasFailed: () => boolean,
-): Promise<void> {
+): Promise<ReadonlyMap<string, Reply<Branch>>> {
   const all = [];
   for (const [name, begun] of branches) all.push({ name, branch: await begun });
   const asked = all.map(({ branch }) => (isDatabaseBranch(branch) ? branch.vote() : "written"));
   const answers = asked.every((vote) => typeof vote === "string")
     ? asked
     : await Promise.all(asked.map(async (vote) => vote));
-  if (hasFailed()) return;
-  const votes = all.map((each, index) => ({ ...each, vote: answers[index] }));
+  const remaining = new Map<string, Reply<Branch>>();
+  if (hasFailed()) return remaining;
+  const votes = all.map(({ name, branch }, index) => ({ name, branch, vote: answers[index] }));
   const writers = votes.filter(({ vote }) => vote === "written");
   const needsDecider = writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
-    if (vote === "written" || (decides && vote === "unwritten")) continue;
+    if (vote === "written" || (decides && vote === "unwritten")) {
+      remaining.set(name, Future.of(branch));
+      continue;
+    }
     branches.delete(name);
     // The database that must store the commit decision has a `READ ONLY` branch, which cannot do that. The commit will
     // open a second branch there, so end this one now to free its connection.
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }
+  return remaining;
 }
 
 /** Ends read-only branches in the background, because the outcome no longer depends on them. */

@@ -5,21 +5,22 @@
 
 import { checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf, type Timers } from "@quorate/commit/ledger";
+import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, messageOf, type Timers } from "@quorate/commit/ledger";
 import { type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";
-import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
 import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
-import type { Coordination, Plan } from "./coordination.ts";
+import type { Begun, Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
+import type { Stop } from "./stop.ts";
 import { DistributedTransaction, type Hook } from "./transaction.ts";
 
 /** The options of `Transactions.run`. */
@@ -72,6 +73,8 @@ interface Progress {
   commit?: Commit;
   /** The branches that have only read, and so take no part in the commit. */
   readonly readOnly: Branch[];
+  /** The other branches. */
+  writers?: Attempt["branches"];
   /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
   /** The error of the application's function, which must reach the caller as it is. */
@@ -113,19 +116,20 @@ export class Run<T> {
   private span: Span | undefined;
   private attempts = 0;
 
-  /** @param options - Checked options. The signal's reason is the error to reject with. */
+  /** @param options - Checked options. */
   constructor(
     work: (tx: DistributedTransaction) => Promise<T>,
-    options: TransactionRunOptions & Pick<Plan, "signal">,
+    options: TransactionRunOptions,
+    stop: Stop,
     coordination: Coordination,
     context: RunContext,
   ) {
-    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation, signal } = options;
+    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
     this.work = work;
     this.coordination = this.configured = coordination;
     this.context = context;
     this.contender = new Contender(context.contention, isolation);
-    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, signal };
+    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs, stop };
   }
 
   /**
@@ -140,7 +144,13 @@ export class Run<T> {
   }
 
   private async resultAfterHooks(): Promise<Committed<T>> {
-    const result = await this.countedResult();
+    let result: Committed<T> | OutcomeUnknown | undefined;
+    try {
+      result = await this.retry();
+      if (result instanceof OutcomeUnknown) throw result;
+    } finally {
+      this.count(result);
+    }
     const { tx, pending } = result;
     if (pending.length > 0) {
       const text = `${tx} has committed, but its changes at ${pending.join(", ")} appear only after recovery has reached them`;
@@ -161,34 +171,29 @@ export class Run<T> {
     queueMicrotask(() => this.context.logger[level](facts, text));
   }
 
-  private async countedResult(): Promise<Committed<T>> {
-    let outcome: Exclude<keyof RunCounts, "retries"> = "aborted";
-    try {
-      const result = await this.retry();
-      outcome = result instanceof OutcomeUnknown ? "unknown" : "committed";
-      this.span?.setAttributes({ "quorate.transaction.id": result.tx });
-      if (result instanceof OutcomeUnknown) throw result;
-      return result;
-    } finally {
-      this.span?.setAttributes({
-        "quorate.transaction.outcome": outcome,
-        "quorate.transaction.attempts": this.attempts,
-      });
-      this.context.counts[outcome]++;
-      this.contender.end();
-    }
+  /** @param result - Undefined if the run has aborted. */
+  private count(result: Committed<T> | OutcomeUnknown | undefined): void {
+    const outcome = result === undefined ? "aborted" : result instanceof OutcomeUnknown ? "unknown" : "committed";
+    this.span?.setAttributes({
+      ...(result && { "quorate.transaction.id": result.tx }),
+      "quorate.transaction.outcome": outcome,
+      "quorate.transaction.attempts": this.attempts,
+    });
+    this.context.counts[outcome]++;
+    this.contender.end();
   }
 
   /** An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back. */
   private async retry(): Promise<Committed<T> | OutcomeUnknown> {
-    const { deadlineMs, signal } = this.plan;
+    const { key, deadlineMs, stop } = this.plan;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = { readOnly: [] };
       this.attempts++;
       try {
-        signal.throwIfAborted();
-        return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
+        stop.check();
+        return (key === "" ? undefined : await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
+        const { signal } = stop;
         signal.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
         // this error. If so, return that call's result.
@@ -209,44 +214,55 @@ export class Run<T> {
 
   /** Returns the result of an earlier transaction that committed with the same idempotency key, if there is one. */
   private async earlierResult(deadlineMs: number): Promise<Committed<T> | undefined> {
-    const { key, signal } = this.plan;
+    const { key, stop } = this.plan;
     if (key === "") return undefined;
-    const tx = await waitFor(this.coordination.committedWith({ ...this.plan, deadlineMs }), { signal }, "no answer");
+    const tx = await waitFor(
+      this.coordination.committedWith({ ...this.plan, deadlineMs }),
+      { signal: stop.signal },
+      "no answer",
+    );
     return tx === undefined ? undefined : { tx, value: undefined, pending: [] };
   }
 
   private async attempt(progress: Progress): Promise<Committed<T> | OutcomeUnknown> {
     const { contender, levels, plan } = this;
-    const { deadlineMs, signal } = plan;
-    const { coordination, begun } = await waitFor(this.begin(), { signal }, "no answer");
+    const { deadlineMs, stop } = plan;
+    const starting = this.begin();
+    const { name, readKeys } =
+      starting instanceof Promise ? await waitFor(starting, { signal: stop.signal }, "no answer") : starting;
+    const { coordination } = this;
     const { participants } = coordination;
-    const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const level = contender.isSerializable && ({ level: "SERIALIZABLE" } as const);
-    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
-    let interrupt!: (reason: unknown) => void;
-    const options = {
-      ...begun,
+    const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
+    const limits: BranchLimits = {
+      lockMs: Math.ceil(idleMs / 2),
+      idleMs,
+      level: contender.isSerializable ? "SERIALIZABLE" : undefined,
+    };
+    let fail: ((reason: unknown) => void) | undefined;
+    const interrupt = (stop.listener = (reason: unknown) => fail?.(reason));
+    const tx = (progress.tx = new DistributedTransaction({
+      name,
+      readKeys,
       participants,
       limits,
       levels,
       contender,
-      interrupt: (reason: unknown) => interrupt(reason),
-    };
-    const tx = (progress.tx = new DistributedTransaction(options));
+      interrupt,
+    }));
     let value: T;
-    const stopListening = tx.interruptOn(signal, ({ reason }) => reason);
-    const timer = startTimer(leftMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
+    const timer = startTimer(idleMs, () => interrupt(new TimeLimit("the transaction has reached its time limit")));
     try {
-      signal.throwIfAborted();
+      stop.check();
       value = await new Promise((resolve, reject) => {
-        interrupt = reject;
-        this.allWork(tx, progress).then(resolve, reject);
+        fail = reject;
+        void this.allWork(tx, progress, resolve, reject);
       });
       if (coordination !== this.configured) await this.checkSingleDatabase(tx);
-      const preparing = (progress.commit = this.newCommit(tx)).prepare();
-      await inPhase("prepare", tx, () => coordination.prepare(() => perform(preparing)));
+      const preparing = (progress.commit = this.newCommit(tx, progress.writers)).prepare();
+      const prepare = () => perform(preparing);
+      await inPhase("prepare", tx, () => coordination.prepare?.(prepare) ?? prepare());
       // This is the last moment at which the client may roll back by itself.
-      signal.throwIfAborted();
+      stop.check();
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
@@ -258,7 +274,6 @@ export class Run<T> {
       await perform((progress.commit ?? this.newCommit(tx)).abort());
       throw error;
     } finally {
-      stopListening();
       clearTimeout(timer);
     }
     let ending: Ending | undefined;
@@ -273,27 +288,43 @@ export class Run<T> {
   }
 
   /** Chooses the coordinator of the next attempt, and starts the attempt there. */
-  private async begin() {
+  private begin(): Begun | Promise<Begun> {
     const { configured, plan } = this;
-    const standIn = this.needsCluster ? undefined : await configured.standIn?.(plan);
-    plan.signal.throwIfAborted();
-    const coordination = (this.coordination = standIn ?? configured);
-    return { coordination, begun: await coordination.begin(plan) };
+    const beginAt = (standIn: Coordination | undefined) => {
+      plan.stop.check();
+      return (this.coordination = standIn ?? configured).begin(plan);
+    };
+    return (this.needsCluster ? undefined : configured.standIn?.(plan))?.then(beginAt) ?? beginAt(undefined);
   }
 
-  private async allWork(tx: DistributedTransaction, progress: Progress): Promise<T> {
-    for (const name of this.contender.inAdvance) await tx.branch(name);
-    let value: T;
+  /** Runs the application's function and collects the votes. Reports to callbacks, because an interruption may come first. */
+  private async allWork(
+    tx: DistributedTransaction,
+    progress: Progress,
+    resolve: (value: T) => void,
+    reject: (error: unknown) => void,
+  ): Promise<void> {
+    let isInWork = false;
     try {
-      value = await this.work(tx);
+      for (const name of this.contender.inAdvance) await tx.branch(name);
+      isInWork = true;
+      const value = await this.work(tx);
+      isInWork = false;
+      const added = this.coordination.afterWork?.(tx, this.plan);
+      if (added !== undefined) await added;
+      tx.checkOpen();
+      tx.endWork();
+      progress.writers = await removeReadOnly(
+        tx.branches,
+        tx.decider,
+        progress.readOnly,
+        () => progress.awaited !== undefined,
+      );
+      resolve(value);
     } catch (error) {
-      throw (progress.thrown = error);
+      if (isInWork) progress.thrown = error;
+      reject(error);
     }
-    await this.coordination.afterWork(tx, this.plan);
-    tx.checkOpen();
-    tx.endWork();
-    await removeReadOnly(tx.branches, tx.decider, progress.readOnly, () => progress.awaited !== undefined);
-    return value;
   }
 
   /**
@@ -308,17 +339,18 @@ export class Run<T> {
     throw new TransactionAborted(tx.id, "unavailable", "");
   }
 
-  private newCommit(tx: DistributedTransaction): Commit {
+  private newCommit(tx: DistributedTransaction, branches: Attempt["branches"] = tx.branches): Commit {
     const { coordination, plan } = this;
-    const { id, decider: decidedBy, branches, hasKeys } = tx;
+    const { id, decider: decidedBy, hasKeys } = tx;
+    const { timers } = this.context;
+    const { participants } = coordination;
     return new Commit(
-      { ...plan, id, decidedBy, branches, hasKeys },
-      {
-        ...coordination.ledgerFor(tx, plan),
-        timers: this.context.timers,
-        participants: coordination.participants,
-        begin: (name) => tx.begin(name),
-      },
+      { key: plan.key, deadlineMs: plan.deadlineMs, id, decidedBy, branches, hasKeys },
+      Object.assign(coordination.ledgerFor(tx, plan), {
+        timers,
+        participants,
+        begin: (name: string) => tx.begin(name),
+      }),
     );
   }
 

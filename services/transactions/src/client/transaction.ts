@@ -15,7 +15,6 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { isLockRefusal, isTemporary } from "../participants/temporary.ts";
 import { SharedBranch } from "../pools/shared-branch.ts";
-import { TimeLimit } from "../time.ts";
 import { ended } from "./aborted.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
@@ -247,6 +246,7 @@ export class DistributedTransaction {
    * @internal
    */
   get hasKeys(): boolean {
+    if (this.spaces.size + this.remoteSpaces.size === 0) return false;
     return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
   }
 
@@ -320,20 +320,10 @@ export class DistributedTransaction {
    * Notes that a nested call of `run` has failed.
    * @internal
    */
-  failJoinedRun(cause: unknown): void {
+  failJoinedRun(cause: unknown, isRunning: boolean): void {
     this.joinedFailure ??= { cause };
-    // After a timeout the nested work is still running, and only the end of the attempt stops it.
-    if (cause instanceof TimeLimit) this.interrupt(cause);
-  }
-
-  /**
-   * Interrupts the work with `errorOf(signal)` when `signal` aborts. Returns a function that stops listening.
-   * @internal
-   */
-  interruptOn(signal: AbortSignal | undefined, errorOf: (signal: AbortSignal) => unknown): () => void {
-    const interrupt = (): void => this.interrupt(errorOf(signal!));
-    signal?.addEventListener("abort", interrupt);
-    return () => signal?.removeEventListener("abort", interrupt);
+    // After a timeout or a cancellation the nested work is still running, and only the end of the attempt stops it.
+    if (isRunning) this.interrupt(cause);
   }
 
   /**

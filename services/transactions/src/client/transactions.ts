@@ -32,6 +32,7 @@ import type { Coordination } from "./coordination.ts";
 import { joinRun } from "./joined-run.ts";
 import { checkRun, type Committed, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
 import { prometheusText, type TransactionStats } from "./stats.ts";
+import { Stop } from "./stop.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
@@ -73,8 +74,8 @@ export class Transactions {
    */
   private readonly withoutCluster: WithoutCluster;
   private readonly running = new AsyncLocalStorage<DistributedTransaction | undefined>();
-  /** The calls in progress, which `close` waits for, each with the controller that stops it. */
-  private readonly calls = new Map<Promise<unknown>, AbortController>();
+  /** The calls in progress, which `close` waits for, each with the object that stops it. */
+  private readonly calls = new Map<Promise<unknown>, Stop>();
   private readonly timers = new ExpiringTimers();
   private readonly context: RunContext;
   private closing: Promise<void> | undefined;
@@ -186,15 +187,15 @@ export class Transactions {
    * Performs an outermost {@link run}, and resolves to all that is known about its commit.
    * @internal
    */
-  async commit<T>(
+  commit<T>(
     work: (tx: DistributedTransaction) => Promise<T>,
     options: TransactionRunOptions = {},
   ): Promise<Committed<T>> {
     checkRun(work, options);
     const coordination = this.coordinationFor(options);
     const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
-    return this.whileOpen(options.signal, (signal) =>
-      new Run(asCurrent, { ...options, signal }, coordination, this.context).result(),
+    return this.whileOpen(options.signal, (stop) =>
+      new Run(asCurrent, options, stop, coordination, this.context).result(),
     );
   }
 
@@ -291,20 +292,20 @@ export class Transactions {
     this.timers.expire();
   }
 
-  /** Makes a call. It gets a signal that aborts with the error to reject with, after the caller's signal or `close`. */
-  private async whileOpen<T>(signal: AbortSignal | undefined, start: (stop: AbortSignal) => Promise<T>): Promise<T> {
-    if (this.closing !== undefined) throw closed();
-    const stop = new AbortController();
+  /** Makes a call, which is stopped by the caller's signal or by `close`. */
+  private whileOpen<T>(signal: AbortSignal | undefined, start: (stop: Stop) => Promise<T>): Promise<T> {
+    if (this.closing !== undefined) return Promise.reject(closed());
+    const stop = new Stop();
     const onAbort = (): void => stop.abort(cancelled(signal!));
     signal?.addEventListener("abort", onAbort);
-    const call = start(stop.signal);
-    this.calls.set(call, stop);
-    try {
-      return await call;
-    } finally {
+    const call = start(stop);
+    const onEnd = (): void => {
       this.calls.delete(call);
       signal?.removeEventListener("abort", onAbort);
-    }
+    };
+    this.calls.set(call, stop);
+    call.then(onEnd, onEnd);
+    return call;
   }
 
   /** Makes a call that keeps asking until it has its answer, or until its signal aborts. */
@@ -317,9 +318,9 @@ export class Transactions {
     const { signal, timeoutMs = TIMEOUT_MS } = options;
     return this.whileOpen(signal, async (stop) => {
       try {
-        return await waitAndStop(call, { signal: stop, timeoutMs }, what, outcome);
+        return await waitAndStop(call, { signal: stop.signal, timeoutMs }, what, outcome);
       } catch (error) {
-        if (!stop.aborted) throw error;
+        if (stop.reason === undefined) throw error;
         throw signal?.aborted === true ? cancelled(signal, outcome) : closed(outcome);
       }
     });

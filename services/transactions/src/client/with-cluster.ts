@@ -12,7 +12,7 @@ import { CannotPrepare, ParticipantError } from "../participants/participant.ts"
 import { Participants } from "../participants/participants.ts";
 import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
-import { askDecider, type Coordination, type Plan } from "./coordination.ts";
+import { askDecider, type Begun, type Coordination, type Plan } from "./coordination.ts";
 import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { newTxId, type DistributedTransaction } from "./transaction.ts";
@@ -75,12 +75,12 @@ export class WithCluster implements Coordination {
     return isKnown() ? undefined : this.local();
   }
 
-  async committedWith({ key, deadlineMs, signal }: Plan): Promise<TxId | undefined> {
+  async committedWith({ key, deadlineMs, stop: { signal } }: Plan): Promise<TxId | undefined> {
     await this.cluster(deadlineMs, signal);
     return this.ledger.committedWith(key, deadlineMs, signal);
   }
 
-  async begin({ deadlineMs, decidedBy, signal }: Plan): ReturnType<Coordination["begin"]> {
+  async begin({ deadlineMs, decidedBy, stop: { signal } }: Plan): Promise<Begun> {
     const { view, atMs } = await this.cluster(deadlineMs, signal);
     // A transaction's name contains its deadline. Convert that deadline from our clock to the nodes' clock.
     const id = newTxId(view.ledger, view.timeMs + deadlineMs - atMs);
@@ -94,10 +94,6 @@ export class WithCluster implements Coordination {
         return this.ledger.read(name, range, deadlineMs, { signal: either });
       },
     };
-  }
-
-  async afterWork(): Promise<void> {
-    // Nothing to do here, because the idempotency key travels in the commit request.
   }
 
   prepare(step: () => Promise<void>): Promise<void> {
@@ -116,7 +112,7 @@ export class WithCluster implements Coordination {
     tx: DistributedTransaction,
     error: unknown,
     _: unknown,
-    { deadlineMs, signal }: Plan,
+    { deadlineMs, stop: { signal } }: Plan,
   ): Promise<boolean> {
     if (error instanceof TransactionAborted && error.reason !== "lost") this.known = undefined;
     if (!tx.hasUnknownName(this.keyspaces)) return false;

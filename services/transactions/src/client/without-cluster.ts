@@ -20,7 +20,7 @@ import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers } from "../tasks.ts";
 import { within } from "../time.ts";
 import { TransactionAborted } from "./aborted.ts";
-import { askDecider, type Coordination, type Plan } from "./coordination.ts";
+import { askDecider, type Begun, type Coordination, type Plan } from "./coordination.ts";
 import { KeyTable } from "./key-table.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import { newTxId, type DistributedTransaction } from "./transaction.ts";
@@ -95,7 +95,7 @@ export class WithoutCluster implements Coordination {
     };
   }
 
-  async committedWith({ key, deadlineMs, signal }: Plan): Promise<TxId | undefined> {
+  async committedWith({ key, deadlineMs, stop: { signal } }: Plan): Promise<TxId | undefined> {
     try {
       return await within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
     } catch (error) {
@@ -104,15 +104,20 @@ export class WithoutCluster implements Coordination {
     }
   }
 
-  async begin({ deadlineMs, decidedBy, signal }: Plan): ReturnType<Coordination["begin"]> {
+  begin(plan: Plan): Begun | Promise<Begun> {
+    const { deadlineMs, decidedBy, stop } = plan;
     const { directory } = this;
     const names = decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
     if (decidedBy !== undefined && !this.isDatabase(decidedBy)) {
       throw new TypeError(`${decidedBy} cannot decide: decidedBy must name a database in participants`);
     }
-    if (names.some((name) => directory.known(name) === undefined)) {
-      await within(deadlineMs, waitFor(this.checkSome(names), { signal }, "no answer"));
-    }
+    if (names.every((name) => directory.known(name) !== undefined)) return this.begun(plan);
+    const checked = waitFor(this.checkSome(names), { signal: stop.signal }, "no answer");
+    return within(deadlineMs, checked).then(() => this.begun(plan));
+  }
+
+  private begun({ deadlineMs, decidedBy }: Plan): Begun {
+    const { directory } = this;
     const dueMs = Date.now() + deadlineMs - performance.now();
     return {
       name: (first) => {
@@ -123,19 +128,19 @@ export class WithoutCluster implements Coordination {
     };
   }
 
-  async afterWork(tx: DistributedTransaction, { key }: Plan): Promise<void> {
+  afterWork(tx: DistributedTransaction, { key }: Plan): Promise<void> | undefined {
     if (tx.hasKeys) throw needsCluster("a key space");
-    if (key !== "") await this.keys.insert(tx, key, branchId(tx.id, tx.decider!));
+    if (key === "") return void this.checkDecider(tx);
+    return this.keys.insert(tx, key, branchId(tx.id, tx.decider!)).then(() => this.checkDecider(tx));
+  }
+
+  private checkDecider(tx: DistributedTransaction): void {
     const { id, decider = "" } = tx;
     // The transaction's name contains an id of the deciding database. It no longer matches if that database was
     // replaced during the attempt.
-    if (this.directory.known(decider)?.ledger !== parseTxId(id)!.ledger) {
+    if (!id.startsWith(`q.${this.directory.known(decider)?.ledger}.`)) {
       throw new TransactionAborted(id, "lost", decider);
     }
-  }
-
-  prepare(step: () => Promise<void>): Promise<void> {
-    return step();
   }
 
   ledgerFor(tx: DistributedTransaction): ReturnType<Coordination["ledgerFor"]> {

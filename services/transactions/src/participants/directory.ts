@@ -132,17 +132,20 @@ export class Directory {
    */
   connect(connections: number, isChecking: boolean): Connections {
     const open = new Participants(this.openable, connections);
+    const getChecked = async (name: string, ledger: string | undefined) => {
+      // Loop, because `forgetAfter` may discard the check's result again before this function resumes.
+      while (!this.checked.has(name)) await this.check(name);
+      const isOther = ledger !== undefined && ledger !== this.checked.get(name)!.ledger;
+      return isOther ? undefined : open.get(name);
+    };
     return {
       names: open.names,
       has: (name) => open.has(name),
       isKeyspace: () => false,
       close: () => open.close(),
-      get: async (name, ledger) => {
-        if (!open.has(name) || !(isChecking || ledger !== undefined)) return open.get(name);
-        // Loop, because `forgetAfter` may discard the check's result again before this function resumes.
-        while (!this.checked.has(name)) await this.check(name);
-        const isOther = ledger !== undefined && ledger !== this.checked.get(name)!.ledger;
-        return isOther ? undefined : open.get(name);
+      get: (name, ledger) => {
+        const needsCheck = ledger !== undefined || (isChecking && !this.checked.has(name));
+        return needsCheck && open.has(name) ? getChecked(name, ledger) : open.get(name);
       },
     };
   }

@@ -17,7 +17,7 @@ import {
 } from "./database-branch.ts";
 import { firstWord, mayBeSeveral, statementsOf } from "./keywords.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
-import { giveBack, type Login, seconds } from "./mariadb-session.ts";
+import { coreOf, execute, giveBack, type Login, seconds } from "./mariadb-session.ts";
 import { type BranchLimits, codeOf } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
@@ -155,7 +155,7 @@ export class MariaDbBranch implements DatabaseBranch {
     // A direct query's `SET ROLE` is sent as it is, and must be taken back too.
     this.hasRole ||= words.includes("SET") && /\bROLE\b/i.test(sql);
     // An error has no flags, so the driver would keep those of our own last `SET`.
-    statusOf(connection).serverStatus &= ~STATE_CHANGED;
+    coreOf(connection).serverStatus &= ~STATE_CHANGED;
     try {
       const result = await send(connection, this.label + sql);
       const { affectedRows = 0 } = Object(result[0]) as { readonly affectedRows?: number };
@@ -188,7 +188,7 @@ export class MariaDbBranch implements DatabaseBranch {
     if (this.needsSavepoint === true || this.unit?.type === "single" || this.isEmpty) return;
     // `XA END` fails if the server chose the branch as a deadlock victim.
     await this.run(`XA END ${this.xid}`).catch(() => {});
-    await this.working().query(`XA ROLLBACK ${this.xid}`);
+    await execute(this.working(), `XA ROLLBACK ${this.xid}`);
     this.isEmpty = true;
     this.mustPrepare = false;
   }
@@ -255,13 +255,13 @@ export class MariaDbBranch implements DatabaseBranch {
         // A MariaDB session that has lost its branch answers OK and commits nothing. Only the marker row shows that.
         const check = `IF NOT EXISTS (SELECT 1 FROM ${branches} WHERE branch = '${branchId(tx, participant)}') THEN
           SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'the server answered OK and committed nothing'; END IF`;
-        await connection.query(`BEGIN NOT ATOMIC XA COMMIT ${name}; ${check}; END`);
-      } else if (this.isPrepared) await connection.query(`${endOf(outcome)} ${name}`);
+        await execute(connection, `BEGIN NOT ATOMIC XA COMMIT ${name}; ${check}; END`);
+      } else if (this.isPrepared) await execute(connection, `${endOf(outcome)} ${name}`);
       else if (!this.isEmpty) {
         // `XA END` fails if the server chose the branch as a deadlock victim. Ignore that, because the branch then only
         // needs its rollback.
-        await connection.query(`XA END ${name}`).catch(() => {});
-        await connection.query(`${endOf(outcome)} ${name}${outcome === "committed" ? " ONE PHASE" : ""}`);
+        await execute(connection, `XA END ${name}`).catch(() => {});
+        await execute(connection, `${endOf(outcome)} ${name}${outcome === "committed" ? " ONE PHASE" : ""}`);
       }
     } catch (error) {
       this.abandon();
@@ -287,7 +287,7 @@ export class MariaDbBranch implements DatabaseBranch {
       for (const setting of missing) {
         this.hasRole ||= setting.names.includes("ROLE");
         this.applied = [...this.applied, setting];
-        await this.working().query(setting.sql);
+        await execute(this.working(), setting.sql);
       }
       if (this.needsSavepoint !== true) return;
       await this.run(SAVEPOINT);
@@ -312,7 +312,7 @@ export class MariaDbBranch implements DatabaseBranch {
     const statements = [`SET ${[...first, level, ...check].join(", ")}`, `XA START ${this.xid}`];
     this.isEmpty = false;
     // A compound statement restores `sql_mode` when it ends.
-    if (first.some((each) => each.startsWith("sql_mode"))) await this.working().query(statements.shift()!);
+    if (first.some((each) => each.startsWith("sql_mode"))) await execute(this.working(), statements.shift()!);
     await this.runTogether(statements);
   }
 
@@ -351,11 +351,11 @@ export class MariaDbBranch implements DatabaseBranch {
       await this.restoreRole();
     }
     this.applied = isSame ? settings : [];
-    await this.working().query(`SET ${assignments.join(", ")}`);
+    await execute(this.working(), `SET ${assignments.join(", ")}`);
   }
 
   private async restoreRole(): Promise<void> {
-    if (this.hasRole) await this.working().query(this.options.login.setRole);
+    if (this.hasRole) await execute(this.working(), this.options.login.setRole);
     this.hasRole = false;
   }
 
@@ -389,13 +389,13 @@ export class MariaDbBranch implements DatabaseBranch {
   private async runTogether(statements: readonly string[]): Promise<void> {
     const isCompound = this.options.login.isMariaDb && statements.length > 1;
     for (const sql of isCompound ? [`BEGIN NOT ATOMIC ${statements.join("; ")}; END`] : statements)
-      await this.working().query(sql);
+      await execute(this.working(), sql);
   }
 
   /** Runs a statement of ours that does not change the session itself. */
   private async run(sql: string): Promise<void> {
     const connection = this.working();
-    await connection.query(sql);
+    await execute(connection, sql);
     this.hasForeignState ||= hasChangedState(connection);
   }
 
@@ -419,12 +419,7 @@ export class MariaDbBranch implements DatabaseBranch {
 }
 
 function hasChangedState(connection: PoolConnection): boolean {
-  return (statusOf(connection).serverStatus & STATE_CHANGED) !== 0;
-}
-
-/** Returns the object that has the flags of the server's last answer, which the driver's types omit. */
-function statusOf({ connection }: PoolConnection): { serverStatus: number } {
-  return connection as unknown as { serverStatus: number };
+  return (coreOf(connection).serverStatus & STATE_CHANGED) !== 0;
 }
 
 /** Formats a branch's XA identifier. The names contain no character that needs escaping. */

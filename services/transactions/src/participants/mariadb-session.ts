@@ -27,6 +27,13 @@ export interface Login {
   readonly setRole: string;
 }
 
+interface Core {
+  /** The flags of the server's last answer. */
+  serverStatus: number;
+  query(sql: string, callback: (error: unknown) => void): void;
+  reset(callback: (error: unknown) => void): void;
+}
+
 /** The variables that the driver sets at the login. Their defaults differ even where a reset keeps them. */
 const CHARACTER_SET: readonly string[] = ["character_set_client", "character_set_results", "collation_connection"];
 
@@ -74,14 +81,28 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
 export async function giveBack(connection: PoolConnection, limitMs: number, setRole?: string): Promise<void> {
   const timer = destroyAfter(socketOf(connection.connection), limitMs);
   try {
-    if (setRole !== undefined) await connection.query(setRole);
-    await connection.reset();
+    if (setRole !== undefined) await execute(connection, setRole);
+    await new Promise((resolve, reject) =>
+      coreOf(connection).reset((error) => (error ? reject(error) : resolve(error))),
+    );
     connection.release();
   } catch {
     connection.destroy();
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Runs a statement of ours. The driver's promise interface would capture a stack trace for it, which is slow. */
+export function execute(connection: PoolConnection, sql: string): Promise<void> {
+  return new Promise((resolve, reject) =>
+    coreOf(connection).query(sql, (error) => (error ? reject(error) : resolve())),
+  );
+}
+
+/** Returns the driver's connection with callbacks, with members that its types omit. */
+export function coreOf({ connection }: PoolConnection): Core {
+  return connection as unknown as Core;
 }
 
 export function socketOf(connection: object): Socket {

@@ -3,21 +3,14 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 
-import type { PoolConnection, QueryOptions } from "mysql2/promise";
-
 import { MariaDbBranch, type MariaDbBranchOptions } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 
 /** The result of a commit to which the server answers with an error. */
 function commitWith(code: string): Promise<string> {
-  const connection = {
-    query: (query: string | QueryOptions) => {
-      const isCommit = (typeof query === "string" ? query : query.sql).startsWith("XA COMMIT");
-      return isCommit
-        ? Promise.reject(Object.assign(new Error(code), { code }))
-        : Promise.resolve([{ affectedRows: 1 }]);
-    },
-  } as unknown as PoolConnection;
+  const query = (sql: string, callback: (error: unknown) => void) =>
+    callback(sql.startsWith("XA COMMIT") ? Object.assign(new Error(code), { code }) : null);
+  const connection = { connection: { query } };
   const login = { isMariaDb: false, level: "READ COMMITTED", assignments: [] };
   const limits = { lockMs: 1, idleMs: 1 };
   const options = { connection, login, limits, tx: "q.l.1.1", participant: "stock", branches: "branches" };

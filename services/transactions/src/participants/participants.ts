@@ -38,15 +38,15 @@ export class Participants {
    * Returns the participant of this name, and opens it if necessary. Resolves to undefined if there is none.
    * @throws ParticipantError
    */
-  async get(name: string): Promise<OpenParticipant | undefined> {
-    if (this.isClosed) throw new ParticipantError(name, "its connections are closed");
+  get(name: string): Promise<OpenParticipant | undefined> {
+    if (this.isClosed) return Promise.reject(new ParticipantError(name, "its connections are closed"));
     const registration = this.registered.get(name);
     const known = this.open.get(name);
     if (known !== undefined && known.registration === registration) return known.participant;
     this.open.delete(name);
     // Running calls finish on the old connections.
     void known?.participant.then((participant) => participant.close()).catch(() => {});
-    if (registration === undefined) return undefined;
+    if (registration === undefined) return Promise.resolve(undefined);
     const participant = openParticipant(registration, this.connections);
     this.open.set(name, { registration, participant });
     // Do not cache a failure to open, because a missing password may be available at the next attempt.

@@ -12,7 +12,7 @@ import { endingOf, mayBeSeveral, mayEndTransaction, statementsOf } from "./keywo
 import { type BranchLimits, destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { blockedStatements, claimKey, HELD_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
-import { PrefixedQuery, runBatch } from "./postgres-requests.ts";
+import { PrefixedQuery, type QueryOptions, runBatch } from "./postgres-requests.ts";
 import * as session from "./postgres-session.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -73,6 +73,14 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
   private isCancelled = false;
 
+  /**
+   * If the wait for a synchronous standby is cancelled, the server only sends a warning. We recognise that warning by its
+   * `routine` field, because its text depends on the server's language.
+   */
+  private readonly onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
+    this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
+  };
+
   constructor(options: PostgresBranchOptions) {
     this.options = options;
     this.client = options.client;
@@ -89,22 +97,28 @@ export class PostgresBranch implements DatabaseBranch {
    * @example
    * await tx.postgres("orders").query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]);
    */
-  async query<Row extends pg.QueryResultRow>(
+  query<Row extends pg.QueryResultRow>(
     query: string | pg.QueryConfig | pg.QueryArrayConfig,
     values?: readonly unknown[],
   ): Promise<pg.QueryResult<Row>> {
     const given: pg.QueryConfig = typeof query === "string" ? { text: query } : query;
-    const { text } = given;
-    const options = {
-      ...given,
-      text,
-      values: (values as unknown[] | undefined) ?? given.values ?? [],
-      ...this.labelled(text),
-    };
-    if (!Array.isArray(options.values)) throw new TypeError("the values of a query must be an array");
+    // The text and the values may be getters, as those of SQL templates are.
+    return this.send(Object.assign({}, given, { text: given.text, values: (values as unknown[]) ?? given.values }));
+  }
+
+  /**
+   * Runs a query, and may change its options.
+   * @internal
+   */
+  async send<Row extends pg.QueryResultRow>(options: QueryOptions): Promise<pg.QueryResult<Row>> {
+    const { text } = options;
+    if (typeof text !== "string" || !Array.isArray(options.values ?? [])) {
+      throw new TypeError("a query needs a text, and its values must be an array");
+    }
     // If a later statement of the text might end the transaction, use the extended protocol, in which the server refuses
     // a text with several statements.
     if (mayEndTransaction(text)) Object.assign(options, this.refuseEnding(text));
+    if (this.label !== "") Object.assign(options, this.labelled(text));
     // The driver would take the answers to our statements for those to a named one.
     if (options.name || mayBeSeveral(text)) await this.flush();
     const client = this.working();
@@ -114,7 +128,7 @@ export class PostgresBranch implements DatabaseBranch {
         client.query(new PrefixedQuery(this.takePending(), options, callback, (error) => (this.failure ??= error)));
       });
       // For several statements the driver returns an array, which its types do not declare.
-      for (const { command, rowCount } of [result].flat()) {
+      for (const { command, rowCount } of Array.isArray(result) ? result : [result]) {
         this.hasWritten ||= WRITES.has(command) && rowCount !== 0;
         this.mayHoldLocks ||= !LOCK_FREE.has(command);
       }
@@ -265,7 +279,7 @@ export class PostgresBranch implements DatabaseBranch {
     const timer = destroyAfter(client.connection.stream, resetMs);
     try {
       // All of this is one request, so that a pooler does not take the connection away in between.
-      await runBatch(client, [...end, ...session.RESET_ROLE, ...session.CLEAN], tags, this.isPrepared);
+      await runBatch(client, [...end, ...session.CLEAN_AND_CHECK], tags, this.isPrepared);
     } catch (error) {
       if (tags.length < end.length) throw explain(error);
     } finally {
@@ -283,28 +297,14 @@ export class PostgresBranch implements DatabaseBranch {
    * Inserts the marker rows and runs `statements`, which prepare or commit the branch.
    * @throws the driver's error
    */
-  private async end(
-    state: string,
-    markers: readonly string[],
-    statements: readonly string[],
-    tags: string[],
-  ): Promise<void> {
+  private end(state: string, markers: readonly string[], statements: readonly string[], tags: string[]): Promise<void> {
     const client = this.working();
     const rows = markers.map((name) => `('${name}', '${state}')`).join(", ");
     // The deferred triggers fire first, so that they still see the application's role. The marker rows need ours, and a
     // prepared transaction can be ended only by the role that has prepared it.
     const insert = [session.FIRE_DEFERRED, ...session.RESET_ROLE, `INSERT INTO quorate_tx.branches VALUES ${rows}`];
-    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
-    // its `routine` field, because its text depends on the server's language.
-    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
-      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
-    };
     this.isEnding = true;
-    try {
-      await runBatch(client.on("notice", onNotice), [...this.takePending(), ...insert, ...statements], tags);
-    } finally {
-      client.off("notice", onNotice);
-    }
+    return runBatch(client.on("notice", this.onNotice), [...this.takePending(), ...insert, ...statements], tags);
   }
 
   /**
@@ -313,7 +313,7 @@ export class PostgresBranch implements DatabaseBranch {
    */
   private release(tags: readonly string[]): void {
     const isClean = tags.at(-1) === "SELECT 1" && tags.at(-2) === "DISCARD TEMP";
-    this.client?.release(!isClean || this.isCancelled || this.failure !== undefined);
+    this.client?.off("notice", this.onNotice).release(!isClean || this.isCancelled || this.failure !== undefined);
     this.client = undefined;
   }
 

@@ -6,21 +6,26 @@
 import pg from "pg";
 
 /** The messages `Bind` and `Execute` for the unnamed statement, without parameters. */
-const RUN = Buffer.from("B\0\0\0\x0c\0\0\0\0\0\0\0\0E\0\0\0\x09\0\0\0\0\0", "latin1");
+const RUN = "B\0\0\0\x0c\0\0\0\0\0\0\0\0E\0\0\0\x09\0\0\0\0\0";
 
-/** The methods through which the driver drives a query, which its types omit. */
+/** The members through which the driver drives a query, which its types omit. */
 interface DriverQuery {
+  readonly _result: { _types: unknown };
   submit(connection: pg.Connection): void;
   handleCommandComplete(message: unknown, connection: unknown): void;
   handleError(error: Error, connection: unknown): void;
   requiresPreparation(): boolean;
 }
 
-const DriverQuery = pg.Query as unknown as new (config: object, values: unknown, callback: Callback) => DriverQuery;
+const DriverQuery = pg.Query as unknown as new (config: unknown, values: unknown, callback: Callback) => DriverQuery;
+
+const USUAL = new Set(["text", "values", "name", "types", "callback"]);
+
+export type QueryOptions = pg.QueryConfig & { readonly query_timeout?: number | undefined };
 
 type Callback = (error: Error | null | undefined, result: never) => void;
 
-/** One statement of the application, behind statements of ours that return no rows. */
+/** One query of the application, behind statements of ours that return no rows. */
 export class PrefixedQuery extends DriverQuery {
   /** The driver reads this option from the query object. */
   readonly query_timeout: unknown;
@@ -31,11 +36,14 @@ export class PrefixedQuery extends DriverQuery {
 
   constructor(
     prefix: readonly string[],
-    config: pg.QueryConfig & { readonly query_timeout?: number },
+    config: QueryOptions,
     callback: Callback,
     onPrefixError: (error: Error) => void,
   ) {
-    super(config, undefined, callback);
+    // The driver clones an options object in a slow way, so we avoid one where the usual options are all there is.
+    const isUsual = Object.keys(config).every((name) => USUAL.has(name));
+    super(isUsual ? config.text : config, config.values, callback);
+    if (isUsual) Object.assign(this, { name: config.name, types: config.types })._result._types = config.types;
     this.query_timeout = config.query_timeout;
     this.prefix = prefix;
     this.ahead = prefix.length;
@@ -124,17 +132,14 @@ class Batch implements pg.Submittable {
 
 /** Encodes the messages that parse and run each statement. The driver would write three buffers for each. */
 function encode(statements: readonly string[]): Buffer {
-  const bytes = Buffer.allocUnsafe(statements.reduce((sum, sql) => sum + Buffer.byteLength(sql) + 9 + RUN.length, 0));
-  let at = 0;
+  let text = "";
   for (const sql of statements) {
+    // Each character of `text` stands for one byte.
+    const bytes = Buffer.byteLength(sql) === sql.length ? sql : Buffer.from(sql).toString("latin1");
+    const size = bytes.length + 8;
+    const length = String.fromCodePoint(size >>> 24, (size >>> 16) & 255, (size >>> 8) & 255, size & 255);
     // `Parse` has a type, a length, an empty name, the text, and the number of parameters.
-    const length = bytes.write(sql, at + 6);
-    bytes[at] = 0x50;
-    bytes.writeInt32BE(length + 8, at + 1);
-    bytes[at + 5] = 0;
-    at += 6 + length;
-    at = bytes.writeUIntBE(0, at, 3);
-    at += RUN.copy(bytes, at);
+    text += `P${length}\0${bytes}\0\0\0${RUN}`;
   }
-  return bytes;
+  return Buffer.from(text, "latin1");
 }

@@ -27,10 +27,11 @@ export const FIRE_DEFERRED = "SET CONSTRAINTS ALL IMMEDIATE";
 export const RESET_ROLE: readonly string[] = ["RESET SESSION AUTHORIZATION", "RESET ROLE"];
 /** Takes back all other settings, whatever has made them, and removes cursors and temporary tables. */
 export const RESET_SESSION: readonly string[] = ["RESET ALL", "CLOSE ALL", "DISCARD TEMP"];
-/**
- * Resets a session for its next branch. The last statement returns a row only on a primary, and not on a standby.
- */
-export const CLEAN: readonly string[] = [
+/** Resets a session for its next branch, after it has committed. */
+export const CLEAN: readonly string[] = [...RESET_SESSION, "SELECT pg_advisory_unlock_all()"];
+/** Resets any other session. The last statement returns a row only on a primary, and not on a standby. */
+export const CLEAN_AND_CHECK: readonly string[] = [
+  ...RESET_ROLE,
   ...RESET_SESSION,
   "SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()",
 ];
@@ -55,15 +56,13 @@ export function factsOf(row: Readonly<Record<string, string | null>>): SessionFa
 
 /** Returns the statements that set a branch's time limits. They leave a stricter limit of the server alone. */
 export function limitsOf(facts: SessionFacts, { lockMs, idleMs }: BranchLimits): readonly string[] {
-  const limit = (name: string, ms: number, ownMs: number) =>
-    ownMs > 0 && ownMs <= ms ? [] : `SET LOCAL ${name} = ${ms}`;
-  return [
-    limit("lock_timeout", lockMs, facts.lockMs),
-    limit("idle_in_transaction_session_timeout", idleMs, facts.idleMs),
-    // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect a
-    // dead link then. TCP sends none while data is unacknowledged, so that case needs its own timeout.
-    `SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}`,
-    "SET LOCAL tcp_keepalives_interval = 1",
-    facts.hasUserTimeout ? `SET LOCAL tcp_user_timeout = ${idleMs}` : [],
-  ].flat();
+  const limits = [];
+  if (facts.lockMs === 0 || facts.lockMs > lockMs) limits.push(`SET LOCAL lock_timeout = ${lockMs}`);
+  if (facts.idleMs === 0 || facts.idleMs > idleMs)
+    limits.push(`SET LOCAL idle_in_transaction_session_timeout = ${idleMs}`);
+  // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect a dead
+  // link then. TCP sends none while data is unacknowledged, so that case needs its own timeout.
+  limits.push(`SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}`, "SET LOCAL tcp_keepalives_interval = 1");
+  if (facts.hasUserTimeout) limits.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
+  return limits;
 }

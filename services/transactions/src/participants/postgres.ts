@@ -248,7 +248,8 @@ export class PostgresParticipant implements Participant {
   async begin(tx: TxId, limits: BranchLimits): Promise<PostgresBranch> {
     let client: pg.PoolClient | undefined;
     try {
-      client = await this.connect();
+      client = await this.pool.connect();
+      if (!this.identified.has(client)) await this.identify(client);
       let known = this.facts.get(client);
       if (known === undefined || known.atMs + FACTS_MS < performance.now()) {
         const { rows } = await resultWithin(client, FACTS, limits.idleMs);
@@ -262,24 +263,26 @@ export class PostgresParticipant implements Participant {
     }
   }
 
-  /**
-   * Takes a connection from the pool, and verifies on first use that it leads to the registered database.
-   * @throws the driver's error, or ParticipantError if the connection leads to another database
-   */
+  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
   private async connect(): Promise<pg.PoolClient> {
-    const { name, identity, identified } = this;
     const client = await this.pool.connect();
-    if (identity === undefined || identified.has(client)) return client;
+    if (this.identified.has(client)) return client;
+    await this.identify(client).catch((error: unknown) => (client.release(true), Promise.reject(error)));
+    return client;
+  }
+
+  /** Verifies that a new connection leads to the registered database. */
+  private async identify(client: pg.PoolClient): Promise<void> {
+    const { name, identity } = this;
     try {
-      const { rows } = await resultWithin<{ identity: string }>(client, IDENTITY, CONNECT_MS);
-      checkIdentity({ name, identity }, rows[0]?.identity);
+      const result =
+        identity === undefined ? undefined : await resultWithin<{ identity: string }>(client, IDENTITY, CONNECT_MS);
+      checkIdentity({ name, identity }, result?.rows[0]?.identity);
     } catch (error) {
-      client.release(true);
       if (codeOf(error) === "42P01") checkIdentity({ name, identity }, undefined);
       throw error;
     }
-    identified.add(client);
-    return client;
+    this.identified.add(client);
   }
 
   private branchArray(txs: readonly TxId[]): string {

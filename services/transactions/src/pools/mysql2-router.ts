@@ -155,7 +155,7 @@ export class Router {
     }
     try {
       return await new Promise((resolve, reject) => {
-        const options = { ...query._queryOptions, sql };
+        const options = Object.assign({}, query._queryOptions, { sql });
         if (query.onResult !== undefined) {
           core[method](options, (error: unknown, ...results: unknown[]) => (error ? reject(error) : resolve(results)));
           return;

@@ -86,7 +86,11 @@ function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Po
     checkouts.set(owner, idle);
     const known = idle.pop();
     const connection: VirtualConnection =
-      known ?? new VirtualConnection({ ...routing, owner }, () => idle.includes(connection) || idle.push(connection));
+      known ??
+      new VirtualConnection(
+        Object.assign({ owner }, routing),
+        () => idle.includes(connection) || idle.push(connection),
+      );
     const handOut = (): void => {
       if (known === undefined) pool.emit("connection", connection);
       pool.emit("acquire", connection);

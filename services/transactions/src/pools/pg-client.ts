@@ -11,6 +11,7 @@ import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
+import type { QueryOptions } from "../participants/postgres-requests.ts";
 import type { Borrower } from "./borrower.ts";
 import type { Database } from "./database.ts";
 import { Session } from "./session.ts";
@@ -105,8 +106,12 @@ export class RoutedClient extends pg.Client {
     }
     if ("submit" in query) return this.submit(tx, statement, Object.assign(query, { callback })) as never;
     const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
-    const options = { types, ...query, text, ...(values && { values }), callback: undefined };
-    if (tx !== undefined) return deliver(this.inBranch(tx, statement, { ...options, text: inner }), callback);
+    const options = Object.assign({ types }, query, {
+      text: tx === undefined ? text : inner,
+      values: values!,
+      callback: undefined,
+    });
+    if (tx !== undefined) return deliver(this.inBranch(tx, statement, options), callback);
     if (outside.type !== "socket")
       return deliver(
         this.borrow(statement, (client) => client.query(options)),
@@ -115,13 +120,13 @@ export class RoutedClient extends pg.Client {
     return deliver(session.noteOutside(statement, super.query(options)), callback);
   }
 
-  private inBranch(tx: DistributedTransaction, statement: Statement, options: pg.QueryConfig): Promise<unknown> {
+  private inBranch(tx: DistributedTransaction, statement: Statement, options: QueryOptions): Promise<unknown> {
     // The branch's connection does not have this option of the pool, so it is passed with each query.
-    const timed = { query_timeout: this.config.query_timeout, ...options };
+    const timeoutMs = options.query_timeout || this.config.query_timeout;
     const send = (branch: PostgresBranch) =>
-      !timed.query_timeout
-        ? branch.query(options)
-        : branch.query(timed).catch(async (error: unknown) => {
+      !timeoutMs
+        ? branch.send(options)
+        : branch.send({ ...options, query_timeout: timeoutMs }).catch(async (error: unknown) => {
             // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
             // it would block the branch's only connection.
             if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();

@@ -118,12 +118,11 @@ export class Session {
     if (!tx.isWorking) throw new ParticipantError(name, LATE);
     const shared = tx.sharedBranch(name, type);
     if (driver?.hasEarlyHooks === true) throw shared.fail(EARLY_HOOKS);
-    const restriction = isReplica ? { isReadOnly: true } : {};
     switch (statement.type) {
       case "begin":
         if (unit !== undefined) return "BEGIN";
         // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the unit.
-        this.open = { tx, unit: this.newUnit("transaction", { ...statement.modes, ...restriction }) };
+        this.open = { tx, unit: this.newUnit("transaction", statement.modes) };
         return (
           shared.begin(this.open.unit)?.then(
             () => answer("BEGIN"),
@@ -132,7 +131,8 @@ export class Session {
         );
       case "modes":
         if (unit === undefined) this.nextModes = type === "mariadb" ? { ...this.nextModes, ...statement.modes } : {};
-        else if (unit.statements === 0) unit.modes = { ...unit.modes, ...statement.modes, ...restriction };
+        else if (unit.statements === 0)
+          unit.modes = { ...unit.modes, ...statement.modes, ...(isReplica && { isReadOnly: true }) };
         else
           throw new ParticipantError(
             name,
@@ -144,7 +144,7 @@ export class Session {
         return unit === undefined ? "COMMIT" : shared.finish(unit, "COMMIT").then(answer);
       case "setting":
       case "query":
-        return shared.query(unit ?? this.newUnit("single", restriction), statement, send);
+        return shared.query(unit ?? this.newUnit("single", {}), statement, send);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
@@ -160,7 +160,11 @@ export class Session {
   }
 
   private newUnit(type: "transaction" | "single", modes: Modes): Unit {
-    const unit = new Unit(type, this.settings, { ...this.nextModes, ...modes });
+    const unit = new Unit(
+      type,
+      this.settings,
+      Object.assign(this.nextModes, modes, this.database.isReplica ? { isReadOnly: true } : undefined),
+    );
     this.nextModes = {};
     return unit;
   }

@@ -21,13 +21,19 @@ export class Settings implements Guest {
 
   /** The settings for a branch. The modes are left out, because they cannot change once a transaction has begun. */
   get settings(): readonly Change[] {
+    if (this.isEmpty) return this.own;
     return [...this.login, ...this.own].filter(({ names }) => !names.every(isMode));
   }
 
   /** The modes of a transaction that asks for none. */
   get modes(): Modes {
+    if (this.isEmpty) return {};
     const changes = [...this.login, ...this.own].filter(({ names }) => names.some(isMode));
     return Object.assign({}, ...changes.map(({ sql }) => modesIn(sql)));
+  }
+
+  private get isEmpty(): boolean {
+    return this.login.length + this.own.length === 0;
   }
 
   record(change: Change): void {

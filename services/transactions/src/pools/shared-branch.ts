@@ -273,9 +273,9 @@ export class SharedBranch {
   /** Chooses the branch's level for its first unit, or checks that the level suits a later one (see isolation.ts). */
   private admit(unit: Unit, branch: DatabaseBranch): Promise<void> | undefined {
     const { tx, name, type } = this;
-    const modes = { ...unit.guest.modes, ...unit.modes };
-    const level = modes.level ?? branch.defaultLevel;
-    unit.isReadOnly = unit.type !== "direct" && modes.isReadOnly === true;
+    const { modes } = unit.guest;
+    const level = unit.modes.level ?? modes.level ?? branch.defaultLevel;
+    unit.isReadOnly = unit.type !== "direct" && (unit.modes.isReadOnly ?? modes.isReadOnly) === true;
     if (tx.isSerializable) return undefined;
     if (branch.isEmpty) {
       const isChosen = unit.type === "direct" || unit.modes.level !== undefined;

@@ -58,8 +58,17 @@ const ALIASES: Readonly<Record<string, string>> = {
 /** PostgreSQL's `SET` takes the value of these settings as a list of names, and not as one string. */
 const LISTS = /^(search_path|temp_tablespaces)$/i;
 
+/** The statements that ORMs send for each transaction, which need not be tokenised again and again. */
+const USUAL = new Map(
+  ["BEGIN", "START TRANSACTION", "COMMIT", "ROLLBACK"].flatMap((text) =>
+    [text, text.toLowerCase(), `${text};`].map((sql) => [sql, controlOf("mariadb", text)] as const),
+  ),
+);
+
 /** @param values - The parameters of a statement for PostgreSQL. ORMs often pass the arguments of `set_config` that way. */
 export function classify(type: DatabaseType, sql: string, values: readonly unknown[] = []): Statement {
+  const usual = USUAL.get(sql);
+  if (usual !== undefined) return usual;
   if (!CONTROL.test(firstWord(sql)) && !mayBeSeveral(sql) && !/set_config/i.test(sql)) {
     return { type: "query", sql, steps: [] };
   }
