@@ -60,6 +60,7 @@ const ROWS = {
       "/participants/contention.",
       "/participants/identity.",
       "/participants/isolation.",
+      "/participants/old-markers.",
       "/client/deployment.",
       "/bank.",
       "/orm-bank.",

@@ -1,8 +1,9 @@
 import { Module } from "@nestjs/common";
-import { TypeOrmModule } from "@nestjs/typeorm";
+import { InjectDataSource, TypeOrmModule } from "@nestjs/typeorm";
 import { mysqlDriver } from "quorate/mysql2";
 import { pgDriver } from "quorate/pg";
-import { Transactions } from "quorate/transactions";
+import { deferCommitHooks, Transactions } from "quorate/transactions";
+import { DataSource } from "typeorm";
 
 import { Order, Stock } from "./entities.js";
 import { ShopController } from "./shop.controller.js";
@@ -14,7 +15,7 @@ const { ORDERS_URL, ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
 @Module({
   imports: [
     TransactionsModule,
-    // The `driver` option is all that TypeORM needs to take part in `run`.
+    // The `driver` option lets TypeORM take part in `run`.
     TypeOrmModule.forRootAsync({
       name: "orders",
       inject: [Transactions],
@@ -43,4 +44,13 @@ const { ORDERS_URL, ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
   controllers: [ShopController],
   providers: [ShopService],
 })
-export class AppModule {}
+export class AppModule {
+  constructor(
+    transactions: Transactions,
+    @InjectDataSource("orders") orders: DataSource,
+    @InjectDataSource("stock") stock: DataSource,
+  ) {
+    // TypeORM's subscribers must hear of a commit only once `run` has committed.
+    for (const dataSource of [orders, stock]) deferCommitHooks(transactions, dataSource);
+  }
+}

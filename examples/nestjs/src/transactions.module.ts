@@ -2,13 +2,17 @@ import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { Transactions } from "quorate/transactions";
 
 /** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
+const { ORDERS_URL = "", ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
+
 @Global()
 @Module({
   providers: [
     {
       provide: Transactions,
       useFactory: () =>
-        new Transactions({ participants: { orders: process.env.ORDERS_URL, stock: process.env.STOCK_URL } }),
+        new Transactions({
+          participants: { orders: { url: ORDERS_URL, replicas: [ORDERS_REPLICA_URL] }, stock: STOCK_URL },
+        }),
     },
   ],
   exports: [Transactions],

@@ -164,6 +164,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
     calls: {
       run: (transactions, options) => transactions.run((tx) => tx.keyspace("keys").get("a"), options),
       outcome: (transactions, options) => transactions.outcome("q.ledger.1.a", options),
+      visible: (transactions, options) => transactions.visible("q.ledger.1.a", options),
     },
   }),
   KeyspaceWork: row({

@@ -336,6 +336,16 @@ test("the application's own lost connection causes no retry", async (t) => {
   assert.equal(posts, 1);
 });
 
+test("a transaction that recovery has refused too early runs again", async () => {
+  let attempts = 0;
+  const work = async (tx) => {
+    await Promise.all([orders.query(insert(1)), stock.query(insert(1))]);
+    if (++attempts === 1) assert.equal(await transactions.outcome(`${tx.id}.orders`), "aborted");
+  };
+  await run(work);
+  assert.deepEqual([attempts, await ids("orders"), await ids("stock")], [2, [1], [1]]);
+});
+
 async function whileLocked(name, work) {
   await rows(name, insert(1));
   const rival = await connect(name);

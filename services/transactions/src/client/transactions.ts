@@ -177,7 +177,7 @@ export class Transactions {
     options: TransactionRunOptions = {},
   ): Promise<T | undefined> {
     const outer = this.current;
-    if (outer === undefined) return (await this.commit(work, options)).value;
+    if (outer === undefined) return (await this.start(work, options)).value;
     // A nested call is accepted even during `close`, which waits for the outer run.
     checkRun(work, options);
     return joinRun(outer, work, options);
@@ -187,16 +187,11 @@ export class Transactions {
    * Performs an outermost {@link run}, and resolves to all that is known about its commit.
    * @internal
    */
-  commit<T>(
+  async commit<T>(
     work: (tx: DistributedTransaction) => Promise<T>,
     options: TransactionRunOptions = {},
   ): Promise<Committed<T>> {
-    checkRun(work, options);
-    const coordination = this.coordinationFor(options);
-    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
-    return this.whileOpen(options.signal, (stop) =>
-      new Run(asCurrent, options, stop, coordination, this.context).result(),
-    );
+    return this.start(work, options);
   }
 
   /**
@@ -281,6 +276,18 @@ export class Transactions {
   /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  private start<T>(
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options: TransactionRunOptions,
+  ): Promise<Committed<T>> {
+    checkRun(work, options);
+    const coordination = this.coordinationFor(options);
+    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
+    return this.whileOpen(options.signal, (stop) =>
+      new Run(asCurrent, options, stop, coordination, this.context).result(),
+    );
   }
 
   private async shutDown(timeoutMs: number): Promise<void> {

@@ -275,7 +275,7 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
   ] as const) {
     const { tx } = await transactions.commit(insertInto(decidedBy, follower), { decidedBy });
     const database = (await participants.get(follower))!;
-    assert.ok((await database.markers(DATABASE_LEDGERS, -5000)).includes(tx));
+    assert.ok((await database.markers(DATABASE_LEDGERS, -60_000)).includes(tx));
   }
 });
 

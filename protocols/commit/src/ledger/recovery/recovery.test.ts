@@ -209,3 +209,13 @@ test("failing polls keep only the ended transactions that may have a heuristic o
   assert.deepEqual(checked, [aborted]);
   assert.deepEqual(node.events.at(-2), { type: "heuristic", participant: "stock", tx: aborted });
 });
+
+test("polls go on while the removal of old marker rows is slow", () => {
+  const node = new TestNode();
+  const times: number[] = [];
+  let sweeps = 0;
+  const inDoubt = () => (times.push(node.now()), Future.of([]));
+  node.recover({ stock: { inDoubt, markers: () => (sweeps++, new Future()) } });
+  node.pass(SWEEPS_MS);
+  assert.deepEqual([sweeps > 0, new Set(gapsOf(times))], [true, new Set([1000])]);
+});

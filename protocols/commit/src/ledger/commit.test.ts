@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Commit, type CommitDriver } from "./commit.ts";
+import { branchId, txIdOf } from "./names.ts";
+import { TestNode } from "./node.fixture.ts";
+import { DatabaseRecovery } from "./recovery/database-recovery.ts";
+import { RECOVERY_DEFAULTS } from "./recovery/options.ts";
+import type { Resource, ResourceBranch } from "./resource.ts";
+import { Future, start } from "./task.ts";
+
+test("the deciding branch takes its claim only if the prepares are slow", () => {
+  const claimsAfter = (prepareMs: number): number => {
+    const node = new TestNode();
+    const prepared = new Future<void>();
+    let claims = 0;
+    const branch = { prepare: () => prepared, commit: () => {}, claim: () => Future.of(void claims++) };
+    // The casts are safe because a prepare uses nothing else.
+    const branches = new Map(["orders", "stock"].map((name) => [name, Future.of(branch as unknown as ResourceBranch)]));
+    const attempt = { id: node.newTx("1"), key: "", decidedBy: "orders", deadlineMs: 9000, branches, hasKeys: false };
+    start(new Commit(attempt, { timers: node } as unknown as CommitDriver).prepare());
+    node.pass(prepareMs);
+    prepared.resolve();
+    node.pass(1000);
+    return claims;
+  };
+  assert.deepEqual([claimsAfter(0), claimsAfter(500)], [0, 1]);
+});
+
+test("recovery refuses a transaction without a claim only once two polls have seen its branch", () => {
+  const node = new TestNode();
+  const tx = branchId(txIdOf({ ledger: "ledger001", deadlineMs: node.wallMs() + 60_000 }, "1"), "orders");
+  let refusals = 0;
+  const database: Partial<Resource> = {
+    inDoubt: () => Future.of([tx]),
+    committed: () => Future.of(new Set()),
+    isClaimed: () => Future.of(false),
+    decide: () => (refusals++, Future.of("aborted")),
+    settle: () => Future.of(undefined),
+  };
+  const recovery = new DatabaseRecovery({
+    ...RECOVERY_DEFAULTS,
+    timers: node,
+    participants: { names: ["stock"], get: () => Future.of(database as Resource) },
+    isTemporary: () => false,
+    isUsed: () => false,
+    onEvent: () => {},
+  });
+  recovery.tick();
+  assert.equal(refusals, 0);
+  node.pass(RECOVERY_DEFAULTS.intervalMs);
+  recovery.tick();
+  assert.equal(refusals, 1);
+});
