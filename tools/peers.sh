@@ -46,7 +46,7 @@ declare -A recipes=(
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
   [postgres-newest]="from_conda postgresql=18"
-  [postgres-oldest]="from_conda postgresql=10"
+  [postgres-oldest]="from_conda postgresql=10 tzdata"
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7" # For bench/.

@@ -1,9 +1,9 @@
 import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { Transactions } from "quorate/transactions";
 
-/** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
 const { ORDERS_URL = "", ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
 
+/** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
 @Global()
 @Module({
   providers: [

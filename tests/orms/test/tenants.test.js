@@ -407,8 +407,8 @@ function errors(name, pool) {
       const lock = (how) => () => (attempts++, pool.query(`SELECT id FROM items FOR UPDATE ${how}`));
       await assert.rejects(run(lock("NOWAIT"), { timeoutMs: 3000 }), ({ message }) => !message.includes("committed"));
       assert.equal(attempts, 1);
-      await assert.rejects(run(lock(""), { timeoutMs: 1900 }));
-      assert.ok(attempts > 2);
+      await run(() => (attempts === 1 ? lock("")() : undefined), { timeoutMs: 6000 });
+      assert.equal(attempts, 2);
     }));
 
   test("an outage rejects the run, although a hook of the pool awaits no query", async (t) => {

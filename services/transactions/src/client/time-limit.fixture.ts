@@ -52,6 +52,8 @@ async function run(scenario: Scenario): Promise<Ending> {
   const at = (ms: number) => (ms === Infinity ? new Promise(() => {}) : pause(ms - Date.now()));
   const branch = {
     query: () => at(TIMEOUT_MS - 2 * STEP_MS),
+    level: "READ COMMITTED",
+    defaultLevel: "READ COMMITTED",
     isEmpty: true,
     enter: () => {},
     blocked: () => Promise.resolve([]),
@@ -61,7 +63,7 @@ async function run(scenario: Scenario): Promise<Ending> {
     abandon: () => {},
   };
   const decide = () => at(outcomeMs).then(() => "committed");
-  const database = { type: "postgres", begin: () => branch, decide };
+  const database = { type: "postgres", begin: () => Promise.resolve(branch), decide };
   mock.method(Participants.prototype, "get", () => Promise.resolve(database));
   const send = async (_: string, path: string, __: unknown, waitMs: number) => {
     const view = { ledger: "l", isLeader: true, timeMs: 0, participants: [] };

@@ -345,7 +345,9 @@ export class MariaDbBranch implements DatabaseBranch {
     if (!isSame) {
       const names = this.applied.flatMap((each) => each.names).filter((name) => name !== "ROLE");
       assignments.push(
-        ...names.map((name) => `${name} = ${name.startsWith("@") ? "NULL" : "DEFAULT"}`),
+        ...names.map(
+          (name) => `${name} = ${name.startsWith("@") ? "NULL" : (options.login.values.get(name) ?? "DEFAULT")}`,
+        ),
         ...this.defaults(),
       );
       await this.restoreRole();
@@ -355,7 +357,7 @@ export class MariaDbBranch implements DatabaseBranch {
   }
 
   private async restoreRole(): Promise<void> {
-    if (this.hasRole) await execute(this.working(), this.options.login.setRole);
+    for (const sql of this.hasRole ? this.options.login.setRole : []) await execute(this.working(), sql);
     this.hasRole = false;
   }
 

@@ -23,8 +23,10 @@ export interface Login {
   readonly idleSeconds: number;
   /** The assignments that restore what a reset drops, such as the character set and the settings of `init_connect`. */
   readonly assignments: readonly string[];
-  /** The statement that returns to the role of the login. A reset does not do that. */
-  readonly setRole: string;
+  /** The SQL for the values that differ from the server's defaults, by the variable's name in capitals. */
+  readonly values: ReadonlyMap<string, string>;
+  /** The statements that return to the role of the login. A reset does not do that. */
+  readonly setRole: readonly string[];
 }
 
 interface Core {
@@ -50,12 +52,10 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
   const [after, global] = [await variables("SESSION"), await variables("GLOBAL")];
   // In MySQL, `SHOW` has raised the counters that tell whether a branch has written.
   await connection.reset();
-  const dropped = [...before].filter(
-    ([name, value]) =>
-      (value !== after.get(name) || CHARACTER_SET.includes(name)) &&
-      global.has(name) &&
-      !/^gtid_|_database$/.test(name),
-  );
+  const settable = [...before].filter(([name]) => global.has(name) && !/^gtid_|_database$/.test(name));
+  const dropped = settable.filter(([name, value]) => value !== after.get(name) || CHARACTER_SET.includes(name));
+  const changed = settable.filter(([name, value]) => value !== global.get(name));
+  const literal = (value: string): string => (/^[\d.]+$/.test(value) ? value : connection.escape(value));
   const isMariaDb = before.get("version")!.includes("MariaDB");
   const levelVariable = before.has("transaction_isolation") ? "transaction_isolation" : "tx_isolation";
   return {
@@ -66,22 +66,30 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
     lockSeconds: Number(before.get("innodb_lock_wait_timeout")),
     idleSeconds: Number(before.get("wait_timeout")),
     assignments: [
-      ...dropped.map(([name, value]) => `${name} = ${/^[\d.]+$/.test(value) ? value : connection.escape(value)}`),
+      ...dropped.map(([name, value]) => `${name} = ${literal(value)}`),
       ...users.map((name, index) => `${name} = ${connection.escape(values[index])}`),
     ],
-    // MySQL reports its roles as a quoted list.
-    setRole: `SET ROLE ${role === null ? "NONE" : isMariaDb ? connection.escapeId(String(role)) : String(role)}`,
+    values: new Map(changed.map(([name, value]) => [name.toUpperCase(), literal(value)])),
+    setRole: isMariaDb
+      ? [`SET ROLE ${role === null ? "NONE" : connection.escapeId(String(role))}`]
+      : // MySQL reports its roles as a quoted list. After `SET ROLE NONE`, version 8.0.19 denies access to the current
+        // database until that is chosen again.
+        [`SET ROLE ${String(role)}`, `USE ${connection.escapeId(connection.config.database!)}`],
   };
 }
 
 /**
  * Resets the session and returns its connection to the pool. The pool's own reset has no time limit.
- * @param setRole - A statement to run first.
+ * @param setRole - Statements to run first.
  */
-export async function giveBack(connection: PoolConnection, limitMs: number, setRole?: string): Promise<void> {
+export async function giveBack(
+  connection: PoolConnection,
+  limitMs: number,
+  setRole: readonly string[] = [],
+): Promise<void> {
   const timer = destroyAfter(socketOf(connection.connection), limitMs);
   try {
-    if (setRole !== undefined) await execute(connection, setRole);
+    for (const sql of setRole) await execute(connection, sql);
     await new Promise((resolve, reject) =>
       coreOf(connection).reset((error) => (error ? reject(error) : resolve(error))),
     );

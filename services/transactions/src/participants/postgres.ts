@@ -54,6 +54,8 @@ const WRITABLE =
  * that waits for recovery to end prepared branches.
  */
 const READ_LOCK_MS = 2000;
+/** Makes a statement read marker rows in the order of their keys. The planner would often read the whole table for a batch. */
+const BY_KEY = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
 /** How long the facts about a session are trusted. A migration or a reload of the configuration may change them. */
 const FACTS_MS = 10_000;
 const CONNECT_MS = 5000;
@@ -99,9 +101,11 @@ export class PostgresParticipant implements Participant {
     this.oldMarkers = new OldMarkers(name, {
       name: "quorate_tx.branches",
       literal: (text) => pg.escapeLiteral(text),
-      rows: (text) => this.rows(text),
+      rows: (text) => this.rows(`${BY_KEY}; ${text}`),
       remove: (branches) =>
-        this.rows(`DELETE FROM quorate_tx.branches WHERE branch IN (${branches.map(pg.escapeLiteral).join()})`),
+        this.rows(
+          `${BY_KEY}; DELETE FROM quorate_tx.branches WHERE branch IN (${branches.map(pg.escapeLiteral).join()})`,
+        ),
     });
     this.pool = new pg.Pool({
       // Use a subclass to give each new connection the current password. The driver's own way, a password function, is
