@@ -154,7 +154,9 @@ export class Commit {
     const { decider, driver } = this;
     let claimed: Reply<void> | undefined;
     const cancel =
-      decider === undefined ? undefined : driver.timers.after(CLAIM_MS, () => (claimed = start(this.claim(decider))));
+      decider === undefined
+        ? undefined
+        : driver.timers.after(CLAIM_MS, () => void (claimed = start(this.claim(decider))));
     try {
       yield* withDeadline(driver.timers, deadlineMs, together(prepared));
     } finally {

@@ -12,6 +12,7 @@ import type { Log } from "@quorate/net/log";
 import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";
 import { type Branch, type BranchLimits, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
+import type { Hook } from "../pools/shared-branch.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
 import { explained, OutcomeUnknown, ownFailure, TransactionAborted, wasRefused } from "./aborted.ts";
@@ -21,7 +22,7 @@ import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
 import type { Stop } from "./stop.ts";
-import { DistributedTransaction, type Hook } from "./transaction.ts";
+import { DistributedTransaction } from "./transaction.ts";
 
 /** The options of `Transactions.run`. */
 export interface TransactionRunOptions {
@@ -156,9 +157,9 @@ export class Run<T> {
       const text = `${tx} has committed, but its changes at ${pending.join(", ")} appear only after recovery has reached them`;
       this.log("warn", { tx, pending }, text);
     }
-    for (const hook of this.hooks) {
+    for (const { call } of this.hooks) {
       try {
-        await hook.call.call(undefined);
+        await call();
       } catch (err) {
         this.log("error", { tx, err }, `${tx} has committed, but its afterCommit hook has failed: ${messageOf(err)}`);
       }

@@ -14,7 +14,7 @@ import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { isLockRefusal, isTemporary } from "../participants/temporary.ts";
-import { SharedBranch } from "../pools/shared-branch.ts";
+import { type Hook, SharedBranch } from "../pools/shared-branch.ts";
 import { ended } from "./aborted.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
@@ -60,13 +60,6 @@ export interface AttemptOptions {
   readonly contender: Contender;
   /** Stops waiting for the work, and fails the attempt. */
   readonly interrupt: (reason: unknown) => void;
-}
-
-/** A function to call after the commit. */
-export interface Hook {
-  readonly call: () => unknown;
-  /** Whether it is dropped if the application's transaction that was open at its registration rolls back. */
-  readonly isRevocable: boolean;
 }
 
 /** What the function of `Transactions.run` receives. It reaches the participants within the transaction. */

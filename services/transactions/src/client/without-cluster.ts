@@ -130,8 +130,9 @@ export class WithoutCluster implements Coordination {
 
   afterWork(tx: DistributedTransaction, { key }: Plan): Promise<void> | undefined {
     if (tx.hasKeys) throw needsCluster("a key space");
-    if (key === "") return void this.checkDecider(tx);
-    return this.keys.insert(tx, key, branchId(tx.id, tx.decider!)).then(() => this.checkDecider(tx));
+    if (key !== "") return this.keys.insert(tx, key, branchId(tx.id, tx.decider!)).then(() => this.checkDecider(tx));
+    this.checkDecider(tx);
+    return undefined;
   }
 
   private checkDecider(tx: DistributedTransaction): void {

@@ -34,6 +34,6 @@ test("only the first words of a statement of PostgreSQL end the transaction", ()
 test("the keyword of MariaDB follows comments, or is in one that the server executes", () => {
   for (const text of ["# a\nuse b", "-- a\n use b", "/* /* a */ use b", "/*!40101 use b */", "/*!40101*/ use b"]) {
     assert.equal(firstWord(text), "USE");
-    assert.equal(statementsOf("mariadb", `DO '\\';', ` + "`;`" + `; ${text}`)[1]?.tokens[0], "USE");
+    assert.equal(statementsOf("mariadb", `DO '\\';', \`;\`; ${text}`)[1]?.tokens[0], "USE");
   }
 });

@@ -80,7 +80,7 @@ export class MariaDbBranch implements DatabaseBranch {
   /** The branch's connection, or undefined once it was released or destroyed. */
   private held: PoolConnection | undefined;
   /** Why the branch can only be rolled back: one of our own statements has failed. */
-  private failure: unknown;
+  private failure: Error | undefined;
   /** Whether the rollback or the commit has begun. A statement that is sent after it would commit on its own. */
   private isEnding = false;
   private isPrepared = false;
@@ -293,7 +293,8 @@ export class MariaDbBranch implements DatabaseBranch {
       await this.run(SAVEPOINT);
       this.needsSavepoint = false;
     } catch (error) {
-      throw (this.failure ??= codeOf(error) === "ER_XAER_DUPID" ? options.explain(error) : error);
+      throw (this.failure ??=
+        error instanceof Error && codeOf(error) !== "ER_XAER_DUPID" ? error : options.explain(error));
     }
   }
 

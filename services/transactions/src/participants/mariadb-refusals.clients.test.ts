@@ -49,7 +49,7 @@ test("the name of an open or prepared branch is refused, and that branch still c
   t.after(() => first.abandon());
   const useAgain = async () => {
     const second = await participant.begin(tx, limits);
-    await second.query("DO 1").finally(() => second.settle("aborted"));
+    await second.query("DO 1").finally(() => second.abandon());
   };
   await first.query("INSERT INTO items VALUES ('lamp', 1)");
   await assert.rejects(useAgain(), { message: USED_TWICE });

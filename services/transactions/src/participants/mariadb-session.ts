@@ -37,7 +37,7 @@ interface Core {
 }
 
 /** The variables that the driver sets at the login. Their defaults differ even where a reset keeps them. */
-const CHARACTER_SET: readonly string[] = ["character_set_client", "character_set_results", "collation_connection"];
+const CHARACTER_SET = /^(character_set_(client|results)|collation_connection)$/;
 
 /** Notes the state of a new session, and resets it. Comparing its variables before and after shows what a reset drops. */
 export async function loginOf(connection: PoolConnection): Promise<Login> {
@@ -53,7 +53,7 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
   // In MySQL, `SHOW` has raised the counters that tell whether a branch has written.
   await connection.reset();
   const settable = [...before].filter(([name]) => global.has(name) && !/^gtid_|_database$/.test(name));
-  const dropped = settable.filter(([name, value]) => value !== after.get(name) || CHARACTER_SET.includes(name));
+  const dropped = settable.filter(([name, value]) => value !== after.get(name) || CHARACTER_SET.test(name));
   const changed = settable.filter(([name, value]) => value !== global.get(name));
   const literal = (value: string): string => (/^[\d.]+$/.test(value) ? value : connection.escape(value));
   const isMariaDb = before.get("version")!.includes("MariaDB");

@@ -103,7 +103,7 @@ export class PostgresBranch implements DatabaseBranch {
   ): Promise<pg.QueryResult<Row>> {
     const given: pg.QueryConfig = typeof query === "string" ? { text: query } : query;
     // The text and the values may be getters, as those of SQL templates are.
-    return this.send(Object.assign({}, given, { text: given.text, values: (values as unknown[]) ?? given.values }));
+    return this.send(Object.assign({}, given, { text: given.text, values: (values ?? given.values) as unknown[] }));
   }
 
   /**

@@ -54,9 +54,11 @@ export class RoutedClient extends pg.Client {
     this.place = database;
     this.outside = outside;
     this.config = config;
+    // A branch logs in with the participant's URL, so it already has the settings from there.
+    const common = loginSettings(new pg.Client(database.transactions.addressOf(database.name)!.url));
     this.session = new Session(
       database,
-      loginSettings(this, new pg.Client(database.transactions.addressOf(database.name)!.url)),
+      loginSettings(this).filter(({ sql }) => !common.some((each) => each.sql === sql)),
     );
     // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
     // omit both.
@@ -204,23 +206,15 @@ function endOf(query: Submittable): Promise<void> {
   return end;
 }
 
-/**
- * Returns the settings that a client makes at its login, such as `options: "-c search_path=shop"`, unless a branch logs
- * in with the same.
- */
-function loginSettings(client: pg.Client, branch: pg.Client): readonly Change[] {
-  const [own, common] = [client, branch].map((each) => {
-    // The driver's types omit the member in which it has merged the options, the URL and the environment.
-    const { connectionParameters: all } = each as unknown as {
-      connectionParameters: Record<string, string | undefined>;
-    };
-    const flags = (all["options"] ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
-    return [
-      ...[...flags].map(([, name, value]) =>
-        postgresChange(name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")),
-      ),
-      ...LOGIN_SETTINGS.flatMap((name) => (all[name] ? postgresChange(name, String(all[name])) : [])),
-    ];
-  });
-  return own!.filter(({ sql }) => !common!.some((each) => each.sql === sql));
+/** Returns the settings that a client makes at its login, such as `options: "-c search_path=shop"`. */
+function loginSettings(client: pg.Client): readonly Change[] {
+  // The driver's types omit the member in which it has merged the options, the URL and the environment.
+  const all = Reflect.get(client, "connectionParameters") as Record<string, string | undefined>;
+  const flags = (all["options"] ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
+  return [
+    ...Array.from(flags, ([, name, value]) =>
+      postgresChange(name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")),
+    ),
+    ...LOGIN_SETTINGS.flatMap((name) => (all[name] ? postgresChange(name, `${all[name] as string | number}`) : [])),
+  ];
 }

@@ -9,11 +9,10 @@
 import { unreachable } from "@quorate/kernel";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
-import type { DatabaseBranch } from "../participants/database-branch.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { Database } from "./database.ts";
 import { Settings } from "./settings.ts";
-import { Unit } from "./shared-branch.ts";
+import { type Send, Unit } from "./shared-branch.ts";
 import type { Change, Modes, Statement } from "./statements.ts";
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
@@ -86,10 +85,10 @@ export class Session {
    * @param send - Sends the statement unchanged.
    * @param answer - Builds the driver's result for a statement that is not sent.
    */
-  run<Branch extends DatabaseBranch, Result>(
+  run<Result>(
     tx: DistributedTransaction,
     statement: Statement,
-    send: (branch: Branch) => Promise<Result>,
+    send: Send<Result>,
     answer: (command: Command) => Result,
   ): Promise<Result> {
     try {
@@ -100,10 +99,10 @@ export class Session {
     }
   }
 
-  private start<Branch extends DatabaseBranch, Result>(
+  private start<Result>(
     tx: DistributedTransaction,
     statement: Statement,
-    send: (branch: Branch) => Promise<Result>,
+    send: Send<Result>,
     answer: (command: Command) => Result,
   ): Promise<Result> | Command {
     const { name, type, isReplica, driver } = this.database;

@@ -9,14 +9,38 @@
 
 import { pause } from "@quorate/calls";
 
-import type { DistributedTransaction } from "../client/transaction.ts";
-import type { DatabaseBranch, Entry } from "../participants/database-branch.ts";
+import type { Waits } from "../client/waits.ts";
+import type { DatabaseBranch, Entry, Level } from "../participants/database-branch.ts";
 import { type DatabaseType, statementsOf } from "../participants/keywords.ts";
-import { codeOf, ParticipantError } from "../participants/participant.ts";
+import { type BranchLimits, codeOf, ParticipantError } from "../participants/participant.ts";
 import { Restart } from "../participants/temporary.ts";
 import { firstLevel, inInnoDb, inPostgres } from "./isolation.ts";
 import { replaces, Settings } from "./settings.ts";
 import { type Change, classify, type Modes, type Query, type Step } from "./statements.ts";
+
+/** Sends a statement. It takes the class of branch that belongs to the participant's type. */
+export type Send<Result> = (branch: never) => Promise<Result>;
+
+/** A function to call after the commit. */
+export interface Hook {
+  call: () => unknown;
+  /** Whether it is dropped if the application's transaction that was open at its registration rolls back. */
+  isRevocable: boolean;
+}
+
+/** What a shared branch needs of its transaction. `DistributedTransaction` describes the members. */
+interface Attempt {
+  readonly isClosed: boolean;
+  readonly isSerializable: boolean;
+  readonly limits: BranchLimits;
+  readonly levels: Map<string, Level>;
+  readonly waits: Waits;
+  readonly hooks: readonly Hook[];
+  statements: number;
+  branch(name: string, type: DatabaseType): Promise<DatabaseBranch>;
+  noteFailure(name: string, error: unknown, waitedMs: number): void;
+  checkOpen(): void;
+}
 
 /** What a rollback to the beginning of a unit, or to one of its savepoints, must restore on our side. */
 interface Mark {
@@ -68,12 +92,12 @@ const UNLOCK = /^(PG_ADVISORY_UNLOCK\w*|RELEASE_LOCK|RELEASE_ALL_LOCKS)$/;
 export class SharedBranch {
   /** Whether a statement has its turn. */
   isRunning = false;
-  private readonly tx: DistributedTransaction;
+  private readonly tx: Attempt;
   private readonly name: string;
   readonly type: DatabaseType;
   private branch: DatabaseBranch | undefined;
   /** Why the attempt must not commit. */
-  private failure: unknown;
+  private failure: Error | undefined;
   /** The transaction that has the turn, from its `BEGIN` to its end. */
   private open: Unit | undefined;
   private directUnit: Unit | undefined;
@@ -86,7 +110,7 @@ export class SharedBranch {
   /** The rollbacks that the application has not awaited, as when it releases a connection. */
   private rollbacks: Promise<unknown> | undefined;
 
-  constructor(tx: DistributedTransaction, name: string, type: DatabaseType) {
+  constructor(tx: Attempt, name: string, type: DatabaseType) {
     this.tx = tx;
     this.name = name;
     this.type = type;
@@ -107,11 +131,7 @@ export class SharedBranch {
    * Runs a query of a unit.
    * @param query - Undefined for a statement of our own, to which no isolation level matters.
    */
-  async query<Branch extends DatabaseBranch, Result>(
-    unit: Unit,
-    query: Query | undefined,
-    send: (branch: Branch) => Promise<Result>,
-  ): Promise<Result> {
+  async query<Result>(unit: Unit, query: Query | undefined, send: Send<Result>): Promise<Result> {
     const { tx, name } = this;
     const turn = this.turnOf(unit);
     if (turn !== undefined) await turn;
@@ -130,7 +150,7 @@ export class SharedBranch {
       try {
         for (const step of query?.steps ?? []) this.follow(unit, step);
         // The cast is safe because `tx.branch` has checked the participant's type.
-        const result = await send(branch as Branch);
+        const result = await send(branch as never);
         const kept = unit.type === "single" ? branch.keep() : undefined;
         if (kept !== undefined) await kept;
         return result;
@@ -150,19 +170,15 @@ export class SharedBranch {
   }
 
   /** Runs a query that the application sends with `tx.postgres` or `tx.mariadb`. They all form one transaction. */
-  direct<Branch extends DatabaseBranch, Result>(
-    sql: string,
-    values: readonly unknown[] | undefined,
-    send: (branch: Branch) => Promise<Result>,
-  ): Promise<Result> {
+  direct<Result>(sql: string, values: readonly unknown[] | undefined, send: Send<Result>): Promise<Result> {
     const { tx, name, type } = this;
     const unit = (this.directUnit ??= new Unit("direct", new Settings(), {}));
     const statement = classify(type, sql, values);
     const query: Query = "steps" in statement ? statement : { type: "query", sql, steps: [] };
     const level = statement.type === "modes" && !tx.isSerializable ? statement.modes.level : undefined;
     if (level === undefined) return this.query(unit, query, send);
-    return this.query(unit, query, async (branch: Branch) => {
-      const result = await send(branch);
+    return this.query(unit, query, async (branch: DatabaseBranch) => {
+      const result = await send(branch as never);
       unit.modes = { level };
       branch.level = type === "postgres" ? level : (tx.levels.get(name) ?? level);
       this.isTaken = true;
@@ -182,8 +198,8 @@ export class SharedBranch {
   }
 
   /** Keeps the attempt from committing, even if the application catches the error. Returns the first such error. */
-  fail(error: unknown): unknown {
-    this.failure ??= typeof error === "string" ? new ParticipantError(this.name, error) : error;
+  fail(error: unknown): Error {
+    this.failure ??= error instanceof Error ? error : new ParticipantError(this.name, String(error));
     this.tx.noteFailure(this.name, this.failure, 0);
     return this.failure;
   }
@@ -219,7 +235,7 @@ export class SharedBranch {
     for (const pauseMs of CANCEL_PAUSES_MS) {
       if (!this.isRunning || this.branch === undefined) return;
       await this.branch.cancel();
-      if (this.isRunning) await pause(pauseMs);
+      await pause(pauseMs, { isBackground: true });
     }
   }
 
@@ -287,7 +303,7 @@ export class SharedBranch {
     return this.judge(branch, level);
   }
 
-  private async judge(branch: DatabaseBranch, level: DatabaseBranch["level"]): Promise<void> {
+  private async judge(branch: DatabaseBranch, level: Level): Promise<void> {
     const verdict =
       branch.holdsLocks === undefined
         ? inInnoDb(branch.level, level)
