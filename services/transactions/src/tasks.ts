@@ -3,6 +3,7 @@
 import { startTimer } from "@quorate/calls";
 import { start, type Task, Timeout, type Timers } from "@quorate/commit/ledger";
 
+import { Roster } from "./roster.ts";
 import { TimeLimit } from "./time.ts";
 
 export const systemTimers: Timers = {
@@ -28,7 +29,7 @@ export const backgroundTimers: Timers = {
  * truthfully how far it has come.
  */
 export class ExpiringTimers implements Timers {
-  private readonly pending = new Set<() => void>();
+  private readonly pending = new Roster<() => void>();
   private isExpired = false;
 
   now(): number {
@@ -40,23 +41,19 @@ export class ExpiringTimers implements Timers {
   }
 
   after(ms: number, task: () => void): () => void {
-    const cancel = (): void => {
-      clearTimeout(timer);
-      this.pending.delete(fire);
-    };
+    const cancel = (): boolean => (clearTimeout(timer), remove());
     const fire = (): void => {
-      cancel();
-      task();
+      if (cancel()) task();
     };
     const timer = startTimer(this.isExpired ? 0 : ms, fire);
-    this.pending.add(fire);
+    const remove = this.pending.add(fire);
     return cancel;
   }
 
   /** Makes all deadlines pass at once, including later ones. */
   expire(): void {
     this.isExpired = true;
-    for (const fire of Array.from(this.pending)) if (this.pending.has(fire)) fire();
+    for (const fire of this.pending.values) fire();
   }
 }
 

@@ -240,7 +240,9 @@ export class Run<T> {
       level: contender.isSerializable ? "SERIALIZABLE" : undefined,
     };
     let fail: ((reason: unknown) => void) | undefined;
-    const interrupt = (stop.listener = (reason: unknown) => fail?.(reason));
+    // V8 would put a function that is assigned straight to a property into its old generation, and the attempt with it.
+    const interrupt = (reason: unknown) => fail?.(reason);
+    stop.listener = interrupt;
     const tx = (progress.tx = new DistributedTransaction({
       name,
       readKeys,

@@ -99,6 +99,7 @@ export class DistributedTransaction {
    * @internal
    */
   failedAt: string | undefined;
+  private readonly idle = new Map<object, unknown[]>();
   private hasReturned = false;
   /**
    * The functions to call after the commit, in order.
@@ -336,6 +337,17 @@ export class DistributedTransaction {
     if (known.type !== type) throw wrongType(name, known.type, type);
     this.databases.set(name, known);
     return known;
+  }
+
+  /**
+   * Returns the virtual connections of a pool that this transaction has released. Their settings still hold, and the pool's
+   * hooks need not run again. A `WeakMap` in the pool would keep each transaction alive until a full garbage collection.
+   * @internal
+   */
+  idleIn<Connection>(pool: object): Connection[] {
+    if (!this.idle.has(pool)) this.idle.set(pool, []);
+    // The cast is safe because each pool has connections of one type.
+    return this.idle.get(pool) as Connection[];
   }
 
   /**

@@ -25,6 +25,7 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
+import { Roster } from "../roster.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
@@ -75,7 +76,7 @@ export class Transactions {
   private readonly withoutCluster: WithoutCluster;
   private readonly running = new AsyncLocalStorage<DistributedTransaction | undefined>();
   /** The calls in progress, which `close` waits for, each with the object that stops it. */
-  private readonly calls = new Map<Promise<unknown>, Stop>();
+  private readonly calls = new Roster<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
   private readonly timers = new ExpiringTimers();
   private readonly context: RunContext;
   private closing: Promise<void> | undefined;
@@ -292,8 +293,8 @@ export class Transactions {
 
   private async shutDown(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
-    await atMost(timeoutMs, Promise.allSettled(this.calls.keys()));
-    for (const stop of this.calls.values()) stop.abort(closed());
+    await atMost(timeoutMs, Promise.allSettled(this.calls.values.map(({ call }) => call)));
+    for (const { stop } of this.calls.values) stop.abort(closed());
     await Promise.all([this.withCluster?.close(), this.withoutCluster.close(deadlineMs)]);
     // A commit that is still waiting for an answer will get none now.
     this.timers.expire();
@@ -306,11 +307,11 @@ export class Transactions {
     const onAbort = (): void => stop.abort(cancelled(signal!));
     signal?.addEventListener("abort", onAbort);
     const call = start(stop);
+    const remove = this.calls.add({ call, stop });
     const onEnd = (): void => {
-      this.calls.delete(call);
+      remove();
       signal?.removeEventListener("abort", onAbort);
     };
-    this.calls.set(call, stop);
     call.then(onEnd, onEnd);
     return call;
   }

@@ -9,7 +9,6 @@ import mysql from "mysql2";
 
 import { inCallerContext } from "@quorate/calls";
 
-import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { withPassword } from "../participants/participant.ts";
 import { useMysqlPassword } from "../participants/passwords.ts";
@@ -70,8 +69,6 @@ function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Po
   const { transactions, name } = participant;
   const routing = routingOf(placeOf(participant, options), options);
   const { pool } = routing;
-  /** The virtual connections that each transaction has released. Their settings still hold, and the hooks need not run again. */
-  const checkouts = new WeakMap<DistributedTransaction, VirtualConnection[]>();
   pool.on("connection", (connection) => {
     if (!(connection instanceof VirtualConnection)) new Router(routing).attach(coreOf(connection));
   });
@@ -82,8 +79,7 @@ function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Po
     const bound = inCallerContext(callback);
     const owner = transactions.current;
     if (owner === undefined) return getConnection(bound);
-    const idle = checkouts.get(owner) ?? [];
-    checkouts.set(owner, idle);
+    const idle = owner.idleIn<VirtualConnection>(pool);
     const known = idle.pop();
     const connection: VirtualConnection =
       known ??

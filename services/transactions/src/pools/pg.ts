@@ -125,15 +125,13 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
  */
 class RoutedPool extends pg.Pool {
   private readonly participant: Database;
-  /** The virtual clients that each transaction has released. Their settings still hold, and the hooks need not run again. */
-  private readonly checkouts = new WeakMap<DistributedTransaction, RoutedClient[]>();
   private template: RoutedClient | undefined;
 
   constructor(database: Database, options: pg.PoolConfig) {
     checkTls(database, options);
     class Client extends RoutedClient {
       constructor(config: pg.ClientConfig = {}) {
-        if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
+        if ("participant" in config) throw new ParticipantError(database.name, TWO_COPIES);
         super(database, withAddress(database, config), { type: "socket" });
         usePgPassword(this, database.newPassword);
       }
@@ -160,9 +158,8 @@ class RoutedPool extends pg.Pool {
   }
 
   private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
-    const { participant, checkouts, options } = this;
-    const idle = checkouts.get(tx) ?? [];
-    checkouts.set(tx, idle);
+    const { participant, options } = this;
+    const idle = tx.idleIn<RoutedClient>(this);
     const known = idle.pop();
     const client =
       known ??
