@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { open, rows, setUp } from "./databases.js";
 
 const NAMES = ["orders", "stock"];
-const IS_MYSQL = process.env.QUORATE_TEST_DATABASE?.startsWith("mysql");
+const IS_MYSQL = !(await rows("stock", "SELECT version() AS name"))[0].name.includes("MariaDB");
 const transfer = (...args) =>
   promisify(execFile)(process.execPath, ["--import=./resolve.js", "test/transfer.js", ...args]);
 open();

@@ -166,6 +166,11 @@ for (const mode of ["without a cluster", "with a cluster"]) {
     });
   }
 
+  test(`${mode}, the changes of a run that has resolved are visible at once`, async (t) => {
+    const id = await newClient(t).run((tx) => adding("a", "m")(tx).then(() => tx.id));
+    await newClient(t).visible(id);
+  });
+
   test(`${mode}, a run that only reads uses up its idempotency key`, async (t) => {
     const client = newClient(t);
     await client.run((tx) => query(tx, "m", READ), { key: mode });
@@ -195,6 +200,28 @@ for (const older of ["a", "m"] as const) {
     },
   );
 }
+
+test("behind PgBouncer, a pool's level and settings hold in a run, and reach no other client", async (t) => {
+  const bouncer = new PgBouncer(SERVERS.postgres);
+  await bouncer.start(1);
+  const client = openClient(t, {
+    participants: { a: withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password) },
+  });
+  const [plain, tenant] = [
+    pgPool(client, "a"),
+    pgPool(client, "a", { options: "-c work_mem=77 -c default_transaction_isolation=serializable" }),
+  ];
+  t.after(() => Promise.all([plain.end(), tenant.end()]).then(() => bouncer.remove()));
+  const read = "SELECT current_setting('work_mem') || current_setting('transaction_isolation') AS seen";
+  const inside = await client.run(async () => {
+    await assert.rejects(tenant.query("SELECT nothing"));
+    return tenant.query(`WITH added AS (${ADD}) ${read}`);
+  });
+  assert.deepEqual(
+    [inside.rows, (await plain.query(read)).rows],
+    [[{ seen: "77kBserializable" }], [{ seen: "4MBread committed" }]],
+  );
+});
 
 test("a write within a SELECT is prepared", async (t) => {
   await outside("a", `CREATE FUNCTION adds() RETURNS int LANGUAGE sql AS '${ADD}; SELECT 1'`);

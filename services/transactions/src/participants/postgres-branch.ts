@@ -157,8 +157,10 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   enter({ guest, type, isReadOnly }: Entry): void {
-    // A unit that is alone in the transaction needs no savepoint, because a `ROLLBACK` undoes it.
-    this.hasSavepoint = isReadOnly || (type !== "direct" && type !== "own" && !this.isEmpty);
+    // A unit that is alone in the transaction needs no savepoint, because a `ROLLBACK` undoes it. But a pooler
+    // would then take the connection away.
+    this.hasSavepoint =
+      isReadOnly || (type !== "direct" && type !== "own" && (!this.isEmpty || this.options.facts.isPooled));
     this.hasFailed = false;
     const pending = this.begun();
     if (this.hasUnit) {
@@ -331,10 +333,8 @@ export class PostgresBranch implements DatabaseBranch {
   private begun(): string[] {
     if (!this.isEmpty) return this.pending;
     this.isEmpty = false;
-    return (this.pending = [
-      this.level === this.defaultLevel ? "BEGIN" : `BEGIN ISOLATION LEVEL ${this.level}`,
-      ...this.limits,
-    ]);
+    const level = this.level === this.defaultLevel ? [] : [`SET TRANSACTION ISOLATION LEVEL ${this.level}`];
+    return (this.pending = this.options.facts.isPooled ? level : ["BEGIN", ...level, ...this.limits]);
   }
 
   private takePending(): readonly string[] {

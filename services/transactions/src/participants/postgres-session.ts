@@ -10,6 +10,8 @@ export interface SessionFacts {
   readonly lockMs: number;
   readonly idleMs: number;
   readonly hasUserTimeout: boolean;
+  /** Whether the connection leads through a pooler, which announces a process id of its own at the login. */
+  readonly isPooled: boolean;
   /** Whether the database has deferrable constraints or triggers, and whether any of them is `INITIALLY IMMEDIATE`. */
   readonly deferrable: "none" | "deferred" | "immediate";
 }
@@ -18,7 +20,7 @@ const inMs = (name: string): string => `(extract(epoch FROM current_setting('${n
 /** Reads the {@link SessionFacts}. All columns are text, because the application may have replaced the driver's parsers. */
 export const FACTS: string = `SELECT current_setting('default_transaction_isolation') AS level,
   ${inMs("lock_timeout")} AS lock, ${inMs("idle_in_transaction_session_timeout")} AS idle,
-  current_setting('server_version_num') AS version,
+  current_setting('server_version_num') AS version, pg_backend_pid()::text AS pid,
   (SELECT bool_and(condeferred)::text FROM pg_constraint WHERE condeferrable) AS deferred`;
 
 /** Fires the deferred triggers and checks the deferred constraints, as a `COMMIT` would. */
@@ -44,12 +46,13 @@ export const INITIALLY_IMMEDIATE = `DO $$ BEGIN EXECUTE coalesce((
   FROM pg_constraint WHERE condeferrable AND NOT condeferred AND has_schema_privilege(connamespace, 'USAGE')
     AND NOT pg_is_other_temp_schema(connamespace)), ''); END $$`;
 
-export function factsOf(row: Readonly<Record<string, string | null>>): SessionFacts {
+export function factsOf(row: Readonly<Record<string, string | null>>, announcedPid: unknown): SessionFacts {
   return {
     level: levelIn(row["level"]!)!,
     lockMs: Number(row["lock"]),
     idleMs: Number(row["idle"]),
     hasUserTimeout: Number(row["version"]) >= 120_000,
+    isPooled: Number(row["pid"]) !== announcedPid,
     deferrable: row["deferred"] === null ? "none" : row["deferred"] === "true" ? "deferred" : "immediate",
   };
 }

@@ -35,7 +35,10 @@ test("a server that fails right after the login does not end the process", async
 });
 
 const limitsAt = (row: object) => {
-  const facts = factsOf({ level: "read committed", lock: "0", idle: "0", version: "120001", deferred: null, ...row });
+  const facts = factsOf(
+    { level: "read committed", lock: "0", idle: "0", version: "120001", deferred: null, ...row },
+    1,
+  );
   return limitsOf(facts, { lockMs: 5000, idleMs: 60_000 }).join();
 };
 

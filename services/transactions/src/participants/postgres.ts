@@ -30,7 +30,7 @@ import {
 import { usePgPassword } from "./passwords.ts";
 import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
 import { claimKey } from "./postgres-locks.ts";
-import { FACTS, factsOf, type SessionFacts } from "./postgres-session.ts";
+import { FACTS, factsOf, limitsOf, type SessionFacts } from "./postgres-session.ts";
 import { POSTGRES_SCHEMA, schemaError, schemaStatements } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -248,7 +248,7 @@ export class PostgresParticipant implements Participant {
     for (const client of this.clients) client.connection.stream.destroy();
   }
 
-  /** Takes a connection for a branch. Its transaction begins with its first statement. @throws ParticipantError */
+  /** Takes a connection for a branch. Its transaction usually begins with its first statement. @throws ParticipantError */
   async begin(tx: TxId, limits: BranchLimits): Promise<PostgresBranch> {
     let client: pg.PoolClient | undefined;
     try {
@@ -257,8 +257,14 @@ export class PostgresParticipant implements Participant {
       let known = this.facts.get(client);
       if (known === undefined || known.atMs + FACTS_MS < performance.now()) {
         const { rows } = await resultWithin(client, FACTS, limits.idleMs);
-        this.facts.set(client, (known = { facts: factsOf(rows[0]!), atMs: performance.now() }));
+        this.facts.set(
+          client,
+          (known = { facts: factsOf(rows[0]!, Reflect.get(client, "processID")), atMs: performance.now() }),
+        );
       }
+      // A pooler assigns its server connection only at `BEGIN`. That wait must happen here, where waits.ts watches it.
+      if (known.facts.isPooled)
+        await resultWithin(client, ["BEGIN", ...limitsOf(known.facts, limits)].join("; "), limits.idleMs);
       const [branch, explain] = [branchId(tx, this.name), (error: unknown) => this.explain(error)];
       return new PostgresBranch({ client, branch, facts: known.facts, limits, resetMs: this.queryMs, explain });
     } catch (error) {
