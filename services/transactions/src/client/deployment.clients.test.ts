@@ -9,7 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import { Administration, applySchema } from "../administration.ts";
 import { addresses, administer, createDatabase, query, SERVERS, urlOf } from "../participants/databases.fixture.ts";
 import { candidatesOf, Directory } from "../participants/directory.ts";
-import { type Branch, withPassword } from "../participants/participant.ts";
+import { type Branch, type Participant, withPassword } from "../participants/participant.ts";
 import { mysqlPool } from "../pools/mysql2.ts";
 import { pgPool } from "../pools/pg.ts";
 import { collecting } from "../services.fixture.ts";
@@ -53,6 +53,15 @@ async function prepare(t: TestContext, decider: "a" | "m") {
     { id, key: "", decidedBy: decider, deadlineMs: performance.now() + HOUR_MS, branches, hasKeys: false },
     { timers: systemTimers, participants, begin: refuse, commit: refuse, abort: refuse },
   );
+  // The prepares last until the deciding branch has taken its claim, as those of a slow client do.
+  const observer = directory.connect(1, true);
+  t.after(() => observer.close());
+  const database: Participant = (await observer.get(decider))!;
+  for (const begun of branches.values()) {
+    const branch = await begun;
+    const prepareNow = branch.prepare.bind(branch);
+    branch.prepare = () => until("the claim is taken", () => database.isClaimed!(id)).then(prepareNow);
+  }
   await perform(commit.prepare());
   const kill = async (): Promise<void> => {
     for (const branch of branches.values()) (await branch).abandon();

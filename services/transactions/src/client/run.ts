@@ -116,6 +116,7 @@ export class Run<T> {
   /** The OpenTelemetry span of all attempts together, if the application traces. */
   private span: Span | undefined;
   private attempts = 0;
+  private refusals = 0;
 
   /** @param options - Checked options. */
   constructor(
@@ -368,8 +369,7 @@ export class Run<T> {
     if (hasCode(error, "cancelled")) return false;
     // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
     const isPassing =
-      error !== progress.thrown &&
-      (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error) || wasRefused(error));
+      error !== progress.thrown && (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error));
     // The attempt ran without the cluster, and may have failed on a database, participant or key space that only the
     // cluster knows. Retry with the cluster.
     if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
@@ -377,6 +377,8 @@ export class Run<T> {
       return true;
     }
     if (tx === undefined) return isPassing;
+    // Recovery may take a client that has paused for a dead one. A second refusal points to a wrong clock instead.
+    if (error !== progress.thrown && wasRefused(error)) return ++this.refusals === 1;
     const decider = plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
     if (decider !== undefined) {
       this.plan = { ...plan, decidedBy: decider };

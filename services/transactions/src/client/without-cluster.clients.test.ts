@@ -199,12 +199,15 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
   ] as const) {
     const keys = first === m ? "quorate_m.keys" : "quorate_tx.keys";
     const [before = 0] = await counts(m);
-    const run = () => open(t, participants).commit(insertInto("m", "plain"), { key: "invoice 7" });
-    const results = [...(await Promise.all([run(), run(), run()])), await run()];
+    const clients = Array.from({ length: 5 }, () => open(t, participants));
+    const run = (index: number) => clients[index]!.commit(insertInto("m", "plain"), { key: "invoice 7" });
+    const results = [...(await Promise.all([run(0), run(1), run(2)])), await run(3)];
+    // Each client removes old keys in the background. Only the last one may do so, after it has looked the key up.
+    await Promise.all(clients.slice(0, 4).map((each) => each.close()));
     assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
     assert.deepEqual(await counts(m, plain), [before + 1, before + 1]);
     await sql(first, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
-    await run();
+    await run(4);
     await until(async () => (await sql(first, `SELECT 1 FROM ${keys}`)).length === 0);
   }
 });

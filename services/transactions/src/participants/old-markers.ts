@@ -5,7 +5,7 @@
  */
 
 import type { TxId } from "@quorate/commit";
-import { branchId, parseTxId, txOfBranch } from "@quorate/commit/ledger";
+import { branchId, txOfBranch } from "@quorate/commit/ledger";
 
 export interface MarkerTable {
   readonly name: string;
@@ -31,12 +31,12 @@ export class OldMarkers {
   async followers(ledger: string, ageMs: number): Promise<readonly TxId[]> {
     const { participant, table } = this;
     const condition = `state = 'follows' AND branch LIKE ${table.literal(branchId(`q.${ledger}.%`, participant))}`;
+    const branches: string[] = [];
     for (const prefix of await this.prefixes()) {
-      const branches = await this.read(prefix, endOfOld(prefix, ageMs), condition, ageMs);
-      const txs = branches.flatMap((branch) => txOfBranch(branch, participant, ledger) ?? []);
-      if (txs.length > 0) return txs;
+      if (branches.length < BATCH)
+        branches.push(...(await this.read(prefix, endOfOld(prefix, ageMs), condition, ageMs)));
     }
-    return [];
+    return branches.flatMap((branch) => txOfBranch(branch, participant, ledger) ?? []);
   }
 
   /**
@@ -46,8 +46,9 @@ export class OldMarkers {
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
     const last = txs.toSorted().at(-1);
     if (last !== undefined) await this.table.remove(txs.map((tx) => branchId(tx, this.participant)));
-    for (const prefix of last === undefined ? await this.prefixes() : [`q.${parseTxId(last)!.ledger}.`]) {
-      const end = [endOfOld(prefix, ageMs), last ?? "r"].toSorted()[0]!;
+    for (const prefix of await this.prefixes()) {
+      const old = endOfOld(prefix, ageMs);
+      const end = last !== undefined && last < old ? last : old;
       for (let after: string | undefined = prefix; after !== undefined;) {
         const branches = await this.read(after, end, "state <> 'follows'", ageMs);
         if (branches.length > 0) await this.table.remove(branches);
