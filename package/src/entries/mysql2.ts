@@ -4,4 +4,4 @@
  */
 
 export { QuorateError } from "@quorate/calls";
-export { type DriverOptions, type MysqlDriver, mysqlDriver, mysqlPool } from "@quorate/transactions/mysql2";
+export { type MysqlDriver, mysqlDriver, mysqlPool } from "@quorate/transactions/mysql2";

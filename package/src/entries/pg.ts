@@ -4,11 +4,4 @@
  */
 
 export { QuorateError } from "@quorate/calls";
-export {
-  type DriverOptions,
-  type PgDriver,
-  pgDriver,
-  pgPool,
-  type PrismaExtension,
-  prismaExtension,
-} from "@quorate/transactions/pg";
+export { type PgDriver, pgDriver, pgPool, type PrismaExtension, prismaExtension } from "@quorate/transactions/pg";

@@ -13,7 +13,16 @@ import { type BranchLimits, destroyAfter, ENABLE_PREPARED, ParticipantError } fr
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { blockedStatements, claimKey, HELD_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
 import { PrefixedQuery, type QueryOptions, runBatch } from "./postgres-requests.ts";
-import * as session from "./postgres-session.ts";
+import {
+  CLEAN,
+  CLEAN_AND_CHECK,
+  FIRE_DEFERRED,
+  INITIALLY_IMMEDIATE,
+  limitsOf,
+  RESET_ROLE,
+  RESET_SESSION,
+  type SessionFacts,
+} from "./postgres-session.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /**
@@ -34,7 +43,7 @@ export interface PostgresBranchOptions {
   readonly client: pg.PoolClient;
   /** The branch's name. */
   readonly branch: string;
-  readonly facts: session.SessionFacts;
+  readonly facts: SessionFacts;
   readonly limits: BranchLimits;
   /** Timeout for a session that waits for its outcome, and for the request that ends the branch. */
   readonly resetMs: number;
@@ -86,7 +95,7 @@ export class PostgresBranch implements DatabaseBranch {
     this.client = options.client;
     this.defaultLevel = options.facts.level;
     this.level = options.limits.level ?? this.defaultLevel;
-    this.limits = session.limitsOf(options.facts, options.limits);
+    this.limits = limitsOf(options.facts, options.limits);
   }
 
   /**
@@ -164,9 +173,9 @@ export class PostgresBranch implements DatabaseBranch {
     this.hasFailed = false;
     const pending = this.begun();
     if (this.hasUnit) {
-      pending.push(session.FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...session.RESET_ROLE);
-      pending.push(...session.RESET_SESSION, ...this.limits);
-      if (type !== "single" && this.options.facts.deferrable === "immediate") pending.push(session.INITIALLY_IMMEDIATE);
+      pending.push(FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...RESET_ROLE);
+      pending.push(...RESET_SESSION, ...this.limits);
+      if (type !== "single" && this.options.facts.deferrable === "immediate") pending.push(INITIALLY_IMMEDIATE);
     }
     this.hasUnit = true;
     for (const { sql } of guest.settings) pending.push(sql);
@@ -180,7 +189,7 @@ export class PostgresBranch implements DatabaseBranch {
     // Deferred triggers always fire before the next unit, with the settings of their own. Where there are any, they fire
     // now, so that their error reaches the `COMMIT`. The same request shows whether a failed statement has aborted the unit.
     if (!this.hasFailed && this.options.facts.deferrable === "none") return void this.pending.push(...release);
-    return runBatch(this.working(), [...this.takePending(), session.FIRE_DEFERRED, ...release], []);
+    return runBatch(this.working(), [...this.takePending(), FIRE_DEFERRED, ...release], []);
   }
 
   async undo(): Promise<void> {
@@ -250,7 +259,7 @@ export class PostgresBranch implements DatabaseBranch {
     const commit = markers.length > 0 ? [DURABLE, "COMMIT"] : ["COMMIT"];
     const tags: string[] = [];
     try {
-      await this.end("decides", [own, ...markers], [...commit, ...session.CLEAN], tags);
+      await this.end("decides", [own, ...markers], [...commit, ...CLEAN], tags);
     } catch (error) {
       // After a FATAL error the transaction may have committed. An error after the tag `COMMIT` concerns only the reset.
       const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
@@ -281,7 +290,7 @@ export class PostgresBranch implements DatabaseBranch {
     const timer = destroyAfter(client.connection.stream, resetMs);
     try {
       // All of this is one request, so that a pooler does not take the connection away in between.
-      await runBatch(client, [...end, ...session.CLEAN_AND_CHECK], tags, this.isPrepared);
+      await runBatch(client, [...end, ...CLEAN_AND_CHECK], tags, this.isPrepared);
     } catch (error) {
       if (tags.length < end.length) throw explain(error);
     } finally {
@@ -304,7 +313,7 @@ export class PostgresBranch implements DatabaseBranch {
     const rows = markers.map((name) => `('${name}', '${state}')`).join(", ");
     // The deferred triggers fire first, so that they still see the application's role. The marker rows need ours, and a
     // prepared transaction can be ended only by the role that has prepared it.
-    const insert = [session.FIRE_DEFERRED, ...session.RESET_ROLE, `INSERT INTO quorate_tx.branches VALUES ${rows}`];
+    const insert = [FIRE_DEFERRED, ...RESET_ROLE, `INSERT INTO quorate_tx.branches VALUES ${rows}`];
     this.isEnding = true;
     return runBatch(client.on("notice", this.onNotice), [...this.takePending(), ...insert, ...statements], tags);
   }

@@ -25,8 +25,6 @@ import {
 import { VirtualConnection } from "./mysql2-connection.ts";
 import { type Config, type Core, isInTransaction, Router, type RouterOptions } from "./mysql2-router.ts";
 
-export type { DriverOptions };
-
 /**
  * The members of the `mysql2` module that {@link mysqlDriver} replaces. The returned object has all its other members
  * too.

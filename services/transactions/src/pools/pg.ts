@@ -25,8 +25,6 @@ import {
 } from "./database.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
 
-export type { DriverOptions };
-
 /** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
 export interface PgDriver {
   readonly Pool: typeof pg.Pool;
