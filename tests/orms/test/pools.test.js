@@ -12,7 +12,7 @@ import { mysqlPool } from "quorate/mysql2";
 import { pgDriver, pgPool } from "quorate/pg";
 import { Transactions } from "quorate/transactions";
 
-import { ids, open, ORDERS_URL } from "./databases.js";
+import { ids, open, ORDERS_URL, rows } from "./databases.js";
 
 const FAILURE = new Error("the application has failed");
 const transactions = open();
@@ -179,6 +179,16 @@ test("streams read the rows of their run", async () => {
     assert.deepEqual(await stock.query(sql).stream().toArray(), [{ id: 2 }]);
   });
   assert.deepEqual(await run(() => stock.query(sql).stream().toArray()), []);
+});
+
+test("a run may end with a stream, and fails if a deferred constraint rejects what that has written", async (t) => {
+  await rows("orders", "CREATE TABLE ranks (id int UNIQUE INITIALLY DEFERRED)");
+  t.after(() => rows("orders", "DROP TABLE ranks"));
+  const stream = async (sql) => (await orders.connect()).query(new QueryStream(sql)).toArray();
+  const add = () => run(() => stream("INSERT INTO ranks VALUES (1) RETURNING id"));
+  assert.deepEqual(await add(), [{ id: 1 }]);
+  await assert.rejects(add(), { code: "23505" });
+  await run(() => stream("SELECT nothing").catch(() => {}));
 });
 
 test("a deadlock across databases ends if the older transaction waits in a stream", async () => {

@@ -141,12 +141,13 @@ export class RoutedClient extends pg.Client {
   }
 
   private submit(tx: DistributedTransaction | undefined, statement: Statement, query: Submittable): Submittable {
-    let isSubmitted = false;
+    let [isSubmitted, hasEnded] = [false, false];
     const send = async (submit: () => unknown): Promise<void> => {
       const end = endOf(query);
       await submit();
       isSubmitted = true;
-      return end;
+      await end;
+      hasEnded = true;
     };
     const checked: Statement = statement.type === "query" ? statement : { type: "unsupported" };
     const sql = checked.type === "query" ? checked.sql : "";
@@ -159,7 +160,11 @@ export class RoutedClient extends pg.Client {
             (branch: PostgresBranch) => send(() => branch.submit(query, sql)),
             () => {},
           );
-    result.catch((error: unknown) => isSubmitted || query.handleError(error, this.connection));
+    result.catch((error: unknown) => {
+      if (!isSubmitted) query.handleError(error, this.connection);
+      // A deferred constraint has failed after the stream's end, when nobody listens to it any more.
+      else if (hasEnded) tx?.sharedBranch(this.place.name, "postgres").fail(error);
+    });
     return query;
   }
 

@@ -107,8 +107,8 @@ export class SharedBranch {
   private isTaken = false;
   private readonly waiters: { readonly unit: Unit; readonly start: () => void }[] = [];
   private idleTimer: NodeJS.Timeout | undefined;
-  /** The rollbacks that the application has not awaited, as when it releases a connection. */
-  private rollbacks: Promise<unknown> | undefined;
+  /** The ends of units that the application cannot await, as when it releases a connection or has read a stream. */
+  private cleanUp: Promise<unknown> | undefined;
 
   constructor(tx: Attempt, name: string, type: DatabaseType) {
     this.tx = tx;
@@ -152,11 +152,11 @@ export class SharedBranch {
         // The cast is safe because `tx.branch` has checked the participant's type.
         const result = await send(branch as never);
         const kept = unit.type === "single" ? branch.keep() : undefined;
-        if (kept !== undefined) await kept;
+        if (kept !== undefined) await this.tracked(kept);
         return result;
       } catch (error) {
         // As with autocommit, the failure of a single statement does not affect the others.
-        if (unit.type === "single") await this.undo(unit, branch);
+        if (unit.type === "single") await this.tracked(this.undo(unit, branch));
         throw error;
       }
     } catch (error) {
@@ -192,9 +192,7 @@ export class SharedBranch {
    */
   finish(unit: Unit, command: "COMMIT" | "ROLLBACK"): Promise<"COMMIT" | "ROLLBACK"> {
     if (command === "COMMIT") return this.finishInTurn(unit, command);
-    const rollback = this.finishInTurn(unit, command).catch(() => command);
-    this.rollbacks = Promise.all([this.rollbacks, rollback]);
-    return rollback;
+    return this.tracked(this.finishInTurn(unit, command).catch(() => command));
   }
 
   /** Keeps the attempt from committing, even if the application catches the error. Returns the first such error. */
@@ -206,8 +204,10 @@ export class SharedBranch {
 
   /** Waits for what the application cannot await: the rollback at a connection's release, and the end of a stream. */
   async drain(): Promise<void> {
-    await this.rollbacks;
-    await new Promise((resolve) => setImmediate(resolve));
+    for (let awaited: unknown = this; awaited !== this.cleanUp;) {
+      await (awaited = this.cleanUp);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
   }
 
   /** @throws Error if the attempt has failed, or the work has left a query or a transaction open */
@@ -262,6 +262,11 @@ export class SharedBranch {
       if (this.open === unit) this.open = undefined;
       this.next();
     }
+  }
+
+  private tracked<T>(end: Promise<T>): Promise<T> {
+    this.cleanUp = Promise.allSettled([this.cleanUp, end]).then(() => {});
+    return end;
   }
 
   private checkWorking(): void {
