@@ -204,7 +204,7 @@ export class SharedBranch {
 
   /** Waits for what the application cannot await: the rollback at a connection's release, and the end of a stream. */
   async drain(): Promise<void> {
-    for (let awaited: unknown = this; awaited !== this.cleanUp;) {
+    for (let awaited: unknown = null; awaited !== this.cleanUp;) {
       await (awaited = this.cleanUp);
       await new Promise((resolve) => setImmediate(resolve));
     }
@@ -265,7 +265,7 @@ export class SharedBranch {
   }
 
   private tracked<T>(end: Promise<T>): Promise<T> {
-    this.cleanUp = Promise.allSettled([this.cleanUp, end]).then(() => {});
+    this.cleanUp = Promise.allSettled([this.cleanUp, end]);
     return end;
   }
 
