@@ -12,9 +12,11 @@ import { putRequestMessage, rangeRequestMessage, txnRequestMessage } from "../wi
 import { type Member, TestCluster } from "./harness.fixture.ts";
 
 const NO_LEADER = "etcdserver: no leader";
+const SOON = { "grpc-timeout": "3S" };
 const key = bytesOf("key");
 const range = rangeRequestMessage.create({ key, serializable: true });
 const REQUESTS = {
+  LeaseKeepAlive: new Uint8Array(),
   Put: putRequestMessage.toBytes(putRequestMessage.create({ key })),
   Range: rangeRequestMessage.toBytes(range),
   Txn: txnRequestMessage.toBytes(
@@ -46,7 +48,7 @@ class Connection {
   /** Resolves to "ok", the status message, or the error of the stream. */
   async call(method: keyof typeof REQUESTS, metadata = {}): Promise<string> {
     const message = REQUESTS[method];
-    const path = `/etcdserverpb.KV/${method}`;
+    const path = `/etcdserverpb.${method === "LeaseKeepAlive" ? "Lease" : "KV"}/${method}`;
     const stream = this.session.request({
       ":method": "POST",
       ":path": path,
@@ -69,25 +71,27 @@ async function start(t: TestContext, requestTimeoutMs: number) {
   return { cluster, member, stopOthers, startOthers };
 }
 
-test("a member that is cut off keeps away the clients that need a quorum, until it has one again", async (t) => {
+test("a member that is cut off serves the calls that need no quorum, and sends the other clients away", async (t) => {
   const { cluster, member, stopOthers, startOthers } = await start(t, 60_000);
-  const [writer, reader] = [new Connection(t, member), new Connection(t, member)];
-  assert.deepEqual([await writer.call("Put"), await reader.call("Range")], ["ok", "ok"]);
+  const writer = new Connection(t, member);
+  assert.equal(await writer.call("Put"), "ok");
   await stopOthers();
   await writer.goaway;
-  const returned = new Connection(t, member);
-  assert.deepEqual([await reader.call("Range"), await reader.call("Txn")], ["ok", "ok"]);
+  await new Connection(t, member).goaway;
 
-  const newcomer = new Connection(t, member);
-  await newcomer.ready;
-  assert.equal(await newcomer.call("Put", { hasleader: "true" }), NO_LEADER);
-  for (const outcome of await Promise.all([newcomer.call("Put"), newcomer.call("Put")])) {
-    assert.match(outcome, /REFUSED_STREAM/);
-  }
-  assert.equal(returned.isReady, false);
+  const reader = new Connection(t, member);
+  assert.deepEqual([await reader.call("Range"), await reader.call("Txn")], ["ok", "ok"]);
+  await new Connection(t, member).goaway;
+  assert.equal(await reader.call("Put", { hasleader: "true" }), NO_LEADER);
+  // The read must not overtake the write, or the GOAWAY could no longer name the write as unprocessed.
+  const calls = [
+    reader.call("Put", SOON),
+    reader.call("Range", SOON),
+    new Connection(t, member).call("LeaseKeepAlive", SOON),
+  ];
+  for (const outcome of await Promise.all(calls)) assert.match(outcome, /REFUSED_STREAM/);
 
   await startOthers();
-  await returned.ready;
   assert.equal((await cluster.client(member).range("key")).kvs[0]!.version, 1);
 });
 
@@ -97,14 +101,12 @@ test("a write of a gRPC library outlasts the loss of the quorum", async (t) => {
   await witness.call("Put");
   await stopOthers();
   await witness.goaway;
-  const returned = new Connection(t, member);
-  await new Connection(t, member).ready;
   const written = cluster.client(member).put("key", "value");
-  await until("the write was turned away", async () => {
-    return /grpc_code="Unavailable",grpc_method="Put".* 1$/m.test(await member.node.metrics.registry.metrics());
+  await until("the write has arrived", async () => {
+    return /^grpc_server_started_total.*grpc_method="Put".* 2$/m.test(await member.node.metrics.registry.metrics());
   });
   await startOthers();
-  await Promise.all([written, returned.ready]);
+  await written;
 });
 
 test("a member that has started without a majority is live, but answers no handshake", async (t) => {
@@ -112,13 +114,14 @@ test("a member that has started without a majority is live, but answers no hands
   await stopOthers();
   await cluster.stop(stopped);
   const member = await cluster.startMember(stopped.name);
+  const early = new Connection(t, member);
   const statusOf = async (path: string) => (await fetch(urlOf(member) + path)).status;
   const paths = ["/livez", "/health?serializable=true", "/readyz", "/health"];
   assert.deepEqual(await Promise.all(paths.map(statusOf)), [200, 200, 503, 503]);
-  const early = new Connection(t, member);
-  await early.closed;
   assert.equal(early.isReady, false);
   await startOthers();
+  await Promise.race([early.ready, early.closed]);
+  assert.equal(early.isReady, true);
   await until("it serves", () => cluster.client(member).put("key", "value"));
 });
 

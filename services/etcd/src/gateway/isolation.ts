@@ -3,16 +3,19 @@
  *
  * A gRPC client spreads its calls over all members whose connections are ready, and most clients do not repeat a write
  * that has failed. So failing calls one by one would cost the client a third of its writes, although the other members
- * have a quorum. Instead, the member takes itself out of the client's rotation:
+ * have a quorum. Instead, the member takes itself out of the client's rotation. After a start, it does not answer the
+ * HTTP/2 handshake until it has caught up, as in etcd. While it is cut off, it follows three rules:
  *
- * - After a start, it does not answer the HTTP/2 handshake until it has caught up, as in etcd.
- * - Once it is cut off, it sends GOAWAY on each connection that needs a quorum. That frame also tells the client which
- *   calls were not processed, and gRPC repeats those on another connection.
- * - The client reconnects at once. The member leaves that handshake unanswered, so the connection does not become ready.
+ * 1. It asks all clients to reconnect, and answers each handshake late. If no call follows at once, the client has found
+ *    another member, and is asked to reconnect again.
+ * 2. It turns away a call that needs a quorum, with a GOAWAY which declares that the call was not processed. gRPC repeats
+ *    such a call on another connection, but only once.
+ * 3. At first, such a call waits for a while before it is turned away. The member cannot tell its own isolation from a
+ *    total loss of the quorum, in which the repetition would be turned away too.
  *
- * The member cannot tell its own isolation from a total loss of the quorum. In that case the client has no ready
- * connection, so its calls wait, and go on as soon as a member answers. Connections from clients that were not sent
- * away are answered at once, so `etcdctl endpoint status`, serializable reads and snapshots keep working.
+ * A member that is cut off never rejects a connection, because gRPC would then fail the client's calls and back off. So
+ * serializable reads, `etcdctl endpoint status` and snapshots keep working, and clients renew their leases as soon as a quorum
+ * is back.
  *
  * Calls of the JSON gateway still wait for their timeout, because Patroni moves to another member only when a request
  * times out. It repeats a request that has failed on the same member.
@@ -28,29 +31,34 @@ import type { Clock } from "@quorate/service";
 export const NO_LEADER = "etcdserver: no leader";
 /** A member counts as cut off after this many consecutive checks have found no leader, as in etcd. */
 export const PATIENCE = 3;
-/** A connection counts as the return of a client that was sent away, if it comes from the same host within this time. */
-const RETURN_MS = 1000;
+/**
+ * A member that is cut off answers handshakes only at multiples of this interval, and turns postponed calls away halfway between
+ * two of them. Its connections are not ready at that moment, so gRPC retries the call on another member.
+ */
+const BEAT_MS = 300;
+/** A member that has not caught up drops a connection after this time. gRPC itself gives up after 20 seconds. */
+const ABANDONED_MS = 30_000;
+/** After a late handshake, a client that has no other member sends its waiting calls within this time. */
+const IDLE_MS = 50;
 
 export interface IsolationParts {
   readonly group: Pick<Group<unknown>, "hasCaughtUp" | "fault" | "log" | "read">;
   readonly clock: Clock;
-  /** How long a handshake stays unanswered before its connection is closed. This is the timeout of a request. */
-  readonly holdMs: number;
-  /** Sends a GOAWAY on the connections that `isChosen` selects. It is missing in the simulator, which has none. */
-  readonly askToReconnect?: ((isChosen: (socket: Socket) => boolean) => void) | undefined;
+  /** The timeout of a request. Calls are postponed during the first two such periods in which the member is cut off. */
+  readonly timeoutMs: number;
+  /** Sends a GOAWAY on all connections. It is missing in the simulator, which has none. */
+  readonly askToReconnect?: (() => void) | undefined;
 }
 
 export class Isolation {
   private readonly parts: IsolationParts;
   /** Number of consecutive checks that have found no leader. */
   private leaderless = 0;
-  /** Whether the member was cut off, and has not yet caught up with a leader again. */
-  private isAway = false;
-  /** The connections on which a call has needed a quorum. */
-  private readonly needy = new WeakSet<Socket>();
-  /** For each host, the times at which its clients were sent away, as far as they have not returned yet. */
-  private readonly expected = new Map<string, number[]>();
-  /** The functions that answer the handshakes which are being held. */
+  /** When the member noticed that it was cut off, unless it has caught up with a leader since. */
+  private awaySince: number | undefined;
+  /** The connections on which a call has been postponed. */
+  private readonly leaving = new WeakSet<Socket>();
+  /** The functions that let the waiting handshakes and calls go on. */
   private readonly held = new Set<() => void>();
 
   constructor(parts: IsolationParts) {
@@ -68,101 +76,114 @@ export class Isolation {
 
   /** Checks for a leader. Call this about once in each election timeout. */
   check(): void {
-    const { askToReconnect } = this.parts;
+    const { askToReconnect, clock } = this.parts;
     this.leaderless = this.hasLeader ? 0 : this.leaderless + 1;
-    for (const host of this.expected.keys()) this.dropLate(host);
-    if (this.isCutOff && !this.isAway && askToReconnect !== undefined) {
-      this.isAway = true;
-      // gRPC repeats a call only once. If we waited for the next call, that repetition could reach a second member that is cut off.
-      askToReconnect((socket) => this.needy.has(socket) && this.expect(socket));
+    if (this.isCutOff && this.awaySince === undefined && askToReconnect !== undefined) {
+      this.awaySince = clock.now();
+      askToReconnect();
     }
-    if (this.isAway) void this.probe();
-  }
-
-  /** Ends a gRPC call that needs a quorum if the member is cut off, and returns whether it did. */
-  refuses(call: ServerCall): boolean {
-    if (call.turnAway === undefined) return false;
-    if (this.isAway && !call.done) {
-      this.turnAway(call, NO_LEADER);
-      return true;
-    }
-    if (!this.needy.has(call.socket) && !wantsLeader(call)) this.needy.add(call.socket);
-    return false;
+    if (this.awaySince !== undefined) void this.probe();
   }
 
   /**
-   * Sends a call's client to another member. If that is not possible, the call fails with `reason`. So does a call that
-   * requires a leader, because its client has asked not to wait.
+   * Returns true if this member is cut off and the call came over gRPC. Handlers ask this before they write or read
+   * linearizably, and then pass the call to {@link postpone}.
    */
-  turnAway(call: ServerCall, reason: string): void {
-    if (!wantsLeader(call) && call.turnAway?.(reason) === true) this.expect(call.socket);
-    else call.finish(Status.unavailable, reason);
+  keepsAway(call: ServerCall): boolean {
+    return this.awaySince !== undefined && call.turnAway !== undefined && !call.done;
   }
 
-  /** Calls `answer` when a new HTTP/2 connection may become ready, or closes the connection if that takes too long. */
-  admit(socket: Socket, answer: () => void): void {
-    const { group, clock, holdMs } = this.parts;
-    const host = hostOf(socket);
-    this.dropLate(host);
-    const hasReturned = this.expected.get(host)?.shift() !== undefined;
-    if (this.canServe || (group.hasCaughtUp && !hasReturned)) return answer();
-    const cancel = clock.after(holdMs, () => socket.destroy());
-    const forget = (): void => {
-      cancel();
-      this.held.delete(proceed);
+  /**
+   * Returns true if an earlier call on the same connection was postponed. This call must then be postponed too, even if it needs no
+   * quorum. A GOAWAY names only the last processed call, so serving this one would keep gRPC from retrying the earlier one.
+   */
+  isBehindPostponed(call: ServerCall): boolean {
+    return this.keepsAway(call) && this.leaving.has(call.socket);
+  }
+
+  /**
+   * Calls `proceed` if the member can serve again soon, and otherwise turns the call away. The call and its repetition each wait
+   * for half of a request's timeout, or for a third of the time to their deadline if that is less.
+   */
+  postpone(call: ServerCall, proceed: () => void): void {
+    const { clock, timeoutMs } = this.parts;
+    const isEarly = clock.now() - this.awaySince! < 2 * timeoutMs;
+    const postponed = isEarly && !wantsLeader(call) ? call.postpone?.() : undefined;
+    if (postponed === undefined) return turnAway(call, NO_LEADER);
+    this.leaving.add(call.socket);
+    const resume = (): void => {
+      if (call.done) return;
+      postponed.resume();
+      proceed();
     };
-    const proceed = (): void => {
-      forget();
-      answer();
-    };
+    const longestMs = Math.min(timeoutMs / 2, postponed.remainingMs / 3);
+    const waitMs = longestMs - ((clock.now() + longestMs + BEAT_MS / 2) % BEAT_MS);
+    this.hold(Math.max(0, waitMs), resume, () => turnAway(call, NO_LEADER));
+  }
+
+  /** Calls `answer` when a new HTTP/2 connection may become ready. See `GrpcServerOptions.admit`. */
+  admit(socket: Socket, answer: (idleMs?: number) => void): void {
+    if (this.canServe) return answer();
+    // Wait for at least one interval, in which a client can connect to another member. The delay is random, so that two members
+    // that are cut off are not always ready at the same moment.
+    const delayMs = (Math.random() < 0.5 ? 2 : 3) * BEAT_MS - (this.parts.clock.now() % BEAT_MS);
+    const forget = this.parts.group.hasCaughtUp
+      ? this.hold(delayMs, answer, () => answer(IDLE_MS))
+      : this.hold(ABANDONED_MS, answer, () => socket.destroy());
     socket.once("close", forget);
-    this.held.add(proceed);
   }
 
-  /** Answers the waiting handshakes if the member can serve again. Call this when it has caught up or lost its fault. */
+  /**
+   * Answers the delayed handshakes and resumes the postponed calls, if the member can serve again. Call this when the member has
+   * caught up after a start, or when a fault such as a hanging disk is over.
+   */
   review(): void {
     if (this.canServe) for (const proceed of this.held) proceed();
   }
 
   private get canServe(): boolean {
     const { hasCaughtUp, fault } = this.parts.group;
-    return hasCaughtUp && fault === "" && !this.isAway;
+    return hasCaughtUp && fault === "" && this.awaySince === undefined;
   }
 
   /** Lets the clients return once a linearizable read succeeds. A leader is not enough, because there may be much to fetch. */
   private async probe(): Promise<void> {
     try {
-      await this.parts.group.read("linearizable", this.parts.holdMs);
+      await this.parts.group.read("linearizable", this.parts.timeoutMs);
     } catch {
       // Each check starts another read.
       return;
     }
-    this.isAway = false;
+    this.awaySince = undefined;
     this.review();
   }
 
-  private expect(socket: Socket): true {
-    const host = hostOf(socket);
-    const times = this.expected.get(host) ?? [];
-    times.push(this.parts.clock.now());
-    this.expected.set(host, times);
-    return true;
+  /** Calls `proceed` when the member can serve again, or else `onTimeout` after `ms`. Returns a function that prevents both. */
+  private hold(ms: number, proceed: () => void, onTimeout: () => void): () => void {
+    const forget = (): void => {
+      cancel();
+      this.held.delete(release);
+    };
+    const end = (then: () => void) => (): void => {
+      forget();
+      then();
+    };
+    const release = end(proceed);
+    const cancel = this.parts.clock.after(ms, end(onTimeout));
+    this.held.add(release);
+    return forget;
   }
+}
 
-  /** Stops expecting the clients of a host that have not returned in time. They have moved to another member. */
-  private dropLate(host: string): void {
-    const times = this.expected.get(host) ?? [];
-    while (times.length > 0 && times[0]! < this.parts.clock.now() - RETURN_MS) times.shift();
-    if (times.length === 0) this.expected.delete(host);
-  }
+/**
+ * Sends a call's client to another member. If that is not possible, the call fails with `reason`. So does a call that
+ * requires a leader, because its client has asked not to wait.
+ */
+export function turnAway(call: ServerCall, reason: string): void {
+  if (wantsLeader(call) || call.turnAway?.(reason) !== true) call.finish(Status.unavailable, reason);
 }
 
 /** Whether the client has asked that its call fail if the member has no leader (`WithRequireLeader` in Go). */
 export function wantsLeader(call: ServerCall): boolean {
   return call.metadata("hasleader") === "true";
-}
-
-/** Clients on a Unix socket have no address, and count as one host. */
-function hostOf(socket: Socket): string {
-  return socket.remoteAddress ?? "";
 }
