@@ -44,9 +44,12 @@ function routing(name, { pool, callbacks, connect }) {
     assert.deepEqual(await ids(name), []);
   });
 
-  test("a connection from outside joins a run, unless it has a transaction of its own", async () => {
+  test("a connection from outside is refused in a run, unless it has a transaction of its own", async () => {
     const connection = await connect();
-    await aborted(() => connection.query(insert(1)));
+    await assert.rejects(
+      run(() => connection.query(insert(1))),
+      /take it from its pool within run/,
+    );
     await connection.query("BEGIN");
     await aborted(() => connection.query(insert(2)));
     await connection.query("COMMIT");
@@ -57,6 +60,7 @@ function routing(name, { pool, callbacks, connect }) {
   test("a caller that has waited for a connection does not join the run that releases it", async () => {
     const connection = await connect();
     const waiting = pool.query(insert(1));
+    callbacks.once("release", (...args) => void args.at(-1).query("SELECT 1"));
     await aborted(async () => (connection.release(), waiting));
     assert.deepEqual(await ids(name), [1]);
   });

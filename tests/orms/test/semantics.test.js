@@ -377,6 +377,7 @@ function replicas(name) {
   test("so does Sequelize", async (t) => {
     const replication = { write: partsOf(primary), read: [partsOf(replica)] };
     const db = new Sequelize({ dialect: type, dialectModule: driver, replication, logging: false });
+    deferCommitHooks(transactions, db);
     t.after(() => db.close());
     await check(async () => (await db.query(where, { type: "SELECT" }))[0].place);
   });

@@ -10,6 +10,7 @@ import { integer, pgTable } from "drizzle-orm/pg-core";
 import { mysqlDriver, mysqlPool } from "quorate/mysql2";
 import { pgDriver, pgPool } from "quorate/pg";
 import { deferCommitHooks, Transactions } from "quorate/transactions";
+import { Sequelize } from "sequelize";
 import { DataSource } from "typeorm";
 
 import { connect, ids, NAMES, open, ORDERS_URL, rows, setUp, STOCK_URL } from "./databases.js";
@@ -78,18 +79,39 @@ describe("settings in PostgreSQL", () => {
     assert.equal(await value(all[2], "SHOW search_path"), "tenant");
   });
 
-  test("each client keeps what it has set with set_config, even before the run", async () => {
+  test("each client keeps what it has set with set_config", async () => {
     const set = (client, tenant) => client.query("SELECT set_config('app.tenant', $1, false)", [tenant]);
-    const early = await poolOf("orders").connect();
-    await set(early, "early");
-    await assert.rejects(early.query("SET work_mem = 'much'"));
     const seen = await run(async () => {
       const clients = [await orders.connect(), await orders.connect()];
       await set(clients[0], "a");
       await set(clients[1], "b");
-      return Promise.all([...clients, early, orders].map((each) => value(each, TENANT)));
-    }).finally(() => early.release());
-    assert.deepEqual(seen, ["a", "b", "early", ""]);
+      return Promise.all([...clients, orders].map((each) => value(each, TENANT)));
+    });
+    assert.deepEqual(seen, ["a", "b", ""]);
+  });
+
+  test("a pool whose options make it read-only writes nothing", async () => {
+    const reader = poolOf("orders", { options: "-c default_transaction_read_only=on" });
+    await assert.rejects(
+      run(() => reader.query(insert(1))),
+      { code: "25006" },
+    );
+  });
+
+  test("a named statement has the types of its own pool's schema", async () => {
+    await setUp("orders", "CREATE TABLE tenant.marks (id boolean); CREATE TABLE marks (id int)");
+    const add = (pool) => pool.query({ name: "add", text: "INSERT INTO marks VALUES ($1)", values: ["1"] });
+    await run(() => add(orders).then(() => add(poolOf("orders", { options: "-c search_path=tenant" }))));
+    await rows("orders", "DROP TABLE marks");
+  });
+
+  test("a query with too few parameters causes no retry", async () => {
+    const { retries } = transactions.stats();
+    await assert.rejects(
+      run(() => orders.query("SELECT $1::int, $2::int", [1])),
+      { code: "08P01" },
+    );
+    assert.equal(transactions.stats().retries, retries);
   });
 
   test("a local setting ends with its transaction, whatever has made it", async () => {
@@ -174,6 +196,18 @@ describe("the end of a transaction in PostgreSQL", () => {
       run(() => orders.query("CREATE TEMP TABLE batch (id int)")),
       /in one transaction/,
     );
+  });
+
+  test("a statement for a temporary table never reaches the lasting table of the same name", async () => {
+    await rows("orders", insert(1));
+    for (const sql of ["(LIKE items)", "AS TABLE items"]) {
+      const stage = () => transaction(orders, (own) => own.query(`CREATE TEMP TABLE items ${sql}`));
+      await assert.rejects(
+        run(() => stage().then(() => orders.query("DELETE FROM items"))),
+        /name of another table/,
+      );
+    }
+    assert.deepEqual(await ids("orders"), [1]);
   });
 
   test("now() stands still, as the guide says", async () => {
@@ -297,6 +331,31 @@ describe("MariaDB and MySQL", () => {
     }
   });
 
+  test("a role that a dynamic statement sets reaches no other connection and no later run", async (t) => {
+    await setUp("stock", "CREATE ROLE IF NOT EXISTS boss", "GRANT boss TO bank");
+    const client = new Transactions({ participants: { stock: STOCK_URL }, connections: 1 });
+    t.after(() => client.close());
+    const [pool, other] = [poolOf("stock", {}, client), poolOf("stock", {}, client)];
+    const role = () => value(other, "SELECT current_role()");
+    const before = await client.run(role);
+    // MySQL does not prepare this statement.
+    const promote = () => pool.query(NAMES.length === 1 ? "/*!SET ROLE boss*/; " : "EXECUTE IMMEDIATE 'SET ROLE boss'");
+    await client.run(promote);
+    assert.equal(await client.run(role), before);
+    await client
+      .run(() => promote().then(role))
+      .then(
+        (seen) => assert.equal(seen, before),
+        (error) => assert.match(error.message, /has left a variable/),
+      );
+  });
+
+  test("an assignment to a variable is told from a text that looks like one", async () => {
+    const beside = (sql) => run(() => stock.query(sql).then(() => poolOf("stock").query("SELECT 1")));
+    await assert.rejects(beside("SELECT @`tenant` := 'a'"), /has left a variable/);
+    await beside("SELECT 'INTO @x.org', '@a := 1'");
+  });
+
   test("a later statement of a query with several is checked too", async () => {
     const client = open({ multipleStatements: "true" });
     const several = poolOf("stock", {}, client);
@@ -357,6 +416,7 @@ async function whileLocked(name, work) {
 for (const name of NAMES) {
   describe(name, () => {
     identities(name, name === "orders" ? pgDriver : mysqlDriver);
+    checkouts(name, name === "orders" ? pgDriver : mysqlDriver);
     errors(name, POOLS[name]);
     hooks(POOLS[name], POOLS[name === "orders" ? "stock" : "orders"]);
   });
@@ -388,15 +448,65 @@ function identities(name, driverOf) {
     deferCommitHooks(transactions, db);
     await run(() => db.query(insert(1)));
   });
+}
 
-  test("outside a run, a borrowed connection has no settings of the last borrower", async () => {
-    const driver = driverOf(transactions, name);
-    const create = () => (name === "orders" ? new driver.Client() : driver.createConnection().promise());
-    const [one, other] = [create(), create()];
-    const read = name === "orders" ? "SELECT current_setting('app.tenant', true)" : "SELECT @tenant";
-    await one.query(name === "orders" ? "SET app.tenant = 'a'" : "SET @tenant = 'a'");
-    assert.deepEqual([await value(other, read), await value(one, read)], [null, "a"]);
-    await Promise.all([one.end(), other.end()]);
+function checkouts(name, driverOf) {
+  const isPostgres = name === "orders";
+  const set = (tenant) => (isPostgres ? `SET app.tenant = '${tenant}'` : `SET @tenant = '${tenant}'`);
+  const read = `SELECT coalesce(${isPostgres ? "current_setting('app.tenant', true)" : "@tenant"}, '') AS tenant`;
+  /** Checks that a connection which has set a tenant and was given up in this way is not handed out with it. */
+  const check = (pool, giveUp) =>
+    run(async () => {
+      const connection = await checkOut(pool);
+      await connection.query(set("a"));
+      giveUp(connection);
+      assert.equal(await value(pool, read), "");
+    });
+
+  test("a pool's ways to clean a connection hold within a run", async () => {
+    const hooked = poolOf(name);
+    const clean = isPostgres ? "SELECT set_config('app.tenant', '', false)" : set("");
+    (hooked.pool ?? hooked).on("release", (...args) => void args.at(-1).query(clean));
+    await check(hooked, (connection) => connection.release());
+    await check(poolOf(name), (connection) => (isPostgres ? connection.release(true) : connection.destroy()));
+    await check(poolOf(name, isPostgres ? { maxUses: 1 } : { resetOnRelease: true }), (each) => each.release());
+  });
+
+  test("a connection's statements take effect in their order, even if none is awaited", async () => {
+    const seen = await run(async () => {
+      const connection = await checkOut(POOLS[name]);
+      return Promise.all(["a", "b"].map((tenant) => (void connection.query(set(tenant)), value(connection, read))));
+    });
+    assert.deepEqual(seen, ["a", "b"]);
+  });
+
+  test("outside a run, Sequelize's connections are real ones, with whatever their hooks have set", async (t) => {
+    const own = open({ flags: "-FOUND_ROWS" });
+    const db = new Sequelize(URLS[name], { dialectModule: driverOf(own, name), pool: { max: 2 }, logging: false });
+    t.after(() => db.close());
+    const enter = (connection, { tenant }) =>
+      isPostgres
+        ? connection.query(`DO $$ BEGIN ${set(tenant)}; END $$`)
+        : connection.promise().query(`SELECT @tenant := '${tenant}'`);
+    deferCommitHooks(own, db).addHook("afterPoolAcquire", enter);
+    const tenants = ["a", "b", "c", "d", "e", "f"];
+    const seen = tenants.map(async (tenant) => {
+      const connection = await db.connectionManager.getConnection({ tenant });
+      return value(connection.promise?.() ?? connection, read).finally(() =>
+        db.connectionManager.releaseConnection(connection),
+      );
+    });
+    assert.deepEqual(await Promise.all(seen), tenants);
+  });
+
+  test("a driver's real connection logs in with the result of a secret function", async (t) => {
+    const url = new URL(URLS[name]);
+    const secret = Promise.resolve(decodeURIComponent(url.password));
+    const participants = { [name]: { url: Object.assign(url, { password: "" }).href, secret: () => secret } };
+    const own = new Transactions({ participants });
+    const db = new Sequelize(url.href, { dialectModule: driverOf(own, name), dialectOptions: { flags: "" } });
+    t.after(() => db.close().then(() => own.close()));
+    await db.authenticate({ logging: false });
   });
 }
 
@@ -417,12 +527,17 @@ function errors(name, pool) {
     const client = new Transactions({ participants: { ...URLS, [name]: down }, logger });
     t.after(() => client.close());
     const hooked = poolOf(name, {}, client);
-    if (name === "orders") hooked.on("connect", async (each) => void (await each.query("SELECT 1")));
+    const acquiring = poolOf(name, {}, client);
+    const hook = async (each) => void (await (each.promise?.() ?? each).query("SELECT 1"));
+    if (name === "orders") hooked.on("connect", hook);
     else hooked.pool.on("connection", (each) => each.query("SET @app_user = user()"));
-    await assert.rejects(
-      client.run(() => hooked.query(insert(1)), { timeoutMs: 500 }),
-      /ECONNREFUSED|time limit/,
-    );
+    (acquiring.pool ?? acquiring).on("acquire", hook);
+    for (const pool of [hooked, acquiring]) {
+      await assert.rejects(
+        client.run(() => pool.query(insert(1)), { timeoutMs: 500 }),
+        /ECONNREFUSED|time limit/,
+      );
+    }
   });
 
   test("the failure of a hook's query rejects the run", async () => {

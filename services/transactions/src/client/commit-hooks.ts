@@ -5,6 +5,7 @@
  */
 
 import { DRIVERS } from "../pools/database.ts";
+import { type ConnectionManager, routeSequelize } from "../pools/sequelize.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 import type { Transactions } from "./transactions.ts";
 
@@ -13,6 +14,8 @@ interface SequelizeTransaction {
 }
 
 interface Sequelize {
+  readonly options: { readonly dialectModule?: object };
+  readonly connectionManager: ConnectionManager;
   transaction(...args: unknown[]): Promise<unknown>;
 }
 
@@ -44,7 +47,8 @@ interface MikroOrm {
 /**
  * Makes an ORM's after-commit hooks wait for the commit of the surrounding `transactions.run`. They do not run if it
  * aborts. Outside `run` nothing changes. Call it once for each ORM, when the application starts. Until then, `run`
- * refuses the queries that the ORM sends through `pgDriver` or `mysqlDriver`.
+ * refuses the queries that the ORM sends through `pgDriver` or `mysqlDriver`. Sequelize always needs this call, because it also lets
+ * Sequelize's own pool serve runs.
  * @param orm - An instance of Sequelize (`transaction.afterCommit`), a `DataSource` of TypeORM or an instance of MikroORM
  *   (`afterTransactionCommit` of their subscribers). The other ORMs have no such hooks.
  * @returns `orm`
@@ -79,6 +83,7 @@ function driversOf(orm: object): readonly unknown[] {
 }
 
 function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
+  if (DRIVERS.has(Object(sequelize.options.dialectModule))) routeSequelize(transactions, sequelize.connectionManager);
   const begin = sequelize.transaction.bind(sequelize);
   sequelize.transaction = async (...args) => {
     const tx = transactions.current;

@@ -121,7 +121,15 @@ export class Transactions {
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
    */
   outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
-    return this.running.run(undefined, async () => work());
+    return this.leave(async () => work());
+  }
+
+  /**
+   * Calls `work` outside the current transaction, like {@link outside}, but does not wrap its result in a promise.
+   * @internal
+   */
+  leave<T>(work: () => T): T {
+    return this.running.run(undefined, work);
   }
 
   /**

@@ -32,8 +32,8 @@ const WRITES = `SHOW SESSION STATUS
   WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete') AND Value <> '0'`;
 /** The flag with which the server reports that a statement has changed a variable or created a temporary table. */
 const STATE_CHANGED = 0x4000;
-/** Matches the assignments to user variables for which the server does not set that flag. */
-const ASSIGNS = /@\w+\s*:=|\bINTO\s+@|^\s*CALL\b[^]*@/i;
+/** Matches the tokens of the assignments to user variables for which the server does not set that flag. */
+const ASSIGNS = /: =|\bINTO @|^CALL .*@/;
 const REFUSED: Readonly<Record<string, string>> = {
   XA: "XA is refused: run() commits all participants",
   // Resetting a connection does not restore its default database, so later branches would write to the wrong one.
@@ -93,6 +93,7 @@ export class MariaDbBranch implements DatabaseBranch {
   private applied: readonly Setting[] = [];
   /** Whether the last connection has left something in the session that we cannot take back. */
   private hasForeignState = false;
+  /** Whether a connection has set a role. One that is set in another way counts as foreign state. */
   private hasRole = false;
   /** Whether the connection must not be reused, because it leads to a former primary, or a cancellation may arrive late. */
   private isSpoiled = false;
@@ -168,7 +169,7 @@ export class MariaDbBranch implements DatabaseBranch {
       this.mustPrepare ||= isTemporary(error);
       throw error;
     } finally {
-      this.hasForeignState ||= hasChangedState(connection) || ASSIGNS.test(sql);
+      this.hasForeignState ||= hasChangedState(connection) || assignsVariable(sql);
     }
   }
 
@@ -406,7 +407,7 @@ export class MariaDbBranch implements DatabaseBranch {
     const { held, options } = this;
     if (held === undefined || this.isSpoiled) return this.abandon();
     this.held = undefined;
-    void giveBack(held, options.resetMs, this.hasRole ? options.login.setRole : undefined);
+    void giveBack(held, options.resetMs, options.login.setRole);
   }
 
   private error(reason: string): Error {
@@ -419,6 +420,11 @@ export class MariaDbBranch implements DatabaseBranch {
     if (this.held === undefined || this.isEnding) throw this.error("the transaction has ended");
     return this.held;
   }
+}
+
+function assignsVariable(sql: string): boolean {
+  const statements = sql.includes("@") ? statementsOf("mariadb", sql) : [];
+  return statements.some(({ tokens }) => ASSIGNS.test(tokens.filter((each) => !/^['"`]/.test(each)).join(" ")));
 }
 
 function hasChangedState(connection: PoolConnection): boolean {

@@ -14,6 +14,7 @@ import { cancelInPostgres } from "./postgres-cancel.ts";
 import { blockedStatements, claimKey, HELD_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
 import { PrefixedQuery, type QueryOptions, runBatch } from "./postgres-requests.ts";
 import {
+  CHECK_HIDDEN_TABLES,
   CLEAN,
   CLEAN_AND_CHECK,
   FIRE_DEFERRED,
@@ -75,6 +76,8 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether a result has shown a write, so that the vote needs no query. */
   private hasWritten = false;
   private mayHoldLocks = false;
+  /** Whether the current unit has run a command that can create a table, according to the server's answers. */
+  private mayHaveTables = false;
   /** Whether a cursor is open. The driver sends no statement until the application has read or closed it. */
   private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
@@ -127,9 +130,10 @@ export class PostgresBranch implements DatabaseBranch {
     // If a later statement of the text might end the transaction, use the extended protocol, in which the server refuses
     // a text with several statements.
     if (mayEndTransaction(text)) Object.assign(options, this.refuseEnding(text));
-    if (this.label !== "") Object.assign(options, this.labelled(text));
-    // The driver would take the answers to our statements for those to a named one.
-    if (options.name || mayBeSeveral(text)) await this.flush();
+    // A named statement would stay in the session, with the types that this connection's `search_path` has given it.
+    if (options.name) Object.assign(options, { name: undefined, queryMode: "extended" });
+    options.text = this.label + text;
+    if (mayBeSeveral(text)) await this.flush();
     const client = this.working();
     try {
       const result = await new Promise<pg.QueryResult<Row>>((resolve, reject) => {
@@ -137,9 +141,10 @@ export class PostgresBranch implements DatabaseBranch {
         client.query(new PrefixedQuery(this.takePending(), options, callback, (error) => (this.failure ??= error)));
       });
       // For several statements the driver returns an array, which its types do not declare.
-      for (const { command, rowCount } of Array.isArray(result) ? result : [result]) {
+      for (const { command, rowCount, fields } of Array.isArray(result) ? result : [result]) {
         this.hasWritten ||= WRITES.has(command) && rowCount !== 0;
         this.mayHoldLocks ||= !LOCK_FREE.has(command);
+        this.mayHaveTables ||= fields.length === 0 && !WRITES.has(command) && !LOCK_FREE.has(command);
       }
       return result;
     } catch (error) {
@@ -159,7 +164,7 @@ export class PostgresBranch implements DatabaseBranch {
     await this.flush();
     const client = this.working();
     // A stream keeps its SQL text in its `cursor` object.
-    Object.assign(query.cursor ?? query, this.labelled(text));
+    Object.assign(query.cursor ?? query, { name: undefined, text: this.label + text });
     // We do not see how the cursor ends, so `keep` must ask the database.
     this.mayHoldLocks = this.hasCursor = this.hasFailed = true;
     client.once("drain", () => (this.hasCursor = false)).query(query);
@@ -174,10 +179,12 @@ export class PostgresBranch implements DatabaseBranch {
     const pending = this.begun();
     if (this.hasUnit) {
       pending.push(FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...RESET_ROLE);
+      if (this.mayHaveTables) pending.push(CHECK_HIDDEN_TABLES);
       pending.push(...RESET_SESSION, ...this.limits);
       if (type !== "single" && this.options.facts.deferrable === "immediate") pending.push(INITIALLY_IMMEDIATE);
     }
     this.hasUnit = true;
+    this.mayHaveTables = false;
     for (const { sql } of guest.settings) pending.push(sql);
     if (this.hasSavepoint) pending.push(SAVEPOINT);
     // The access mode ends with the savepoint.
@@ -358,14 +365,6 @@ export class PostgresBranch implements DatabaseBranch {
     const pending = this.takePending();
     if (pending.length > 0)
       await runBatch(client, pending, []).catch((error: Error) => Promise.reject((this.failure ??= error)));
-  }
-
-  /**
-   * Returns the query options that put the branch's label (an SQL comment for deadlock detection) in front of a
-   * statement. They also clear the statement's name, because a named statement cannot change its text.
-   */
-  private labelled(text: string): object {
-    return this.label === "" ? {} : { name: "", text: this.label + text };
   }
 
   private explained<T>(call: Promise<T>): Promise<T> {

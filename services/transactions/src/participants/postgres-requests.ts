@@ -43,7 +43,7 @@ export class PrefixedQuery extends DriverQuery {
     // The driver clones an options object in a slow way, so we avoid one where the usual options are all there is.
     const isUsual = Object.keys(config).every((name) => USUAL.has(name));
     super(isUsual ? config.text : config, config.values, callback);
-    if (isUsual) Object.assign(this, { name: config.name, types: config.types })._result._types = config.types;
+    if (isUsual) Object.assign(this, { types: config.types })._result._types = config.types;
     this.query_timeout = config.query_timeout;
     this.prefix = prefix;
     this.ahead = prefix.length;

@@ -29,11 +29,18 @@ export const FIRE_DEFERRED = "SET CONSTRAINTS ALL IMMEDIATE";
 export const RESET_ROLE: readonly string[] = ["RESET SESSION AUTHORIZATION", "RESET ROLE"];
 /** Takes back all other settings, whatever has made them, and removes cursors and temporary tables. */
 export const RESET_SESSION: readonly string[] = ["RESET ALL", "CLOSE ALL", "DISCARD TEMP"];
+/** Fails if a temporary table has the name of a lasting one, which later statements would reach once it is removed. */
+export const CHECK_HIDDEN_TABLES = `DO $$ BEGIN IF EXISTS (
+  SELECT FROM pg_catalog.pg_class own JOIN pg_catalog.pg_class other USING (relname)
+  WHERE own.relnamespace = pg_my_temp_schema() AND own.relkind IN ('r', 'p', 'v') AND other.relpersistence <> 't')
+  THEN RAISE 'within run(), a temporary table ends with its transaction, so it must not have the name of another table';
+  END IF; END $$`;
 /** Resets a session for its next branch, after it has committed. */
-export const CLEAN: readonly string[] = [...RESET_SESSION, "SELECT pg_advisory_unlock_all()"];
+export const CLEAN: readonly string[] = ["DEALLOCATE ALL", ...RESET_SESSION, "SELECT pg_advisory_unlock_all()"];
 /** Resets any other session. The last statement returns a row only on a primary, and not on a standby. */
 export const CLEAN_AND_CHECK: readonly string[] = [
   ...RESET_ROLE,
+  "DEALLOCATE ALL",
   ...RESET_SESSION,
   "SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()",
 ];

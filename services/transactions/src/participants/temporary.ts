@@ -44,7 +44,10 @@ const LOST =
 
 export function isTemporary(error: unknown): boolean {
   const code = codeOf(error);
-  if (CODES.has(code) || code.startsWith("08") || LOST.test(messageOf(error))) return true;
+  // PostgreSQL uses the code 08P01 for a query with too few parameters, and PgBouncer for its own failures. Only the
+  // former names the routine that has raised the error.
+  const isConnection = code.startsWith("08") && !(code === "08P01" && Object(error).routine !== undefined);
+  if (CODES.has(code) || isConnection || LOST.test(messageOf(error))) return true;
   if (error instanceof Yielded || error instanceof Restart || lacksPreparedSlot(error)) return true;
   return error instanceof Error && error.cause !== undefined && isTemporary(error.cause);
 }

@@ -1,11 +1,14 @@
-/** A connection of `mysql2` without a socket: its queries run in a branch, or on a borrowed connection. */
+/** A connection of `mysql2` without a socket: its queries run in its transaction's branch. */
 
 import { EventEmitter } from "node:events";
 import { callbackify } from "node:util";
 
 import promises from "mysql2/promise";
 
+import type { DistributedTransaction } from "../client/transaction.ts";
+import { ParticipantError } from "../participants/participant.ts";
 import { type Config, Router, type RouterOptions } from "./mysql2-router.ts";
+import type { Session } from "./session.ts";
 
 type Callback = (error: Error | null) => void;
 
@@ -16,27 +19,30 @@ const { PromisePoolConnection } = promises as unknown as {
 
 export class VirtualConnection extends EventEmitter {
   readonly config: Config;
-  /** A stand-in for the socket. Sequelize reads it, and discards a connection whose stream is destroyed. */
-  readonly stream: { destroyed: boolean } = { destroyed: false };
+  private isEnded = false;
   private readonly options: RouterOptions;
   private readonly router: Router;
   private readonly onRelease: () => void;
 
-  constructor(options: RouterOptions, onRelease: () => void = () => {}) {
+  constructor(options: RouterOptions, tx: DistributedTransaction, onRelease: () => void = () => {}) {
     super();
     // Knex modifies the configuration, so each connection gets an object of its own.
     this.config = Object.create(options.config);
     this.options = options;
-    this.router = new Router(options);
+    this.router = new Router(options, tx);
     this.onRelease = onRelease;
   }
 
+  get session(): Session {
+    return this.router.session;
+  }
+
   query(...args: unknown[]): unknown {
-    return this.router.send("query", args, this.options.borrower?.isInTransaction === true);
+    return this.router.send("query", args);
   }
 
   execute(...args: unknown[]): unknown {
-    return this.router.send("execute", args, this.options.borrower?.isInTransaction === true);
+    return this.router.send("execute", args);
   }
 
   beginTransaction(callback?: Callback): unknown {
@@ -56,7 +62,8 @@ export class VirtualConnection extends EventEmitter {
   }
 
   prepare(): never {
-    return this.router.refusePrepare();
+    const reason = "a prepared statement would be bound to another connection: use execute";
+    throw new ParticipantError(this.options.database.name, reason);
   }
 
   format(sql: string, values?: unknown): string {
@@ -80,14 +87,13 @@ export class VirtualConnection extends EventEmitter {
   }
 
   release(): void {
-    void this.router.session.reset();
-    this.onRelease();
+    void this.session.reset();
+    if (!this.isEnded) this.onRelease();
   }
 
   end(callback?: Callback): void {
-    this.stream.destroyed = true;
-    const ended = Promise.resolve(this.router.session.reset()).then(() => this.options.borrower?.end());
-    callbackify(() => ended)(callback ?? (() => {}));
+    this.isEnded = true;
+    callbackify(async () => void (await this.session.reset()))(callback ?? (() => {}));
   }
 
   destroy(): void {

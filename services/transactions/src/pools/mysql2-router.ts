@@ -1,7 +1,4 @@
-/**
- * Routes the queries of a `mysql2` connection. A query that is made inside `Transactions.run` goes to that
- * transaction's branch in the database.
- */
+/** Sends the queries of a virtual `mysql2` connection to its transaction's branch, and keeps real connections out of a run. */
 
 import { EventEmitter } from "node:events";
 
@@ -11,10 +8,9 @@ import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
-import { codeOf, ParticipantError } from "../participants/participant.ts";
-import type { Borrower } from "./borrower.ts";
+import { codeOf } from "../participants/participant.ts";
 import type { Database } from "./database.ts";
-import { Session } from "./session.ts";
+import { refusalOfReal, Session } from "./session.ts";
 import { type Change, classify } from "./statements.ts";
 
 type Callback = (error: unknown, ...results: unknown[]) => void;
@@ -22,12 +18,9 @@ export type Method = "query" | "execute";
 export type Config = Readonly<Record<string, unknown>>;
 
 /** A connection of the driver, with members that its types omit. */
-export interface Core extends EventEmitter, Record<Method, (...args: unknown[]) => EventEmitter> {
+export interface Core extends EventEmitter, Record<Method | "prepare", (...args: unknown[]) => EventEmitter> {
   config: Config;
   readonly serverStatus: number;
-  prepare(...args: unknown[]): unknown;
-  release(): void;
-  destroy(): void;
 }
 
 /** The driver's object for a query, which also emits its rows. */
@@ -47,9 +40,6 @@ export interface RouterOptions {
   readonly config: Config;
   /** The settings that the pool's options make at the login, unless a branch has them too. */
   readonly login: readonly Change[];
-  /** The transaction in which the connection was taken from its pool. */
-  readonly owner?: DistributedTransaction;
-  readonly borrower?: Borrower<Core>;
 }
 
 /** The options with which the driver formats values and parses rows. */
@@ -69,56 +59,41 @@ const CLIENT_OPTIONS = [
   "timezone",
   "typeCast",
 ];
+/** The flag with which the server reports an open transaction. */
+const IN_TRANSACTION = 1;
 /** The driver's factory for query objects, which its types omit. */
 const { createQuery } = (mysql as unknown as { Connection: { createQuery: (...args: unknown[]) => Query } }).Connection;
+
+/** Patches a real connection, so that it refuses the queries of a run. */
+export function guard(core: Core, database: Database): void {
+  for (const method of ["query", "execute", "prepare"] as const) {
+    const own = core[method].bind(core);
+    core[method] = (...args) => {
+      const refusal = refusalOfReal(database, (core.serverStatus & IN_TRANSACTION) !== 0);
+      return refusal === undefined ? own(...args) : answer(queryOf(args, core.config), Promise.reject(refusal));
+    };
+  }
+}
 
 export class Router {
   readonly session: Session;
   private readonly options: RouterOptions;
-  /** The real connection that this router is attached to, with the driver's own methods. */
-  private socket: Core | undefined;
 
-  constructor(options: RouterOptions) {
+  constructor(options: RouterOptions, tx: DistributedTransaction) {
     this.options = options;
-    this.session = new Session(options.database, options.login, options.owner);
+    this.session = new Session(options.database, options.login, tx);
   }
 
-  /** Patches a real connection so that its queries go through this router. */
-  attach(core: Core): void {
-    this.socket = Object.assign(Object.create(core), {
-      query: core.query.bind(core),
-      execute: core.execute.bind(core),
-    });
-    for (const method of ["query", "execute"] as const) {
-      const own = core[method].bind(core);
-      core[method] = (...args) => this.send(method, args, isInTransaction(core)) ?? own(...args);
-    }
-    const [prepare, release] = [core.prepare.bind(core), core.release.bind(core)];
-    core.prepare = (...args) =>
-      this.options.database.transactions.current === undefined ? prepare(...args) : this.refusePrepare();
-    core.release = () => {
-      void this.session.reset();
-      release();
-    };
-  }
-
-  /** Routes a query. Returns undefined if the query should go to the connection's own socket. */
-  send(method: Method, [first, second, third]: readonly unknown[], isInOwnTransaction: boolean): Query | undefined {
-    const { database, pool, config, borrower } = this.options;
+  send(method: Method, args: readonly unknown[]): Query {
+    const { pool, config } = this.options;
     const { session } = this;
-    // The driver's pool passes a query object that it has already created and returned to its caller.
-    const query = first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
+    const query = queryOf(args, config);
     const { sql, values } = query;
     const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? pool.format(sql, values) : sql);
-    const tx = session.route(statement, isInOwnTransaction);
-    const send = (core: Core, text = sql) => this.sendOn(core, method, query, text);
-    if (tx === undefined) {
-      if (borrower !== undefined) return answer(query, borrower.run(statement, session, send));
-      if (statement.type !== "setting") return undefined;
-      return answer(query, session.noteOutside(statement, send(this.socket!)));
-    }
     const inBranch = (branch: MariaDbBranch) => {
-      const result = branch.lend(sql, ({ connection }, labelled) => send(connection as unknown as Core, labelled));
+      const result = branch.lend(sql, ({ connection }, labelled) =>
+        this.sendOn(connection as unknown as Core, method, query, labelled),
+      );
       if (query.timeout === undefined) return result;
       return result.catch(async (error: unknown) => {
         // When the query's `timeout` expires, the driver stops waiting but the statement keeps running. Cancel it,
@@ -127,14 +102,8 @@ export class Router {
         throw error;
       });
     };
-    // Nobody listens to the query of a pool's hook, so its failure fails the run instead of ending the process.
-    const onUnheard = (error: unknown) => tx.sharedBranch(database.name, "mariadb").fail(error);
-    return answer(query, session.run(tx, statement, inBranch, emptyResult), onUnheard);
-  }
-
-  refusePrepare(): never {
-    const reason = "a prepared statement would be bound to another connection: use execute";
-    throw new ParticipantError(this.options.database.name, reason);
+    // If nobody listens to a query, its failure fails the run instead of ending the process.
+    return answer(query, session.run(statement, inBranch, emptyResult), (error) => session.fail(error));
   }
 
   /**
@@ -173,8 +142,9 @@ export class Router {
   }
 }
 
-export function isInTransaction({ serverStatus }: Core): boolean {
-  return (serverStatus & 1) !== 0;
+function queryOf([first, second, third]: readonly unknown[], config: Config): Query {
+  // The driver's pool passes a query object that it has already created and returned to its caller.
+  return first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
 }
 
 function emptyResult(): unknown[] {

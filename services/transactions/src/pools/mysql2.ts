@@ -3,8 +3,6 @@
  * part of that transaction.
  */
 
-import { promisify } from "node:util";
-
 import mysql from "mysql2";
 
 import { inCallerContext } from "@quorate/calls";
@@ -12,7 +10,6 @@ import { inCallerContext } from "@quorate/calls";
 import type { Transactions } from "../client/transactions.ts";
 import { withPassword } from "../participants/participant.ts";
 import { useMysqlPassword } from "../participants/passwords.ts";
-import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import {
   type Database,
   databaseOf,
@@ -23,7 +20,7 @@ import {
   placeOf,
 } from "./database.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
-import { type Config, type Core, isInTransaction, Router, type RouterOptions } from "./mysql2-router.ts";
+import { type Config, type Core, guard, type RouterOptions } from "./mysql2-router.ts";
 
 /**
  * The members of the `mysql2` module that {@link mysqlDriver} replaces. The returned object has all its other members
@@ -68,41 +65,48 @@ function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Po
   const routing = routingOf(placeOf(participant, options), options);
   const { pool } = routing;
   pool.on("connection", (connection) => {
-    if (!(connection instanceof VirtualConnection)) new Router(routing).attach(coreOf(connection));
+    if (!(connection instanceof VirtualConnection)) guard(coreOf(connection), participant);
   });
+  // A release serves the next caller that waits, whose hooks and new connections do not belong to this caller's run.
+  const releaseConnection = pool.releaseConnection.bind(pool);
+  pool.releaseConnection = (connection) =>
+    connection instanceof VirtualConnection
+      ? connection.release()
+      : transactions.leave(() => releaseConnection(connection));
   const getConnection = pool.getConnection.bind(pool);
   pool.getConnection = (callback) => {
     // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it in
     // another caller's context.
     const bound = inCallerContext(callback);
-    const owner = transactions.current;
-    if (owner === undefined) return getConnection(bound);
-    const idle = owner.idleIn<VirtualConnection>(pool);
+    const tx = transactions.current;
+    if (tx === undefined) return getConnection(bound);
+    const idle = tx.idleIn<VirtualConnection>(pool);
     const known = idle.pop();
-    const connection: VirtualConnection =
-      known ??
-      new VirtualConnection(
-        Object.assign({ owner }, routing),
-        () => idle.includes(connection) || idle.push(connection),
-      );
+    const onRelease = (): void => {
+      if (idle.includes(connection)) return;
+      connection.session.callHooks(() => pool.emit("release", connection));
+      if (!(pool.config as mysql.PoolOptions).resetOnRelease) idle.push(connection);
+    };
+    const connection: VirtualConnection = known ?? new VirtualConnection(routing, tx, onRelease);
     const handOut = (): void => {
-      if (known === undefined) pool.emit("connection", connection);
-      pool.emit("acquire", connection);
+      connection.session.callHooks(() => {
+        if (known === undefined) pool.emit("connection", connection);
+        pool.emit("acquire", connection);
+      });
       process.nextTick(bound, null, connection);
     };
     // As with a real connection, the application's hooks are not called while the database is down.
-    if (known !== undefined || pool.listenerCount("connection") === 1) return handOut();
-    owner.branch(name, "mariadb").then(handOut, (error: unknown) => process.nextTick(bound, error));
+    if (pool.listenerCount("connection") + pool.listenerCount("acquire") === 1) return handOut();
+    tx.branch(name, "mariadb").then(handOut, (error: unknown) => process.nextTick(bound, error));
   };
   return pool;
 }
 
 /**
  * Returns a replacement for the `mysql2` module, for an ORM that opens its own connections. Its `createPool` is {@link
- * mysqlPool}. Its `createConnection` is for an ORM's own pool, which must be unlimited: such a connection has no
- * socket, and outside `run` it borrows a real one for each query or transaction.
- * @param options - The options of `createPool` for the real connections, such as `connectionLimit`. They override the
- *   ORM's options. Pass the ORM to `deferCommitHooks`, or add `hasCommitHooks: false` here.
+ * mysqlPool}. A connection that `createConnection` opens within `run` belongs to that run, and any other is an ordinary one.
+ * @param options - The options of `createPool`. They override the ORM's options. Pass the ORM to `deferCommitHooks`, or
+ *   add `hasCommitHooks: false` here.
  * @throws QuorateError `participant` if the installed `mysql2` is too old
  * @throws TypeError if `transactions` has no address of MariaDB or MySQL for `name`
  * @example
@@ -116,17 +120,15 @@ export function mysqlDriver(
 ): MysqlDriver {
   const participant = { ...databaseOf(transactions, name, "mariadb"), driver: driverStateOf(options) };
   const { hasCommitHooks: _, ...own } = options;
-  const shared = new SharedLenders<Lender<Core> & { readonly routing: RouterOptions }>();
   const merged = (config?: string | object): mysql.PoolOptions => ({
     ...(typeof config === "string" ? { uri: config } : config),
     ...own,
   });
   const createConnection = (config?: string | mysql.ConnectionOptions): mysql.Connection => {
-    const database = placeOf(participant, merged(config));
-    const lender = shared.join({ ...merged(config), uri: database.url }, () =>
-      lenderOf(routingOf(database, merged(config))),
-    );
-    const connection = new VirtualConnection({ ...lender.routing, borrower: new Borrower(lender) });
+    const routing = routingOf(placeOf(participant, merged(config)), merged(config));
+    const tx = transactions.current;
+    if (tx === undefined) return realConnection(routing.database, merged(config));
+    const connection = new VirtualConnection(routing, tx);
     process.nextTick(() => connection.emit("connect"));
     // The virtual connection has all the members that ORMs use.
     return connection as unknown as mysql.Connection;
@@ -158,9 +160,8 @@ function clusterOf(
 
 /** Creates an ordinary pool, and returns what its routers need. @throws TypeError if a branch cannot log in as it does */
 function routingOf(database: Database, options: mysql.PoolOptions): RouterOptions {
-  const { url, password, transactions, name } = database;
-  const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
-  const pool = mysql.createPool({ ...Object.fromEntries(own), uri: withPassword(url, password()) });
+  const { password, transactions, name } = database;
+  const pool = mysql.createPool(withAddress(database, options));
   const config = configOf(pool);
   useMysqlPassword(pool, database.newPassword);
   // The driver accepts no function for the password, so a getter supplies the current one.
@@ -181,16 +182,22 @@ function routingOf(database: Database, options: mysql.PoolOptions): RouterOption
   return { database, pool, config, login: config["charsetNumber"] === branches["charsetNumber"] ? [] : [collation] };
 }
 
-function lenderOf(routing: RouterOptions): Lender<Core> & { readonly routing: RouterOptions } {
-  const { pool } = routing;
-  return {
-    routing,
-    acquire: async () => coreOf(await promisify(pool.getConnection.bind(pool))()),
-    release: (core, isBroken) => (isBroken ? core.destroy() : core.release()),
-    execute: (core, sql) => (core as unknown as mysql.Connection).promise().query(sql),
-    isInTransaction,
-    end: () => pool.promise().end(),
-  };
+function realConnection(database: Database, options: mysql.PoolOptions): mysql.Connection {
+  const connection = mysql.createConnection(withAddress(database, options));
+  guard(coreOf(connection), database);
+  if (database.newPassword === undefined) return connection;
+  // The driver reads the password when the server greets it, so that greeting has to wait.
+  connection.pause();
+  Promise.resolve(database.newPassword()).then(
+    (password) => (Object.assign(connection.config, { password }), connection.resume()),
+    (error: unknown) => (connection.destroy(), connection.emit("error", error)),
+  );
+  return connection;
+}
+
+function withAddress({ url, password }: Database, options: mysql.PoolOptions): mysql.PoolOptions {
+  const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
+  return { ...Object.fromEntries(own), uri: withPassword(url, password()) };
 }
 
 /** The options of a pool's connections, which the driver's types omit. */
@@ -198,6 +205,6 @@ function configOf(pool: mysql.Pool): Config {
   return (pool.config as { readonly connectionConfig: Config }).connectionConfig;
 }
 
-function coreOf(connection: mysql.PoolConnection): Core {
+function coreOf(connection: mysql.Connection): Core {
   return connection as unknown as Core;
 }

@@ -1,7 +1,4 @@
-/**
- * A `pg` client for ORMs. A query that is made inside `Transactions.run` goes to that transaction's branch in the
- * database.
- */
+/** The two kinds of `pg` clients that our pools hand out: real ones outside `Transactions.run`, and virtual ones inside. */
 
 import { EventEmitter } from "node:events";
 
@@ -10,21 +7,12 @@ import pg from "pg";
 import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
+import { usePgPassword } from "../participants/passwords.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import type { QueryOptions } from "../participants/postgres-requests.ts";
-import type { Borrower } from "./borrower.ts";
 import type { Database } from "./database.ts";
-import { Session } from "./session.ts";
+import { refusalOfReal, Session } from "./session.ts";
 import { type Change, classify, postgresChange, type Statement, withoutTransaction } from "./statements.ts";
-
-/**
- * Where a client sends queries that are made outside `Transactions.run`: to its own socket, to a borrowed client, or
- * nowhere. The last case is for the clients that a pool hands out inside `run`, which serve only that transaction.
- */
-export type Outside =
-  | { readonly type: "socket" }
-  | { readonly type: "borrowed"; readonly borrower: Borrower<pg.PoolClient> }
-  | { readonly type: "nowhere" };
 
 type Callback = (error: unknown, result?: unknown) => void;
 type Options = pg.QueryConfig & { readonly callback?: Callback };
@@ -41,88 +29,77 @@ interface Submittable extends pg.Submittable {
 /** Settings that the driver sends at the login. */
 const LOGIN_SETTINGS = ["statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "application_name"];
 
-export class RoutedClient extends pg.Client {
-  readonly session: Session;
-  /** Whether the pool is calling its hooks for this client. They do not await their queries. */
-  isInHook = false;
+/** An ordinary client, except that it refuses the queries of a run. */
+export class RealClient extends pg.Client {
   private readonly place: Database;
-  private readonly outside: Outside;
-  private readonly config: pg.ClientConfig;
 
-  constructor(database: Database, config: pg.ClientConfig, outside: Outside) {
+  constructor(database: Database, config: pg.ClientConfig) {
     super(config);
     this.place = database;
-    this.outside = outside;
+    usePgPassword(this, database.newPassword);
+  }
+
+  // The driver's overloads cannot be inherited, so the methods in this file return `never`.
+  override query(...args: unknown[]): never {
+    const refusal = refusalOfReal(this.place, /[TE]/.test(this.getTransactionStatus() ?? ""));
+    if (refusal === undefined) return super.query(...(args as [string])) as never;
+    if ("submit" in Object(args[0])) throw refusal;
+    return deliver(Promise.reject(refusal), callbackIn(args));
+  }
+}
+
+/** A client without a socket, whose queries go to its transaction's branch. */
+export class VirtualClient extends pg.Client {
+  declare readonly session: Session;
+  private readonly place: Database;
+  private readonly config: pg.ClientConfig;
+  /** The settings from the client's options. */
+  private readonly login: readonly Change[];
+
+  /** Creates a template, which is of use only through {@link copyFor}. */
+  constructor(database: Database, config: pg.ClientConfig) {
+    super(config);
+    this.place = database;
     this.config = config;
     // A branch logs in with the participant's URL, so it already has the settings from there.
     const common = loginSettings(new pg.Client(database.transactions.addressOf(database.name)!.url));
-    this.session = new Session(
-      database,
-      loginSettings(this).filter(({ sql }) => !common.some((each) => each.sql === sql)),
-    );
-    // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
-    // omit both.
-    if (outside.type !== "socket") Object.assign(this, { ref() {}, unref() {} });
+    this.login = loginSettings(this).filter(({ sql }) => !common.some((each) => each.sql === sql));
   }
 
   /**
    * Returns a new client for a transaction, which inherits this one's options. The driver's constructor would cost more
    * than the rest of a small transaction, mostly for a socket that is never used.
    */
-  copyFor(owner: DistributedTransaction): RoutedClient {
-    const client: RoutedClient = Object.create(this);
+  copyFor(tx: DistributedTransaction): VirtualClient {
+    const client: VirtualClient = Object.create(this);
     Reflect.apply(EventEmitter, client, []);
-    const session = new Session(this.place, this.session.settings.login, owner);
+    const session = new Session(this.place, this.login, tx);
     return Object.assign(client, { session, _types: new pg.TypeOverrides(this.config.types) });
   }
 
-  // The driver's overloads of these three methods cannot be inherited, so they return `never`.
   override connect(callback?: unknown): never {
-    if (this.outside.type === "socket") return super.connect(callback as never) as never;
     return deliver(Promise.resolve(this), callback);
   }
 
   override end(callback?: unknown): never {
-    const { outside, session } = this;
-    const reset = session.reset();
-    if (outside.type === "socket") return super.end(callback as never) as never;
-    return deliver(outside.type === "borrowed" ? outside.borrower.end() : Promise.resolve(reset), callback);
+    return deliver(Promise.resolve(this.session.reset()), callback);
   }
 
   override query(...args: unknown[]): never {
     const [first, second] = args;
     // The arguments are not validated here, because the driver rejects wrong ones.
     const query = (typeof first === "string" ? { text: first } : first) as Options | Submittable;
-    const text = query.text ?? (query as Submittable).cursor?.text ?? "";
-    const { outside, session } = this;
-    const isInTransaction =
-      outside.type === "borrowed" ? outside.borrower.isInTransaction : /[TE]/.test(this.getTransactionStatus() ?? "");
+    const text = withoutTransaction(query.text ?? (query as Submittable).cursor?.text ?? "");
     const values: unknown[] | undefined = Array.isArray(second) ? second : (query as Options).values;
-    const inner = withoutTransaction(text);
-    const statement = classify("postgres", inner, values);
-    const tx = session.route(statement, isInTransaction);
-    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as Callback | undefined;
-    const isPlain = statement.type === "query" && statement.steps.length === 0;
-    if (tx === undefined && outside.type === "socket" && (isPlain || "submit" in query)) {
-      return super.query(...(args as [string])) as never;
-    }
-    if ("submit" in query) return this.submit(tx, statement, Object.assign(query, { callback })) as never;
+    const statement = classify("postgres", text, values);
+    const callback = callbackIn(args);
+    if ("submit" in query) return this.submit(statement, Object.assign(query, { callback })) as never;
     const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
-    const options = Object.assign({ types }, query, {
-      text: tx === undefined ? text : inner,
-      values: values!,
-      callback: undefined,
-    });
-    if (tx !== undefined) return deliver(this.inBranch(tx, statement, options), callback);
-    if (outside.type !== "socket")
-      return deliver(
-        this.borrow(statement, (client) => client.query(options)),
-        callback,
-      );
-    return deliver(session.noteOutside(statement, super.query(options)), callback);
+    const options = Object.assign({ types }, query, { text, values: values!, callback: undefined });
+    return deliver(this.inBranch(statement, options), callback);
   }
 
-  private inBranch(tx: DistributedTransaction, statement: Statement, options: QueryOptions): Promise<unknown> {
+  private inBranch(statement: Statement, options: QueryOptions): Promise<unknown> {
     // The branch's connection does not have this option of the pool, so it is passed with each query.
     const timeoutMs = options.query_timeout || this.config.query_timeout;
     const send = (branch: PostgresBranch) =>
@@ -134,46 +111,32 @@ export class RoutedClient extends pg.Client {
             if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();
             throw error;
           });
-    const result = this.session.run(tx, statement, send, emptyResult);
-    // The failure of a hook's query fails the run, because the connection may now lack a setting.
-    if (this.isInHook) result.catch((error: unknown) => tx.sharedBranch(this.place.name, "postgres").fail(error));
-    return result;
+    return this.session.run(statement, send, emptyResult);
   }
 
-  private submit(tx: DistributedTransaction | undefined, statement: Statement, query: Submittable): Submittable {
+  private submit(statement: Statement, query: Submittable): Submittable {
     let [isSubmitted, hasEnded] = [false, false];
-    const send = async (submit: () => unknown): Promise<void> => {
+    const checked: Statement = statement.type === "query" ? statement : { type: "unsupported" };
+    const send = async (branch: PostgresBranch): Promise<void> => {
       const end = endOf(query);
-      await submit();
+      await branch.submit(query, checked.type === "query" ? checked.sql : "");
       isSubmitted = true;
       await end;
       hasEnded = true;
     };
-    const checked: Statement = statement.type === "query" ? statement : { type: "unsupported" };
-    const sql = checked.type === "query" ? checked.sql : "";
-    const result =
-      tx === undefined
-        ? this.borrow(statement, (client) => send(() => void client.query(query)))
-        : this.session.run(
-            tx,
-            checked,
-            (branch: PostgresBranch) => send(() => branch.submit(query, sql)),
-            () => {},
-          );
-    result.catch((error: unknown) => {
-      if (!isSubmitted) query.handleError(error, this.connection);
-      // A deferred constraint has failed after the stream's end, when nobody listens to it any more.
-      else if (hasEnded) tx?.sharedBranch(this.place.name, "postgres").fail(error);
-    });
+    this.session
+      .run(checked, send, () => {})
+      .catch((error: unknown) => {
+        if (!isSubmitted) query.handleError(error, this.connection);
+        // A deferred constraint has failed after the stream's end, when nobody listens to it any more.
+        else if (hasEnded) this.session.fail(error);
+      });
     return query;
   }
+}
 
-  private borrow<Result>(statement: Statement, send: (client: pg.PoolClient) => Promise<Result>): Promise<Result> {
-    // The cast is safe, because only a client that borrows connections gets here. The other clients without a socket
-    // send all their statements to the transaction that owns them.
-    const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
-    return borrower.run(statement, this.session, send);
-  }
+function callbackIn(args: readonly unknown[]): Callback | undefined {
+  return (args.find((each) => typeof each === "function") as Callback | undefined) ?? Object(args[0]).callback;
 }
 
 /** Returns the promise, or passes its result to the callback in the context of the caller. */

@@ -7,13 +7,9 @@ import { setImmediate } from "node:timers/promises";
 
 import pg from "pg";
 
-import { inCallerContext } from "@quorate/calls";
-
 import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
-import { usePgPassword } from "../participants/passwords.ts";
-import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import {
   type Database,
   databaseOf,
@@ -23,12 +19,14 @@ import {
   missingParameter,
   placeOf,
 } from "./database.ts";
-import { deliver, RoutedClient } from "./pg-client.ts";
+import { deliver, RealClient, VirtualClient } from "./pg-client.ts";
 
-/** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
+/** What {@link pgDriver} replaces in the `pg` module, or adds to it. The returned object has all its other members too. */
 export interface PgDriver {
   readonly Pool: typeof pg.Pool;
   readonly Client: typeof pg.Client;
+  /** Makes a `pg.Pool` that a library has created with this `Client` work like {@link pgPool}. MikroORM has an option of this name. */
+  readonly onPoolCreated: (pool: pg.Pool) => void;
 }
 
 /** An extension for `PrismaClient.$extends`. */
@@ -59,10 +57,9 @@ export function pgPool(transactions: Transactions, name: string, options: pg.Poo
 
 /**
  * Returns a replacement for the `pg` module, for an ORM that opens its own connections. Its `Pool` works like {@link
- * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
- * `run` it borrows a real connection for each query or transaction.
- * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
- *   Pass the ORM to `deferCommitHooks`, or add `hasCommitHooks: false` here.
+ * pgPool}. A `Client` that is created within `run` belongs to that run, and any other is an ordinary one.
+ * @param options - The options of `pg.Pool`. They override the ORM's options. Pass the ORM to `deferCommitHooks`, or add
+ *   `hasCommitHooks: false` here.
  * @throws QuorateError `participant` if the installed `pg` is too old
  * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
@@ -75,24 +72,29 @@ export function pgDriver(
   options: pg.PoolConfig & DriverOptions = {},
 ): PgDriver {
   const database = { ...databaseOf(transactions, name, "postgres"), driver: driverStateOf(options) };
-  const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
     constructor(config: pg.PoolConfig = {}) {
       super(placeOf(database, { ...config, ...options }), { ...config, ...options });
     }
   }
-  class Client extends RoutedClient {
+  class Client extends RealClient {
     constructor(given: string | pg.ClientConfig = {}) {
-      const config = typeof given === "string" ? { connectionString: given } : given;
-      const place = placeOf(database, { ...config, ...options });
-      const all = withAddress(place, { ...config, ...options });
-      const lender = shared.join({ ...all, connectionString: place.url }, () =>
-        lenderOf(place, { ...config, max: 10, ...options }),
-      );
-      super(place, all, { type: "borrowed", borrower: new Borrower(lender) });
+      // A pool hides the password in its options from the spread.
+      const own = typeof given === "string" ? { connectionString: given } : { ...given, password: given.password };
+      const config = { ...own, ...options };
+      const place = placeOf(database, config);
+      checkTls(place, config);
+      const tx = transactions.current;
+      // The cast is safe because both kinds of clients have the driver's members.
+      if (tx !== undefined) return new VirtualClient(place, withAddress(place, config)).copyFor(tx) as never;
+      super(place, withAddress(place, config));
     }
   }
-  const driver = { ...pg, Pool, Client };
+  const onPoolCreated = (pool: pg.Pool): void => {
+    const config = { ...pool.options, ...options };
+    route(pool, placeOf(database, config), config);
+  };
+  const driver = { ...pg, Pool, Client, onPoolCreated };
   for (const each of [driver, Client]) DRIVERS.set(each, database.driver);
   return driver;
 }
@@ -116,90 +118,72 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
   };
 }
 
-/**
- * A `pg.Pool` that knows about `Transactions.run`. Inside that call, it hands out virtual clients, which send their
- * queries over the transaction's connection. The class name must contain `Pool`, because Drizzle recognises a pool by
- * its name.
- */
+/** A `pg.Pool` that knows about `Transactions.run`. Its name must contain `Pool`, because Drizzle recognises a pool by that. */
 class RoutedPool extends pg.Pool {
-  private readonly participant: Database;
-  private template: RoutedClient | undefined;
+  readonly participant: string;
 
   constructor(database: Database, options: pg.PoolConfig) {
     checkTls(database, options);
-    class Client extends RoutedClient {
+    class Client extends RealClient {
       constructor(config: pg.ClientConfig = {}) {
         if ("participant" in config) throw new ParticipantError(database.name, TWO_COPIES);
-        super(database, withAddress(database, config), { type: "socket" });
-        usePgPassword(this, database.newPassword);
+        super(database, withAddress(database, config));
       }
     }
     super({ ...options, Client });
-    this.participant = database;
-    // The cast is safe because the pool creates only clients of this class.
-    this.on("release", (_, client) => void (client as unknown as Client).session.reset());
-  }
-
-  // The return type is `never` because the driver's overloads cannot be inherited.
-  override connect(callback?: unknown): never {
-    const tx = this.participant.transactions.current;
-    // If the pool has been ended, let the driver report its usual error.
-    if (tx === undefined || this.ending) {
-      // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
-      // in another caller's context.
-      const bound = typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
-      return super.connect(bound as never) as never;
-    }
-    const withRelease = (error: unknown, client?: { release: () => void }): void =>
-      (callback as (...args: unknown[]) => void)(error ?? undefined, client, client?.release);
-    return deliver(this.checkOut(tx), callback && withRelease);
-  }
-
-  private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
-    const { participant, options } = this;
-    const idle = tx.idleIn<RoutedClient>(this);
-    const known = idle.pop();
-    const client =
-      known ??
-      (this.template ??= new RoutedClient(participant, withAddress(participant, options), { type: "nowhere" })).copyFor(
-        tx,
-      );
-    const release = (): void => {
-      void client.session.reset();
-      if (!idle.includes(client)) idle.push(client);
-    };
-    const pooled = Object.assign(client, { release });
-    if (known === undefined && (options.onConnect !== undefined || this.listenerCount("connect") > 0)) {
-      // As with a real connection, the hooks are not called while the database is down.
-      await tx.branch(participant.name, "postgres");
-      await Promise.resolve(options.onConnect?.(pooled));
-      client.isInHook = true;
-      this.emit("connect", pooled);
-      client.isInHook = false;
-    }
-    this.emit("acquire", pooled);
-    return pooled;
+    this.participant = database.name;
+    route(this, database, this.options);
   }
 }
 
-function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolClient> {
-  checkTls(database, options);
-  class Client extends pg.Client {
-    constructor(config: pg.ClientConfig = {}) {
-      super(withAddress(database, config));
-      usePgPassword(this, database.newPassword);
-      // Connection errors can be ignored, because the next query on a lost connection fails anyway.
-      this.on("error", () => {});
-    }
-  }
-  const pool = new pg.Pool({ ...options, Client }).on("error", () => {});
-  return {
-    acquire: () => pool.connect(),
-    release: (client, isBroken) => client.release(isBroken),
-    execute: (client, sql) => client.query(sql),
-    isInTransaction: (client) => client.getTransactionStatus() !== "I",
-    end: () => pool.end(),
+/** Makes a pool hand out virtual clients inside `Transactions.run`. They do not count towards its limit. */
+function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void {
+  const { transactions, name } = database;
+  const connect = pool.connect.bind(pool);
+  let template: VirtualClient | undefined;
+
+  const takeReal = async (): Promise<pg.PoolClient> => {
+    const client = await connect();
+    const release = client.release.bind(client);
+    // A release serves the next caller that waits, whose hooks and new connections do not belong to this caller's run.
+    client.release = (error) => transactions.leave(() => release(error));
+    return client;
   };
+
+  const takeVirtual = async (tx: DistributedTransaction): Promise<pg.PoolClient> => {
+    const idle = tx.idleIn<VirtualClient>(pool);
+    const known = idle.pop();
+    const client = known ?? (template ??= new VirtualClient(database, withAddress(database, options))).copyFor(tx);
+    const { session } = client;
+    let isReleased = false;
+    const release = (error?: unknown): void => {
+      if (isReleased) return;
+      isReleased = true;
+      void session.reset();
+      session.callHooks(() => pool.emit("release", error, client));
+      if (!error && options.maxUses !== 1) idle.push(client);
+    };
+    const pooled = Object.assign(client, { release });
+    // As with a real connection, the hooks are not called while the database is down.
+    if (options.onConnect !== undefined || pool.listenerCount("connect") + pool.listenerCount("acquire") > 0) {
+      await tx.branch(name, "postgres");
+      if (known === undefined) await options.onConnect?.(pooled);
+      session.callHooks(() => {
+        if (known === undefined) pool.emit("connect", pooled);
+        pool.emit("acquire", pooled);
+      });
+    }
+    return pooled;
+  };
+
+  // The cast is needed because the driver has two overloads.
+  pool.connect = ((callback?: (...args: unknown[]) => void) => {
+    const tx = transactions.current;
+    const withRelease = (error: unknown, client?: { release: () => void }): void =>
+      callback!(error ?? undefined, client, client?.release ?? (() => {}));
+    // If the pool has been ended, let the driver report its usual error.
+    return deliver(tx === undefined || pool.ending ? takeReal() : takeVirtual(tx), callback && withRelease);
+  }) as never;
 }
 
 /**

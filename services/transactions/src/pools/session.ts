@@ -1,9 +1,6 @@
 /**
- * One connection as the application sees it. It decides for each statement whether it joins the caller's
- * `Transactions.run` or goes directly to the database.
- *
- * After a `BEGIN`, all statements go to the same place as that `BEGIN` until its transaction ends. We cannot ask the
- * async context each time, because ORMs send some statements from another caller's context.
+ * One connection that the application has opened inside `Transactions.run`. It is _virtual_: it has no socket, and its
+ * statements run in that transaction's branch, even if an ORM sends one of them from another caller's async context.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -12,7 +9,7 @@ import type { DistributedTransaction } from "../client/transaction.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { Database } from "./database.ts";
 import { Settings } from "./settings.ts";
-import { type Send, Unit } from "./shared-branch.ts";
+import { type Send, type SharedBranch, Unit } from "./shared-branch.ts";
 import type { Change, Modes, Statement } from "./statements.ts";
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
@@ -21,126 +18,127 @@ export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
   "within run(), BEGIN, SET TRANSACTION and SET ROLE each need a query of its own, and WITH CONSISTENT SNAPSHOT is not available";
+const LATE_MODES = "within run(), SET TRANSACTION must come before a transaction's first statement";
 const EARLY_HOOKS =
   "the ORM would call its after-commit hooks before run() has committed: pass it to deferCommitHooks(transactions, orm), or give its driver the option hasCommitHooks: false";
+const EARLY_CONNECTION =
+  "this connection was opened outside run(), and its settings cannot move into the transaction: take it from its pool within run(), or use transactions.outside()";
+
+/**
+ * Returns the error for a query on a real connection, unless the caller is outside `run`. We cannot read all of a
+ * session's state, so in the branch such a connection might have another tenant, role or database than it has had so far.
+ * @param isInTransaction - Whether the connection has a transaction of its own, to which the query then belongs.
+ */
+export function refusalOfReal({ transactions, name }: Database, isInTransaction: boolean): Error | undefined {
+  if (transactions.current === undefined || isInTransaction) return undefined;
+  return new ParticipantError(name, EARLY_CONNECTION);
+}
 
 export class Session {
-  readonly settings: Settings;
+  private readonly settings: Settings;
   private readonly database: Database;
-  /** The transaction in which the connection was taken from its pool. */
-  private readonly owner: DistributedTransaction | undefined;
-  /** The transaction that the application has begun on this connection inside `Transactions.run`. */
-  private open: { readonly tx: DistributedTransaction; readonly unit: Unit } | undefined;
+  private readonly tx: DistributedTransaction;
+  /** The transaction that the application has begun on this connection. */
+  private open: Unit | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
-  /** The settings from before the last `BEGIN` outside `run`, which a `ROLLBACK` restores in PostgreSQL. */
-  private committed: readonly Change[] | undefined;
+  /** Resolves when the connection's statements have ended. It is undefined if none is under way. */
+  private last: Promise<void> | undefined;
+  private isInHook = false;
 
-  constructor(database: Database, login: readonly Change[], owner?: DistributedTransaction) {
+  constructor(database: Database, login: readonly Change[], tx: DistributedTransaction) {
     this.database = database;
     this.settings = new Settings(login);
-    this.owner = owner;
+    this.tx = tx;
+  }
+
+  private get shared(): SharedBranch {
+    return this.tx.sharedBranch(this.database.name, this.database.type);
   }
 
   /**
-   * Returns the transaction in which a statement must run, if any. If that transaction has already ended, it will
-   * refuse the statement.
-   * @param isInTransaction - Whether the connection has an open transaction outside `run`.
-   */
-  route(statement: Statement, isInTransaction: boolean): DistributedTransaction | undefined {
-    if (this.open !== undefined) return this.open.tx;
-    if (isInTransaction) return undefined;
-    // An ORM may open and configure a connection during one run, and keep using it after that run has ended.
-    return statement.type === "setting" ? this.owner : (this.owner ?? this.database.transactions.current);
-  }
-
-  /**
-   * Notes a statement that is sent outside `run`, so that its settings also hold in later branches. That happens at once,
-   * because a pool's hooks do not await their statements. If `result` rejects, the settings are taken back.
-   */
-  noteOutside<Result>(statement: Statement, result: Promise<Result>): Promise<Result> {
-    const { settings } = this;
-    const before = settings.own;
-    this.note(statement);
-    const after = settings.own;
-    if (after === before) return result;
-    return result.catch((error: unknown) => {
-      const later = settings.own.filter((each) => !after.includes(each));
-      settings.own = before;
-      for (const change of later) settings.record(change);
-      throw error;
-    });
-  }
-
-  private note(statement: Statement): void {
-    const { settings } = this;
-    if (statement.type === "rollback" && this.database.type === "postgres")
-      settings.own = this.committed ?? settings.own;
-    if (!("steps" in statement)) this.committed = statement.type === "begin" ? settings.own : undefined;
-    else for (const step of statement.steps) if ("names" in step && step.type !== "local") settings.record(step);
-  }
-
-  /**
-   * Runs a statement in a branch, and emulates transaction control.
+   * Runs a statement in the branch, and emulates transaction control. As on a real connection, a statement begins only
+   * when the earlier ones have ended, so that a `SET` cannot overtake a query.
    * @param send - Sends the statement unchanged.
    * @param answer - Builds the driver's result for a statement that is not sent.
    */
-  run<Result>(
-    tx: DistributedTransaction,
+  run<Result>(statement: Statement, send: Send<Result>, answer: (command: Command) => Result): Promise<Result> {
+    const start = (): Promise<Result> => {
+      try {
+        return this.start(statement, send, answer);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
+    const result = this.last?.then(start) ?? start();
+    const onEnd = (): void => {
+      if (this.last === last) this.last = undefined;
+    };
+    const last = (this.last = result.then(onEnd, onEnd));
+    // A query that a `release` hook sends at the end of the work may come too late, but then nothing depends on it.
+    if (this.isInHook) this.shared.tracked(result).catch((error: unknown) => this.tx.isWorking && this.fail(error));
+    return result;
+  }
+
+  /**
+   * Calls the hooks of a pool, which do not await their queries. So the run waits for those queries, and fails if one of
+   * them does, because the connection may then lack a setting.
+   */
+  callHooks(call: () => void): void {
+    this.isInHook = this.tx.isWorking;
+    try {
+      if (this.isInHook) call();
+    } finally {
+      this.isInHook = false;
+    }
+  }
+
+  /** Fails the run with the error of a query that nobody awaits. */
+  fail(error: unknown): void {
+    this.shared.fail(error);
+  }
+
+  /** Rolls back the open transaction, as when the connection is released or closed. */
+  reset(): Promise<unknown> | undefined {
+    if (this.open === undefined && this.last === undefined) return undefined;
+    const nothing = (): Promise<void> => Promise.resolve();
+    return this.shared.tracked(this.run({ type: "rollback" }, nothing, () => {}));
+  }
+
+  private start<Result>(
     statement: Statement,
     send: Send<Result>,
     answer: (command: Command) => Result,
   ): Promise<Result> {
-    try {
-      const result = this.start(tx, statement, send, answer);
-      return typeof result === "string" ? Promise.resolve(answer(result)) : result;
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  }
-
-  private start<Result>(
-    tx: DistributedTransaction,
-    statement: Statement,
-    send: Send<Result>,
-    answer: (command: Command) => Result,
-  ): Promise<Result> | Command {
-    const { name, type, isReplica, driver } = this.database;
-    const unit = this.open?.unit;
-    // Report success now, and send the setting with the next query. A pool's hooks do not await their `SET` statements, so
-    // nobody would handle an error here. Only PostgreSQL's settings are part of a transaction.
+    const { name, type, driver } = this.database;
+    const { open: unit, shared } = this;
+    // Report success now, and send the setting with the next query. Only PostgreSQL's settings are part of a transaction.
     if (statement.type === "setting" && (unit === undefined || type === "mariadb")) {
-      this.note(statement);
-      return "SET";
+      for (const step of statement.steps) if ("names" in step) this.settings.record(step);
+      return Promise.resolve(answer("SET"));
     }
-    if (statement.type === "rollback") return this.reset()?.then(answer) ?? "ROLLBACK";
-    if (!tx.isWorking) throw new ParticipantError(name, LATE);
-    const shared = tx.sharedBranch(name, type);
-    if (driver?.hasEarlyHooks === true) throw shared.fail(EARLY_HOOKS);
+    if (statement.type !== "rollback") {
+      if (!this.tx.isWorking) throw new ParticipantError(name, LATE);
+      if (driver?.hasEarlyHooks === true) throw shared.fail(EARLY_HOOKS);
+    }
     switch (statement.type) {
-      case "begin":
-        if (unit !== undefined) return "BEGIN";
-        // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the unit.
-        this.open = { tx, unit: this.newUnit("transaction", statement.modes) };
-        return (
-          shared.begin(this.open.unit)?.then(
-            () => answer("BEGIN"),
-            (error: unknown) => ((this.open = undefined), Promise.reject(error)),
-          ) ?? "BEGIN"
-        );
+      case "begin": {
+        if (unit !== undefined) return Promise.resolve(answer("BEGIN"));
+        const next = this.newUnit("transaction", statement.modes);
+        const begun = (): Result => ((this.open = next), answer("BEGIN"));
+        return shared.begin(next)?.then(begun) ?? Promise.resolve(begun());
+      }
       case "modes":
         if (unit === undefined) this.nextModes = type === "mariadb" ? { ...this.nextModes, ...statement.modes } : {};
-        else if (unit.statements === 0)
-          unit.modes = { ...unit.modes, ...statement.modes, ...(isReplica && { isReadOnly: true }) };
-        else
-          throw new ParticipantError(
-            name,
-            "within run(), SET TRANSACTION must come before a transaction's first statement",
-          );
-        return "SET";
+        else if (unit.statements > 0) throw new ParticipantError(name, LATE_MODES);
+        else unit.modes = this.withAccess({ ...unit.modes, ...statement.modes });
+        return Promise.resolve(answer("SET"));
       case "commit":
+      case "rollback": {
+        const command = statement.type === "commit" ? "COMMIT" : "ROLLBACK";
         this.open = undefined;
-        return unit === undefined ? "COMMIT" : shared.finish(unit, "COMMIT").then(answer);
+        return unit === undefined ? Promise.resolve(answer(command)) : shared.finish(unit, command).then(answer);
+      }
       case "setting":
       case "query":
         return shared.query(unit ?? this.newUnit("single", {}), statement, send);
@@ -151,20 +149,14 @@ export class Session {
     }
   }
 
-  /** Rolls back the open transaction, as when the connection is released or closed. */
-  reset(): Promise<Command> | undefined {
-    const { open, database } = this;
-    this.open = undefined;
-    return open?.tx.sharedBranch(database.name, database.type).finish(open.unit, "ROLLBACK");
-  }
-
   private newUnit(type: "transaction" | "single", modes: Modes): Unit {
-    const unit = new Unit(
-      type,
-      this.settings,
-      Object.assign(this.nextModes, modes, this.database.isReplica ? { isReadOnly: true } : undefined),
-    );
+    const unit = new Unit(type, this.settings, this.withAccess(Object.assign(this.nextModes, modes)));
     this.nextModes = {};
     return unit;
+  }
+
+  /** A replica's connection stays read-only, whatever it asks for. */
+  private withAccess(modes: Modes): Modes {
+    return this.database.isReplica ? { ...modes, isReadOnly: true } : modes;
   }
 }

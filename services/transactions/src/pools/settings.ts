@@ -1,6 +1,6 @@
 /**
- * The session settings of one of the application's connections. They are repeated on the real connection that runs its
- * queries.
+ * The session settings of one of the application's connections. They are repeated in the branch whenever it is that
+ * connection's turn.
  */
 
 import type { Guest } from "../participants/database-branch.ts";
@@ -8,6 +8,9 @@ import { type Change, type Modes, modesIn } from "./statements.ts";
 
 /** Matches the names of the settings that choose the isolation level or the access mode of later transactions. */
 const TRANSACTION_MODE = /^(CHARACTERISTICS|TRANSACTION|(DEFAULT_TRANSACTION|TRANSACTION|TX)_(ISOLATION|READ_ONLY))$/;
+
+/** Matches a `SET` of MariaDB that has a variable on its right side. */
+const READS_VARIABLE = /=(?:[^']|'[^']*')*@/;
 
 export class Settings implements Guest {
   /** What the application's statements have set. The list is replaced and never changed, so a rollback can restore it. */
@@ -25,11 +28,20 @@ export class Settings implements Guest {
     return [...this.login, ...this.own].filter(({ names }) => !names.every(isMode));
   }
 
-  /** The modes of a transaction that asks for none. */
-  get modes(): Modes {
-    if (this.isEmpty) return {};
-    const changes = [...this.login, ...this.own].filter(({ names }) => names.some(isMode));
-    return Object.assign({}, ...changes.map(({ sql }) => modesIn(sql)));
+  /** The modes of a transaction that asks for none, or undefined if a statement has set one to a value that we cannot see. */
+  get modes(): Modes | undefined {
+    let modes: Modes = {};
+    if (this.isEmpty) return modes;
+    for (const { names, sql } of [...this.login, ...this.own]) {
+      if (!names.some(isMode)) continue;
+      const own = modesIn(sql);
+      const isKnown = (name: string): boolean =>
+        name.endsWith("_ISOLATION") ? "level" in own : name.endsWith("_READ_ONLY") ? "isReadOnly" in own : true;
+      // In MySQL, `@@name` without a scope holds only for the next transaction.
+      if (!names.filter(isMode).every(isKnown) || /@@(tx|transaction)_\w+\s*:?=/i.test(sql)) return undefined;
+      modes = { ...modes, ...own };
+    }
+    return modes;
   }
 
   private get isEmpty(): boolean {
@@ -37,8 +49,13 @@ export class Settings implements Guest {
   }
 
   record(change: Change): void {
-    const kept = this.own.filter((earlier) => !replaces(change, earlier));
-    this.own = change.type === "reset" ? kept : [...kept, change];
+    // An overwritten value stays in the list if a later statement may have read it.
+    const reader =
+      change.type === "set" ? [...this.own, change].findLastIndex(({ sql }) => READS_VARIABLE.test(sql)) : -1;
+    const kept = this.own.filter((earlier, index) => index < reader || !replaces(change, earlier));
+    // A reset of a mode also takes back a part of `SET SESSION CHARACTERISTICS`. We keep it, so that `modes` notices.
+    const isPartial = change.names.some(isMode) && kept.some(({ names }) => names[0] === "CHARACTERISTICS");
+    this.own = change.type === "reset" && !isPartial ? kept : [...kept, change];
   }
 }
 
@@ -48,8 +65,8 @@ export function replaces({ type, names, sql }: Change, earlier: Change): boolean
   // PostgreSQL's `RESET ALL` spares the role, and `DISCARD ALL` does not.
   if (name === "ALL") return /^DISCARD/i.test(sql) || !/^(ROLE|SESSION_AUTHORIZATION)$/.test(earlier.names[0]!);
   if (type !== "unknown" && sql === earlier.sql) return true;
-  // These statements may change only a part of what the earlier one has set, or build on its value.
-  if (name === "CHARACTERISTICS" || name === "TRANSACTION" || /=[^]*@@/.test(sql)) return false;
+  // These statements may change only a part of what the earlier one has set.
+  if (name === "CHARACTERISTICS" || name === "TRANSACTION") return false;
   return earlier.names.every((each) => names.includes(each));
 }
 

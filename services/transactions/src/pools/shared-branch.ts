@@ -83,6 +83,8 @@ const ONE_SNAPSHOT =
   'PostgreSQL has one level and one snapshot for the whole run, so only reads may come before a REPEATABLE READ or SERIALIZABLE transaction, and no query may follow it: move the other queries into that transaction, or pass isolation: "serializable" to run()';
 const UNKNOWN_SETTING =
   "this connection has called set_config(…, false) in a way that run() cannot repeat: pass the name and the value as literals or parameters in a SELECT without FROM, or make the setting local to a transaction";
+const UNKNOWN_MODE =
+  "this connection has changed its isolation level or its access mode to a value that run() cannot see: name the value, as in SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
 const UNCERTAIN_HOOK =
   "a transaction of the ORM was rolled back, and an afterCommit hook may belong to it or to other queries that ran meanwhile: register the hook after the transaction has succeeded";
 const EARLY_UNLOCK =
@@ -264,7 +266,8 @@ export class SharedBranch {
     }
   }
 
-  private tracked<T>(end: Promise<T>): Promise<T> {
+  /** Makes {@link drain} wait for a statement that the application cannot await. */
+  tracked<T>(end: Promise<T>): Promise<T> {
     this.cleanUp = Promise.allSettled([this.cleanUp, end]);
     return end;
   }
@@ -295,6 +298,7 @@ export class SharedBranch {
   private admit(unit: Unit, branch: DatabaseBranch): Promise<void> | undefined {
     const { tx, name, type } = this;
     const { modes } = unit.guest;
+    if (modes === undefined) throw this.fail(UNKNOWN_MODE);
     const level = unit.modes.level ?? modes.level ?? branch.defaultLevel;
     unit.isReadOnly = unit.type !== "direct" && (unit.modes.isReadOnly ?? modes.isReadOnly) === true;
     if (tx.isSerializable) return undefined;

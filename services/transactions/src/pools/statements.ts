@@ -42,6 +42,12 @@ const CONTROL = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|R
 const MODE = String.raw`(?: ,)? (?:ISOLATION LEVEL (?:READ \w+|REPEATABLE READ|SERIALIZABLE)|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE)`;
 const BEGIN = new RegExp(`^(BEGIN( WORK| TRANSACTION)?|START TRANSACTION)(${MODE})*$`);
 const MODES = new RegExp(`^SET TRANSACTION(${MODE})+$`);
+const ASSIGN = String.raw`["\x60]?\s*(?::?\s*=|\sTO\s)\s*(?:E?'|")?`;
+const LEVEL = new RegExp(String.raw`ISOLATION(?:\s+LEVEL\s+|${ASSIGN})(SERIALIZABLE|RE\w+[ -]\w+)`, "i");
+const ACCESS = new RegExp(
+  String.raw`\bREAD\s+(?:(?<only>ONLY)|WRITE)|_READ_ONLY${ASSIGN}(?:(?<on>ON|1|T|TRUE|YES)|OFF|0|F|FALSE|NO)\b`,
+  "i",
+);
 const UNSUPPORTED =
   /^(BEGIN(?! NOT ATOMIC)|START TRANSACTION|SET TRANSACTION (?!SNAPSHOT)\w+|SET .*\bAUTOCOMMIT (: )?= (0|OFF|FALSE))\b/;
 const SAVEPOINT = /^(SAVEPOINT|RELEASE|ROLLBACK(?=(?: \w+)? TO ))(?: WORK| TRANSACTION)?(?: TO)?(?: SAVEPOINT)? (.+)/;
@@ -88,11 +94,11 @@ export function classify(type: DatabaseType, sql: string, values: readonly unkno
   return { type: isSetting ? "setting" : "query", sql, steps: all };
 }
 
-/** Returns the isolation level and the access mode that a text names. */
+/** Returns the isolation level and the access mode that a statement sets, unless their values are computed. */
 export function modesIn(text: string): Modes {
-  const level = levelIn(text);
-  const access = /READ (ONLY|WRITE)/i.exec(text)?.[1] ?? /_read_only\W+(?:TO\W+)?(\w+)/i.exec(text)?.[1];
-  return { ...(level && { level }), ...(access && { isReadOnly: /^(ONLY|ON|1|T|TRUE|YES)$/i.test(access) }) };
+  const level = levelIn(LEVEL.exec(text)?.[1] ?? "");
+  const access = ACCESS.exec(text)?.groups;
+  return { ...(level && { level }), ...(access && { isReadOnly: (access["only"] ?? access["on"]) !== undefined }) };
 }
 
 /**
