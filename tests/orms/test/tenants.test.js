@@ -332,14 +332,14 @@ describe("MariaDB and MySQL", () => {
   });
 
   test("a role that a dynamic statement sets reaches no other connection and no later run", async (t) => {
+    if (!(await value(stock, "SELECT version()")).includes("MariaDB")) return t.skip("MySQL has no such statement");
     await setUp("stock", "CREATE ROLE IF NOT EXISTS boss", "GRANT boss TO bank");
     const client = new Transactions({ participants: { stock: STOCK_URL }, connections: 1 });
     t.after(() => client.close());
     const [pool, other] = [poolOf("stock", {}, client), poolOf("stock", {}, client)];
     const role = () => value(other, "SELECT current_role()");
     const before = await client.run(role);
-    // MySQL does not prepare this statement.
-    const promote = () => pool.query(NAMES.length === 1 ? "/*!SET ROLE boss*/; " : "EXECUTE IMMEDIATE 'SET ROLE boss'");
+    const promote = () => pool.query("EXECUTE IMMEDIATE 'SET ROLE boss'");
     await client.run(promote);
     assert.equal(await client.run(role), before);
     await client
@@ -453,7 +453,7 @@ function identities(name, driverOf) {
 function checkouts(name, driverOf) {
   const isPostgres = name === "orders";
   const set = (tenant) => (isPostgres ? `SET app.tenant = '${tenant}'` : `SET @tenant = '${tenant}'`);
-  const read = `SELECT coalesce(${isPostgres ? "current_setting('app.tenant', true)" : "@tenant"}, '') AS tenant`;
+  const read = `SELECT coalesce(${isPostgres ? "current_setting('app.tenant', true)" : "cast(@tenant AS char)"}, '') AS tenant`;
   /** Checks that a connection which has set a tenant and was given up in this way is not handed out with it. */
   const check = (pool, giveUp) =>
     run(async () => {

@@ -22,8 +22,9 @@ for (const method of ["_write", "_writev"]) {
   Socket.prototype[method] = function (data, ...rest) {
     const text = method === "_write" ? String(data) : data.map(({ chunk }) => chunk).join();
     if (text.includes("FROM balances")) branches.add(this);
-    // Nobody waits for the reset of a MariaDB session.
-    const isCounted = requests !== undefined && branches.has(this) && text !== "\x01\0\0\0\x1f";
+    // Nobody waits for the requests that reset a MariaDB session.
+    const isReset = text === "\x01\0\0\0\x1f" || /SET ROLE|USE `/.test(text);
+    const isCounted = requests !== undefined && branches.has(this) && !isReset;
     const isFatal = isCounted && ++requests === Number(fatal);
     if (isFatal && moment === "before") process.kill(process.pid, "SIGKILL");
     write.call(this, data, ...rest);
