@@ -89,6 +89,8 @@ test(
     const seen = [];
     const invoice = async ({ tx }) => {
       seen.push(await ids("stock"), await transactions.visible(tx, { timeoutMs: 50 }).catch(({ code }) => code));
+      await transactions.visible(tx, { participants: ["orders"] });
+      await assert.rejects(transactions.visible(tx, { participants: ["stokc"] }), /stokc is no participant/);
       const visible = transactions.visible(tx);
       commit();
       await visible;

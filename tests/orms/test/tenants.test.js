@@ -98,6 +98,63 @@ describe("settings in PostgreSQL", () => {
     );
   });
 
+  test("a role that the branch could not keep is refused, and one from `verify` holds", async () => {
+    const user = (pool) => run(() => value(pool, "SELECT current_user"));
+    await assert.rejects(user(poolOf("orders", { options: "-c role=web" })), /send SET ROLE/);
+    const onConnect = (client) => client.query("DO $$ BEGIN SET ROLE web; END $$");
+    await assert.rejects(user(poolOf("orders", { onConnect })), { message: /^within run\(\), a role .* web$/ });
+    const verify = (client, done) => client.query("SET ROLE web", done);
+    assert.equal(await user(poolOf("orders", { verify })), "web");
+  });
+
+  test("a setting returns to its default through set_config, but never past the pool's options", async () => {
+    const seen = await run(async () => {
+      for (const tenant of ["a", null]) await orders.query("SELECT set_config('app.tenant', $1, false)", [tenant]);
+      return value(orders, TENANT);
+    });
+    assert.equal(seen, "");
+    const tenant = poolOf("orders", { options: "-c search_path=tenant" });
+    await assert.rejects(
+      run(() => transaction(tenant, (own) => own.query("SET LOCAL search_path TO DEFAULT"))),
+      /can be reset only outside/,
+    );
+  });
+
+  test("Sequelize's search path for each query works with its transactions", async (t) => {
+    const dialectModule = pgDriver(transactions, "orders");
+    const db = new Sequelize(ORDERS_URL, {
+      dialectModule,
+      dialectOptions: { prependSearchPath: true },
+      logging: false,
+    });
+    t.after(() => db.close());
+    const Item = deferCommitHooks(transactions, db).define("item", {}, { timestamps: false });
+    const options = { searchPath: "tenant", isolationLevel: "READ COMMITTED" };
+    await run(() => db.transaction(options, (transaction) => Item.create({ id: 9 }, { ...options, transaction })));
+    assert.deepEqual(await rows("orders", "DELETE FROM tenant.items WHERE id = 9 RETURNING id"), [{ id: 9 }]);
+  });
+
+  test("a commit is as durable as the strictest of its units asks for", async (t) => {
+    // This trigger sees the setting with which the branch commits.
+    await setUp(
+      "orders",
+      "CREATE TABLE tenant.commits (durability text)",
+      `CREATE FUNCTION tenant.note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO tenant.commits VALUES (current_setting('synchronous_commit')); RETURN NULL; END $$`,
+      "CREATE TRIGGER note AFTER INSERT ON quorate_tx.branches FOR EACH ROW EXECUTE PROCEDURE tenant.note()",
+    );
+    t.after(() => rows("orders", "DROP TRIGGER note ON quorate_tx.branches"));
+    const write = (id, durability) =>
+      transaction(orders, (own) =>
+        own.query(`SET LOCAL synchronous_commit = ${durability}`).then(() => own.query(insert(id))),
+      );
+    await run(() => orders.query(insert(1)).then(() => write(2, "off")));
+    await run(() => write(3, "remote_apply").then(() => orders.query(insert(4))));
+    await run(() => write(5, "off"));
+    const seen = (await rows("orders", "TABLE tenant.commits")).map(({ durability }) => durability);
+    assert.deepEqual(seen, ["on", "remote_apply", "off"]);
+  });
+
   test("a named statement has the types of its own pool's schema", async () => {
     await setUp("orders", "CREATE TABLE tenant.marks (id boolean); CREATE TABLE marks (id int)");
     const add = (pool) => pool.query({ name: "add", text: "INSERT INTO marks VALUES ($1)", values: ["1"] });
@@ -208,6 +265,17 @@ describe("the end of a transaction in PostgreSQL", () => {
       );
     }
     assert.deepEqual(await ids("orders"), [1]);
+  });
+
+  test("a later transaction finds no cursor of an earlier one, and its deferrable constraints are immediate", async (t) => {
+    await rows("orders", "CREATE TABLE seats (id int UNIQUE DEFERRABLE); INSERT INTO seats VALUES (1)");
+    t.after(() => rows("orders", "DROP TABLE seats"));
+    const client = open();
+    const pool = poolOf("orders", {}, client);
+    await client.run(async () => {
+      for (const _ of [1, 2]) await transaction(pool, (own) => own.query("DECLARE all_seats CURSOR FOR TABLE seats"));
+      await transaction(pool, (own) => assert.rejects(own.query("INSERT INTO seats VALUES (1)"), { code: "23505" }));
+    });
   });
 
   test("now() stands still, as the guide says", async () => {
@@ -350,6 +418,29 @@ describe("MariaDB and MySQL", () => {
       );
   });
 
+  test("a switch that one pool has set is back on for the next", async () => {
+    const loader = poolOf("stock", { namedPlaceholders: true });
+    const seen = await run(async () => {
+      await loader.query("SET foreign_key_checks = :on, unique_checks = :on", { on: 0 });
+      const read = (pool) => value(pool, "SELECT concat(@@foreign_key_checks + 0, @@unique_checks + 0)");
+      return [await read(loader), await read(stock)];
+    });
+    assert.deepEqual(seen.map(String), ["00", "11"]);
+  });
+
+  test("a pool has its own collation, and another character set is refused", async () => {
+    const pool = poolOf("stock", { charset: "UTF8MB4_BIN" });
+    assert.equal(await run(() => value(pool, "SELECT @@collation_connection")), "utf8mb4_bin");
+    assert.throws(() => poolOf("stock", { charset: "latin1" }), /add \?charset=latin1/);
+  });
+
+  test("a second BEGIN, which would commit, fails the run", async () => {
+    await assert.rejects(
+      run(() => transaction(stock, (own) => own.query(insert(1)).then(() => own.query("BEGIN")))),
+      /must end its transaction/,
+    );
+  });
+
   test("an assignment to a variable is told from a text that looks like one", async () => {
     const beside = (sql) => run(() => stock.query(sql).then(() => poolOf("stock").query("SELECT 1")));
     await assert.rejects(beside("SELECT @`tenant` := 'a'"), /has left a variable/);
@@ -366,6 +457,10 @@ describe("MariaDB and MySQL", () => {
     await assert.rejects(
       client.run(() => several.query("DO 1; XA END 'a'")),
       /XA is refused/,
+    );
+    await assert.rejects(
+      client.run(() => several.query("DELETE FROM items WHERE id = @id; SET @id = 7")),
+      /a query of its own/,
     );
     await client.run(() => several.query(`DO '; USE a'; ${insert(1)}`));
   });

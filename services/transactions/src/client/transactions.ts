@@ -224,15 +224,21 @@ export class Transactions {
    * Waits until the changes of a committed run can be read in all databases. They commit one after another, so a job that
    * the run has queued in one database may start before its rows have appeared in another. Call this first in such a job.
    * @param tx - The run's `tx.id`, which you put into the job.
-   * @param options - `timeoutMs` is 10 s by default.
+   * @param options - `participants` names the databases that the job will read, and is all of them by default. `timeoutMs`
+   *   is 10 s by default.
    * @throws QuorateError `unavailable` if a branch is still prepared after `timeoutMs`, `participant` if a database cannot be
    *   asked, `cancelled` or `closed`. The call changes nothing, and is safe to repeat.
    * @example
    * await transactions.visible(job.data.tx);
    */
-  async visible(tx: TxId, options: CallOptions = {}): Promise<void> {
+  async visible(
+    tx: TxId,
+    options: CallOptions & { readonly participants?: readonly string[] | undefined } = {},
+  ): Promise<void> {
     const coordination = this.coordinationOf(tx);
-    checkCall(options);
+    checkCall(options, { signal: true, timeoutMs: true, participants: true });
+    const { participants: names } = options;
+    if (names !== undefined && !Array.isArray(names)) throw new TypeError("participants must be a list of names");
     const { participants } = coordination;
     const waitAt = async (name: string, ended: AbortSignal): Promise<void> => {
       const database = await participants.get(name);
@@ -245,7 +251,9 @@ export class Transactions {
     };
     const wait = async (ended: AbortSignal): Promise<void> => {
       await coordination.ready?.(ended);
-      await Promise.all(participants.names.map((name) => waitAt(name, ended)));
+      const unknown = names?.find((name) => !participants.names.includes(name));
+      if (unknown !== undefined) throw new TypeError(`${unknown} is no participant`);
+      await Promise.all((names ?? participants.names).map((name) => waitAt(name, ended)));
     };
     await this.ask(wait, options, `${tx} has not ended in all databases`, "never");
   }

@@ -101,3 +101,8 @@ export function levelIn(text: string): Level | undefined {
   const words = text.toUpperCase().replaceAll("-", " ").replace("UNCOMMITTED", "COMMITTED");
   return LEVELS.find((each) => words.includes(each));
 }
+
+/** Whether a setting of PostgreSQL changes the session's role. */
+export function isRole({ names }: Setting): boolean {
+  return names[0] === "ROLE" || names[0] === "SESSION_AUTHORIZATION";
+}

@@ -23,7 +23,7 @@ export interface Login {
   readonly idleSeconds: number;
   /** The assignments that restore what a reset drops, such as the character set and the settings of `init_connect`. */
   readonly assignments: readonly string[];
-  /** The SQL for the values that differ from the server's defaults, by the variable's name in capitals. */
+  /** The SQL for the values that `DEFAULT` would not restore, by the variable's name in capitals. */
   readonly values: ReadonlyMap<string, string>;
   /** The statements that return to the role of the login. A reset does not do that. */
   readonly setRole: readonly string[];
@@ -54,7 +54,8 @@ export async function loginOf(connection: PoolConnection): Promise<Login> {
   await connection.reset();
   const settable = [...before].filter(([name]) => global.has(name) && !/^gtid_|_database$/.test(name));
   const dropped = settable.filter(([name, value]) => value !== after.get(name) || CHARACTER_SET.test(name));
-  const changed = settable.filter(([name, value]) => value !== global.get(name));
+  // MySQL takes `DEFAULT` as `OFF` for some switches, among them `foreign_key_checks`.
+  const changed = settable.filter(([name, value]) => value !== global.get(name) || value === "ON");
   const literal = (value: string): string => (/^[\d.]+$/.test(value) ? value : connection.escape(value));
   const isMariaDb = before.get("version")!.includes("MariaDB");
   const levelVariable = before.has("transaction_isolation") ? "transaction_isolation" : "tx_isolation";

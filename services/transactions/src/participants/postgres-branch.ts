@@ -7,16 +7,27 @@ import type { Outcome, TxId } from "@quorate/commit";
 import { branchId, parseBranchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
-import { type BlockedStatement, type DatabaseBranch, type Entry, type Level, type Vote } from "./database-branch.ts";
+import {
+  type BlockedStatement,
+  type DatabaseBranch,
+  type Entry,
+  isRole,
+  type Level,
+  type Vote,
+} from "./database-branch.ts";
 import { endingOf, mayBeSeveral, mayEndTransaction, statementsOf } from "./keywords.ts";
 import { type BranchLimits, destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { blockedStatements, claimKey, HELD_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
 import { PrefixedQuery, type QueryOptions, runBatch } from "./postgres-requests.ts";
 import {
+  atLeastAsDurable,
   CHECK_HIDDEN_TABLES,
+  checkRole,
   CLEAN,
   CLEAN_AND_CHECK,
+  DURABILITIES,
+  durabilityIn,
   FIRE_DEFERRED,
   INITIALLY_IMMEDIATE,
   limitsOf,
@@ -26,12 +37,6 @@ import {
 } from "./postgres-session.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
-/**
- * SQL that turns on `synchronous_commit` if it is off, because a commit decision must be on disk before the other
- * branches commit. A prepare does not need this, since it is always flushed.
- */
-const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
-  WHERE current_setting('synchronous_commit') = 'off'`;
 /** SQL that asks whether the branch has written. A row lock counts as a write. */
 const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'written'
   WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable' ELSE 'unwritten' END AS vote`;
@@ -68,8 +73,13 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether the rollback or the commit has begun. A statement that is sent after it would commit on its own. */
   private isEnding = false;
   private isPrepared = false;
-  /** Whether an earlier unit may have left settings and deferred triggers in the transaction. */
-  private hasUnit = false;
+  /** The last unit, which may have left settings and deferred triggers in the transaction. */
+  private unit: Entry | undefined;
+  private hasSeveralUnits = false;
+  /** Whether the last unit was a single statement, on a connection that has set no role as far as we know. */
+  private expectsLoginRole = false;
+  /** The strictest `synchronous_commit` that the server's default or any unit has asked for. */
+  private durability: number;
   private hasSavepoint = false;
   /** Whether a statement of the current unit has failed. */
   private hasFailed = false;
@@ -98,6 +108,7 @@ export class PostgresBranch implements DatabaseBranch {
     this.client = options.client;
     this.defaultLevel = options.facts.level;
     this.level = options.limits.level ?? this.defaultLevel;
+    this.durability = options.facts.durability;
     this.limits = limitsOf(options.facts, options.limits);
   }
 
@@ -133,12 +144,13 @@ export class PostgresBranch implements DatabaseBranch {
     // A named statement would stay in the session, with the types that this connection's `search_path` has given it.
     if (options.name) Object.assign(options, { name: undefined, queryMode: "extended" });
     options.text = this.label + text;
+    this.durability = Math.max(this.durability, durabilityIn(text));
     if (mayBeSeveral(text)) await this.flush();
     const client = this.working();
     try {
       const result = await new Promise<pg.QueryResult<Row>>((resolve, reject) => {
         const callback = (error: unknown, value: pg.QueryResult<Row>) => (error ? reject(error) : resolve(value));
-        client.query(new PrefixedQuery(this.takePending(), options, callback, (error) => (this.failure ??= error)));
+        client.query(new PrefixedQuery(this.takePending(), options, callback, (error) => this.fail(error)));
       });
       // For several statements the driver returns an array, which its types do not declare.
       for (const { command, rowCount, fields } of Array.isArray(result) ? result : [result]) {
@@ -170,28 +182,35 @@ export class PostgresBranch implements DatabaseBranch {
     client.once("drain", () => (this.hasCursor = false)).query(query);
   }
 
-  enter({ guest, type, isReadOnly }: Entry): void {
+  enter(entry: Entry): void {
+    const [{ guest, type, isReadOnly }, { facts }, last] = [entry, this.options, this.unit];
     // A unit that is alone in the transaction needs no savepoint, because a `ROLLBACK` undoes it. But a pooler
     // would then take the connection away.
-    this.hasSavepoint =
-      isReadOnly || (type !== "direct" && type !== "own" && (!this.isEmpty || this.options.facts.isPooled));
+    this.hasSavepoint = isReadOnly || (type !== "direct" && type !== "own" && (!this.isEmpty || facts.isPooled));
     this.hasFailed = false;
     const pending = this.begun();
-    if (this.hasUnit) {
+    if (last !== undefined) {
+      // The reset would give a connection more rights if a function had restricted it.
+      if (this.expectsLoginRole) pending.push(checkRole(facts));
       pending.push(FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...RESET_ROLE);
       if (this.mayHaveTables) pending.push(CHECK_HIDDEN_TABLES);
       pending.push(...RESET_SESSION, ...this.limits);
-      if (type !== "single" && this.options.facts.deferrable === "immediate") pending.push(INITIALLY_IMMEDIATE);
+      this.hasSeveralUnits = true;
     }
-    this.hasUnit = true;
-    this.mayHaveTables = false;
-    for (const { sql } of guest.settings) pending.push(sql);
+    this.unit = entry;
+    this.mayHaveTables = this.expectsLoginRole = false;
+    for (const { sql } of guest.settings) {
+      pending.push(sql);
+      this.durability = Math.max(this.durability, durabilityIn(sql));
+    }
+    if (last !== undefined && type !== "single" && facts.deferrable === "immediate") pending.push(INITIALLY_IMMEDIATE);
     if (this.hasSavepoint) pending.push(SAVEPOINT);
     // The access mode ends with the savepoint.
     if (isReadOnly) pending.push("SET TRANSACTION READ ONLY");
   }
 
   keep(): Promise<unknown> | undefined {
+    this.expectsLoginRole = this.unit?.type === "single" && !this.unit.guest.settings.some(isRole);
     const release = this.hasSavepoint ? [`RELEASE ${SAVEPOINT}`] : [];
     // Deferred triggers always fire before the next unit, with the settings of their own. Where there are any, they fire
     // now, so that their error reaches the `COMMIT`. The same request shows whether a failed statement has aborted the unit.
@@ -204,7 +223,8 @@ export class PostgresBranch implements DatabaseBranch {
     await runBatch(this.working(), [...this.takePending(), ...undo], []);
     if (this.hasSavepoint) return;
     this.isEmpty = true;
-    this.hasUnit = this.hasWritten = this.mayHoldLocks = false;
+    this.unit = undefined;
+    this.hasWritten = this.mayHoldLocks = false;
   }
 
   async holdsLocks(): Promise<boolean> {
@@ -261,12 +281,9 @@ export class PostgresBranch implements DatabaseBranch {
   async commit(markers: readonly string[] = [], tx?: TxId): Promise<"committed" | "unknown"> {
     const { branch } = this.options;
     const own = tx === undefined ? branch : branchId(tx, branch.slice(branch.lastIndexOf(".") + 1));
-    // Force a durable commit only if it is the decision for other branches too. The commit of a single branch keeps the
-    // durability that the application has configured.
-    const commit = markers.length > 0 ? [DURABLE, "COMMIT"] : ["COMMIT"];
     const tags: string[] = [];
     try {
-      await this.end("decides", [own, ...markers], [...commit, ...CLEAN], tags);
+      await this.end("decides", [own, ...markers], ["COMMIT", ...CLEAN], tags);
     } catch (error) {
       // After a FATAL error the transaction may have committed. An error after the tag `COMMIT` concerns only the reset.
       const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
@@ -320,7 +337,13 @@ export class PostgresBranch implements DatabaseBranch {
     const rows = markers.map((name) => `('${name}', '${state}')`).join(", ");
     // The deferred triggers fire first, so that they still see the application's role. The marker rows need ours, and a
     // prepared transaction can be ended only by the role that has prepared it.
-    const insert = [FIRE_DEFERRED, ...RESET_ROLE, `INSERT INTO quorate_tx.branches VALUES ${rows}`];
+    const insert = [FIRE_DEFERRED, ...RESET_ROLE];
+    // Only the last unit's settings still hold, but the commit stands for all units. And a decision for other branches must
+    // be on disk before those commit. A prepare is always flushed.
+    const own = this.hasSeveralUnits ? this.durability : 0;
+    const durability = Math.max(own, markers.length > 1 ? DURABILITIES.indexOf("local") : 0);
+    if (durability > 0) insert.push(atLeastAsDurable(durability));
+    insert.push(`INSERT INTO quorate_tx.branches VALUES ${rows}`);
     this.isEnding = true;
     return runBatch(client.on("notice", this.onNotice), [...this.takePending(), ...insert, ...statements], tags);
   }
@@ -349,7 +372,9 @@ export class PostgresBranch implements DatabaseBranch {
   private begun(): string[] {
     if (!this.isEmpty) return this.pending;
     this.isEmpty = false;
-    const level = this.level === this.defaultLevel ? [] : [`SET TRANSACTION ISOLATION LEVEL ${this.level}`];
+    // The default may have been lowered since we read it, so we rely on it only where no level is lower.
+    const isDefault = this.level === "READ COMMITTED" && this.level === this.defaultLevel;
+    const level = isDefault ? [] : [`SET TRANSACTION ISOLATION LEVEL ${this.level}`];
     return (this.pending = this.options.facts.isPooled ? level : ["BEGIN", ...level, ...this.limits]);
   }
 
@@ -364,7 +389,14 @@ export class PostgresBranch implements DatabaseBranch {
     const client = this.working();
     const pending = this.takePending();
     if (pending.length > 0)
-      await runBatch(client, pending, []).catch((error: Error) => Promise.reject((this.failure ??= error)));
+      await runBatch(client, pending, []).catch((error: Error) => Promise.reject(this.fail(error)));
+  }
+
+  /** Notes that one of our own statements has failed. */
+  private fail(error: Error): Error {
+    // The server quotes the reason of `checkRole` as a text that is no number.
+    error.message = /within run\(\).*\w/.exec(error.message)?.[0] ?? error.message;
+    return (this.failure ??= error);
   }
 
   private explained<T>(call: Promise<T>): Promise<T> {

@@ -6,6 +6,10 @@ import type { BranchLimits } from "./participant.ts";
 /** The state of a session that has just logged in. */
 export interface SessionFacts {
   readonly level: Level;
+  /** The role of the login, as an SQL literal. */
+  readonly role: string;
+  /** The place of the server's `synchronous_commit` among the {@link DURABILITIES}. */
+  readonly durability: number;
   /** The server's own limits for this role and connection, in milliseconds. 0 means no limit. */
   readonly lockMs: number;
   readonly idleMs: number;
@@ -16,10 +20,14 @@ export interface SessionFacts {
   readonly deferrable: "none" | "deferred" | "immediate";
 }
 
+/** The values of `synchronous_commit`, from the weakest to the strictest. */
+export const DURABILITIES: readonly string[] = ["off", "local", "remote_write", "on", "remote_apply"];
+
 const inMs = (name: string): string => `(extract(epoch FROM current_setting('${name}')::interval) * 1000)::text`;
 /** Reads the {@link SessionFacts}. All columns are text, because the application may have replaced the driver's parsers. */
 export const FACTS: string = `SELECT current_setting('default_transaction_isolation') AS level,
   ${inMs("lock_timeout")} AS lock, ${inMs("idle_in_transaction_session_timeout")} AS idle,
+  quote_literal(current_user) AS role, current_setting('synchronous_commit') AS durability,
   current_setting('server_version_num') AS version, pg_backend_pid()::text AS pid,
   (SELECT bool_and(condeferred)::text FROM pg_constraint WHERE condeferrable) AS deferred`;
 
@@ -56,6 +64,8 @@ export const INITIALLY_IMMEDIATE = `DO $$ BEGIN EXECUTE coalesce((
 export function factsOf(row: Readonly<Record<string, string | null>>, announcedPid: unknown): SessionFacts {
   return {
     level: levelIn(row["level"]!)!,
+    role: row["role"]!,
+    durability: DURABILITIES.indexOf(row["durability"]!),
     lockMs: Number(row["lock"]),
     idleMs: Number(row["idle"]),
     hasUserTimeout: Number(row["version"]) >= 120_000,
@@ -75,4 +85,27 @@ export function limitsOf(facts: SessionFacts, { lockMs, idleMs }: BranchLimits):
   limits.push(`SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}`, "SET LOCAL tcp_keepalives_interval = 1");
   if (facts.hasUserTimeout) limits.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
   return limits;
+}
+
+/** Returns the statement that raises `synchronous_commit` to one of the {@link DURABILITIES}, unless it is stricter already. */
+export function atLeastAsDurable(durability: number): string {
+  const weaker = DURABILITIES.slice(0, durability).map((each) => `'${each}'`);
+  return `SELECT set_config('synchronous_commit', '${DURABILITIES[durability]}', false)
+    WHERE current_setting('synchronous_commit') IN (${weaker.join()})`;
+}
+
+/** Returns the place among the {@link DURABILITIES} that a statement asks for, or 0 if it asks for none. */
+export function durabilityIn(sql: string): number {
+  const value = /synchronous_commit\W+(?:TO\W+)?(?:E')?(\w+)/i.exec(sql)?.[1]!.toLowerCase();
+  return Math.max(0, DURABILITIES.indexOf(value?.replace(/^(true|yes|1)$/, "on") ?? ""));
+}
+
+/**
+ * Returns a statement that fails if the session has left the role of its login. Plain SQL can raise an error only through a
+ * failing cast, and a `DO` block would cost three times as much.
+ */
+export function checkRole({ role }: SessionFacts): string {
+  const reason =
+    "within run(), a role that a function sets ends with its statement: use SET ROLE, or call the function in the transaction that needs the role ";
+  return `SELECT WHERE CASE WHEN current_user <> ${role} THEN ('${reason}' || current_user)::int = 0 END`;
 }

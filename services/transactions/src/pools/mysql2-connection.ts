@@ -66,8 +66,13 @@ export class VirtualConnection extends EventEmitter {
     throw new ParticipantError(this.options.database.name, reason);
   }
 
+  changeUser(): never {
+    const reason = "within run(), a connection keeps the participant's user and database";
+    throw new ParticipantError(this.options.database.name, reason);
+  }
+
   format(sql: string, values?: unknown): string {
-    return this.options.pool.format(sql, values);
+    return this.router.format(sql, values);
   }
 
   escape(value: unknown): string {

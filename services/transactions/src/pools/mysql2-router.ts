@@ -61,8 +61,10 @@ const CLIENT_OPTIONS = [
 ];
 /** The flag with which the server reports an open transaction. */
 const IN_TRANSACTION = 1;
-/** The driver's factory for query objects, which its types omit. */
-const { createQuery } = (mysql as unknown as { Connection: { createQuery: (...args: unknown[]) => Query } }).Connection;
+/** The driver's class of connections, with its factory for query objects, which its types omit. */
+const { Connection } = mysql as unknown as {
+  readonly Connection: { readonly prototype: object; createQuery(...args: unknown[]): Query };
+};
 
 /** Patches a real connection, so that it refuses the queries of a run. */
 export function guard(core: Core, database: Database): void {
@@ -85,11 +87,11 @@ export class Router {
   }
 
   send(method: Method, args: readonly unknown[]): Query {
-    const { pool, config } = this.options;
+    const { config } = this.options;
     const { session } = this;
     const query = queryOf(args, config);
     const { sql, values } = query;
-    const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? pool.format(sql, values) : sql);
+    const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? this.format(sql, values) : sql);
     const inBranch = (branch: MariaDbBranch) => {
       const result = branch.lend(sql, ({ connection }, labelled) =>
         this.sendOn(connection as unknown as Core, method, query, labelled),
@@ -104,6 +106,12 @@ export class Router {
     };
     // If nobody listens to a query, its failure fails the run instead of ending the process.
     return answer(query, session.run(statement, inBranch, emptyResult), (error) => session.fail(error));
+  }
+
+  /** Fills the values into a statement. The pool's own method would not know named placeholders. */
+  format(sql: string, values: unknown): string {
+    const { config } = this.options;
+    return (Object.assign(Object.create(Connection.prototype), { config }) as mysql.Connection).format(sql, values);
   }
 
   /**
@@ -144,7 +152,7 @@ export class Router {
 
 function queryOf([first, second, third]: readonly unknown[], config: Config): Query {
   // The driver's pool passes a query object that it has already created and returned to its caller.
-  return first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
+  return first instanceof EventEmitter ? (first as Query) : Connection.createQuery(first, second, third, config);
 }
 
 function emptyResult(): unknown[] {

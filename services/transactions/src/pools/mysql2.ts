@@ -177,6 +177,9 @@ function routingOf(database: Database, options: mysql.PoolOptions): RouterOption
   if (config["ssl"] && !branches["ssl"] && !database.isReplica) {
     throw missingParameter(database, 'ssl={"verifyIdentity":true}');
   }
+  const charset = characterSetOf(config);
+  if (charset !== characterSetOf(branches) && !database.isReplica)
+    throw missingParameter(database, `charset=${charset}`);
   const sql = `SET collation_connection = ${Number(config["charsetNumber"])}`;
   const collation = { type: "set", names: ["COLLATION_CONNECTION"], sql } as const;
   return { database, pool, config, login: config["charsetNumber"] === branches["charsetNumber"] ? [] : [collation] };
@@ -198,6 +201,12 @@ function realConnection(database: Database, options: mysql.PoolOptions): mysql.C
 function withAddress({ url, password }: Database, options: mysql.PoolOptions): mysql.PoolOptions {
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
   return { ...Object.fromEntries(own), uri: withPassword(url, password()) };
+}
+
+/** Returns the name of the character set to which the connections' collation belongs, such as `utf8mb4`. */
+function characterSetOf({ charsetNumber }: Config): string {
+  const [collation = ""] = Object.entries(mysql.Charsets).find(([, number]) => number === charsetNumber) ?? [];
+  return collation.split("_")[0]!.toLowerCase();
 }
 
 /** The options of a pool's connections, which the driver's types omit. */

@@ -7,12 +7,21 @@ import pg from "pg";
 import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
+import { isRole } from "../participants/database-branch.ts";
+import { ParticipantError } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import type { QueryOptions } from "../participants/postgres-requests.ts";
 import type { Database } from "./database.ts";
 import { refusalOfReal, Session } from "./session.ts";
-import { type Change, classify, postgresChange, type Statement, withoutTransaction } from "./statements.ts";
+import {
+  type Change,
+  classify,
+  postgresChange,
+  splitAtControl,
+  type Statement,
+  withoutTransaction,
+} from "./statements.ts";
 
 type Callback = (error: unknown, result?: unknown) => void;
 type Options = pg.QueryConfig & { readonly callback?: Callback };
@@ -28,6 +37,9 @@ interface Submittable extends pg.Submittable {
 
 /** Settings that the driver sends at the login. */
 const LOGIN_SETTINGS = ["statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "application_name"];
+
+const LOGIN_ROLE =
+  "a role in the pool's options cannot be kept within run(), because RESET ROLE would return to the participant's: send SET ROLE from the pool's connect hook instead";
 
 /** An ordinary client, except that it refuses the queries of a run. */
 export class RealClient extends pg.Client {
@@ -64,6 +76,9 @@ export class VirtualClient extends pg.Client {
     // A branch logs in with the participant's URL, so it already has the settings from there.
     const common = loginSettings(new pg.Client(database.transactions.addressOf(database.name)!.url));
     this.login = loginSettings(this).filter(({ sql }) => !common.some((each) => each.sql === sql));
+    if (this.login.some(isRole)) {
+      throw new ParticipantError(database.name, LOGIN_ROLE);
+    }
   }
 
   /**
@@ -94,6 +109,8 @@ export class VirtualClient extends pg.Client {
     const statement = classify("postgres", text, values);
     const callback = callbackIn(args);
     if ("submit" in query) return this.submit(statement, Object.assign(query, { callback })) as never;
+    const parts = splitAtControl(text);
+    if (parts !== undefined) return deliver(Promise.all(parts.map((sql) => this.query(sql))), callback);
     const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
     const options = Object.assign({ types }, query, { text, values: values!, callback: undefined });
     return deliver(this.inBranch(statement, options), callback);

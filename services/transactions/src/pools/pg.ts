@@ -4,6 +4,7 @@
  */
 
 import { setImmediate } from "node:timers/promises";
+import { promisify } from "node:util";
 
 import pg from "pg";
 
@@ -140,6 +141,8 @@ class RoutedPool extends pg.Pool {
 function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void {
   const { transactions, name } = database;
   const connect = pool.connect.bind(pool);
+  // The driver's types omit this hook.
+  const { verify } = options as { readonly verify?: (client: pg.PoolClient, done: (error?: Error) => void) => void };
   let template: VirtualClient | undefined;
 
   const takeReal = async (): Promise<pg.PoolClient> => {
@@ -165,7 +168,10 @@ function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void 
     };
     const pooled = Object.assign(client, { release });
     // As with a real connection, the hooks are not called while the database is down.
-    if (options.onConnect !== undefined || pool.listenerCount("connect") + pool.listenerCount("acquire") > 0) {
+    if (
+      (options.onConnect ?? verify) !== undefined ||
+      pool.listenerCount("connect") + pool.listenerCount("acquire") > 0
+    ) {
       await tx.branch(name, "postgres");
       if (known === undefined) await options.onConnect?.(pooled);
       session.callHooks(() => {
@@ -173,6 +179,7 @@ function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void 
         pool.emit("acquire", pooled);
       });
     }
+    if (known === undefined && verify !== undefined) await promisify(verify)(pooled);
     return pooled;
   };
 

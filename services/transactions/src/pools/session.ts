@@ -17,8 +17,9 @@ export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
 const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
-  "within run(), BEGIN, SET TRANSACTION and SET ROLE each need a query of its own, and WITH CONSISTENT SNAPSHOT is not available";
+  "within run(), BEGIN, SET TRANSACTION and the SET of MariaDB and MySQL each need a query of its own, and WITH CONSISTENT SNAPSHOT is not available";
 const LATE_MODES = "within run(), SET TRANSACTION must come before a transaction's first statement";
+const SECOND_BEGIN = "within run(), a connection must end its transaction before it begins the next one";
 const EARLY_HOOKS =
   "the ORM would call its after-commit hooks before run() has committed: pass it to deferCommitHooks(transactions, orm), or give its driver the option hasCommitHooks: false";
 const EARLY_CONNECTION =
@@ -123,6 +124,8 @@ export class Session {
     }
     switch (statement.type) {
       case "begin": {
+        // PostgreSQL ignores a second `BEGIN`, but MariaDB would commit.
+        if (unit !== undefined && type === "mariadb") throw shared.fail(SECOND_BEGIN);
         if (unit !== undefined) return Promise.resolve(answer("BEGIN"));
         const next = this.newUnit("transaction", statement.modes);
         const begun = (): Result => ((this.open = next), answer("BEGIN"));

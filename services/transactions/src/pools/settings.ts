@@ -3,7 +3,7 @@
  * connection's turn.
  */
 
-import type { Guest } from "../participants/database-branch.ts";
+import { type Guest, isRole } from "../participants/database-branch.ts";
 import { type Change, type Modes, modesIn } from "./statements.ts";
 
 /** Matches the names of the settings that choose the isolation level or the access mode of later transactions. */
@@ -63,7 +63,7 @@ export class Settings implements Guest {
 export function replaces({ type, names, sql }: Change, earlier: Change): boolean {
   const [name] = names;
   // PostgreSQL's `RESET ALL` spares the role, and `DISCARD ALL` does not.
-  if (name === "ALL") return /^DISCARD/i.test(sql) || !/^(ROLE|SESSION_AUTHORIZATION)$/.test(earlier.names[0]!);
+  if (name === "ALL") return /^DISCARD/i.test(sql) || !isRole(earlier);
   if (type !== "unknown" && sql === earlier.sql) return true;
   // These statements may change only a part of what the earlier one has set.
   if (name === "CHARACTERISTICS" || name === "TRANSACTION") return false;

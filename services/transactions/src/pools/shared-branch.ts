@@ -289,7 +289,10 @@ export class SharedBranch {
       );
     }
     // The branch has logged in as the participant, so it would return to the participant's value, and not to the pool's.
-    if (steps.some((step) => step.type === "reset" && unit.guest.login.some((each) => replaces(step, each)))) {
+    const resets = steps
+      .filter((step) => "names" in step)
+      .filter((step) => step.type === "reset" || /\bDEFAULT$/i.test(step.sql));
+    if (resets.some((step) => unit.guest.login.some((each) => replaces(step, each)))) {
       throw this.fail("within run(), a setting from the pool's options can be reset only outside a transaction");
     }
   }

@@ -6,7 +6,7 @@ import { classify, postgresChange, type Query } from "./statements.ts";
 
 const TYPES = {
   begin: ["begin", "/* a */ BEGIN TRANSACTION ;", "START TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE"],
-  modes: ["set transaction isolation level read committed;"],
+  modes: ["set transaction isolation level read committed;", "SET LOCAL TRANSACTION READ ONLY"],
   commit: ["COMMIT;", "-- done\nend work"],
   rollback: ["ROLLBACK", "abort"],
   setting: ["SET search_path TO a, b", "SET a=on;SET TIME ZONE 'UTC';", "RESET ROLE"],

@@ -88,8 +88,7 @@ export function classify(type: DatabaseType, sql: string, values: readonly unkno
   );
   const isSetting = steps.length > 0 && steps.every((step) => step?.type === "set" || step?.type === "reset");
   // MariaDB's settings outlast a rollback, so the branch must know each of them before it is sent.
-  const hasRole = steps.some((step) => step?.type === "set" && step.names.includes("ROLE"));
-  if (type === "mariadb" && !isSetting && hasRole) return { type: "unsupported" };
+  if (type === "mariadb" && !isSetting && steps.some((step) => step?.type === "set")) return { type: "unsupported" };
   const all = parts.flatMap((part, index) => steps[index] ?? (type === "postgres" ? callsIn(part, values) : []));
   return { type: isSetting ? "setting" : "query", sql, steps: all };
 }
@@ -121,11 +120,31 @@ export function withoutTransaction(sql: string): string {
   return /^\s*BEGIN\s*;([^]*;)\s*COMMIT[\s;]*$/i.exec(sql)?.[1] ?? sql;
 }
 
+/**
+ * Splits a PostgreSQL query that consists of settings and one statement of transaction control, as Sequelize sends them
+ * with `prependSearchPath`. Returns the two parts in the order in which to run them, or undefined for any other query.
+ */
+export function splitAtControl(sql: string): readonly string[] | undefined {
+  const parts = mayBeSeveral(sql) && firstWord(sql) === "SET" ? statementsOf("postgres", sql) : [];
+  const last = parts.at(-1);
+  const control = parts.length > 1 ? controlOf("postgres", last!.tokens.join(" ")) : undefined;
+  if (control === undefined) return undefined;
+  const settings = parts
+    .slice(0, -1)
+    .map((part) => part.sql)
+    .join("; ");
+  if (classify("postgres", settings).type !== "setting") return undefined;
+  // The modes must come before a transaction's first statement.
+  return control.type === "modes" ? [last!.sql, settings] : [settings, last!.sql];
+}
+
 function controlOf(database: DatabaseType, text: string): Statement | undefined {
   if (/^(COMMIT|END)( WORK| TRANSACTION)?$/.test(text)) return { type: "commit" };
   if (/^(ROLLBACK|ABORT)( WORK| TRANSACTION)?$/.test(text)) return { type: "rollback" };
+  // In PostgreSQL, the scope makes no difference to the modes.
+  const plainText = database === "postgres" ? text.replace(/^SET (LOCAL|SESSION) /, "SET ") : text;
   const isModes =
-    MODES.test(text) || (database === "postgres" && /^SET (LOCAL )?TRANSACTION_(ISOLATION|READ_ONLY) /.test(text));
+    MODES.test(plainText) || (database === "postgres" && /^SET TRANSACTION_(ISOLATION|READ_ONLY) /.test(plainText));
   const type = BEGIN.test(text) ? "begin" : isModes ? "modes" : undefined;
   return type && { type, modes: modesIn(text) };
 }
@@ -150,6 +169,8 @@ function stepOf(type: DatabaseType, text: string, sql: string): Step | undefined
 function mariaDbNames(text: string): readonly string[] | undefined {
   if (text.startsWith("ROLE ")) return ["ROLE"];
   if (text.startsWith("SESSION TRANSACTION ")) return ["TRANSACTION"];
+  // A value from a table could be another one when the statement is repeated.
+  if (/\( SELECT .* FROM /.test(text)) return undefined;
   let flat = text.replace(/'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.)*"/g, "''");
   for (let last = ""; last !== flat;) [last, flat] = [flat, flat.replace(/\([^()]*\)/g, "")];
   const names = flat.split(" , ").flatMap((part) => {
@@ -171,7 +192,9 @@ function callsIn({ tokens }: Tokenized, values: readonly unknown[]): readonly Ch
     if (token !== "SET_CONFIG" || tokens[index + 1] !== "(") return [];
     const [name, value, scope] = argumentsAt(tokens, index + 2).map((each) => constantOf(each, values));
     const isLocal = /^(t|true|on|1)$/i.test(scope ?? "");
-    if (isCertain && name !== undefined && value !== undefined && scope !== undefined) {
+    if (isCertain && typeof name === "string" && value !== undefined && scope !== undefined) {
+      if (value === null)
+        return { type: isLocal ? "local" : "reset", names: [name.toUpperCase()], sql: toDefault(name) };
       return postgresChange(name, value, isLocal ? "local" : "set");
     }
     return isLocal ? [] : { type: "unknown", names: [name?.toUpperCase() ?? ""], sql: "" };
@@ -192,11 +215,17 @@ function argumentsAt(tokens: readonly string[], start: number): readonly (readon
 }
 
 /** Returns the value of an argument that is a literal or a parameter, perhaps with a cast. */
-function constantOf([first = "", ...rest]: readonly string[], values: readonly unknown[]): string | undefined {
+function constantOf([first = "", ...rest]: readonly string[], values: readonly unknown[]): string | null | undefined {
   if (!/^(::\w+)*$/.test(rest.join(""))) return undefined;
+  if (first === "NULL") return null;
   if (!/^\$\d+$/.test(first)) return /^(TRUE|FALSE|\d+)$/.test(first) ? first.toLowerCase() : unquoted(first, "'");
   const value = values[Number(first.slice(1)) - 1];
+  if (value === null || value === undefined) return null;
   return ["string", "number", "bigint", "boolean"].includes(typeof value) ? String(value) : undefined;
+}
+
+function toDefault(name: string): string {
+  return `SET "${name.replaceAll('"', '""')}" TO DEFAULT`;
 }
 
 function unquoted(token: string, mark: string): string | undefined {
