@@ -85,7 +85,7 @@ function routedPool(participant: Database, options: mysql.PoolOptions): mysql.Po
     const onRelease = (): void => {
       if (idle.includes(connection)) return;
       connection.session.callHooks(() => pool.emit("release", connection));
-      if (!(pool.config as mysql.PoolOptions).resetOnRelease) idle.push(connection);
+      if (!pool.config.resetOnRelease) idle.push(connection);
     };
     const connection: VirtualConnection = known ?? new VirtualConnection(routing, tx, onRelease);
     const handOut = (): void => {

@@ -110,7 +110,8 @@ export class VirtualClient extends pg.Client {
     const callback = callbackIn(args);
     if ("submit" in query) return this.submit(statement, Object.assign(query, { callback })) as never;
     const parts = splitAtControl(text);
-    if (parts !== undefined) return deliver(Promise.all(parts.map((sql) => this.query(sql))), callback);
+    if (parts !== undefined)
+      return deliver(Promise.all(parts.map((sql): Promise<unknown> => this.query(sql))), callback);
     const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
     const options = Object.assign({ types }, query, { text, values: values!, callback: undefined });
     return deliver(this.inBranch(statement, options), callback);

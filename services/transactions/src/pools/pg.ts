@@ -173,7 +173,7 @@ function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void 
       pool.listenerCount("connect") + pool.listenerCount("acquire") > 0
     ) {
       await tx.branch(name, "postgres");
-      if (known === undefined) await options.onConnect?.(pooled);
+      if (known === undefined) await Promise.resolve(options.onConnect?.(pooled));
       session.callHooks(() => {
         if (known === undefined) pool.emit("connect", pooled);
         pool.emit("acquire", pooled);

@@ -30,7 +30,7 @@ export class Settings implements Guest {
 
   /** The modes of a transaction that asks for none, or undefined if a statement has set one to a value that we cannot see. */
   get modes(): Modes | undefined {
-    let modes: Modes = {};
+    const modes: Modes = {};
     if (this.isEmpty) return modes;
     for (const { names, sql } of [...this.login, ...this.own]) {
       if (!names.some(isMode)) continue;
@@ -39,7 +39,7 @@ export class Settings implements Guest {
         name.endsWith("_ISOLATION") ? "level" in own : name.endsWith("_READ_ONLY") ? "isReadOnly" in own : true;
       // In MySQL, `@@name` without a scope holds only for the next transaction.
       if (!names.filter(isMode).every(isKnown) || /@@(tx|transaction)_\w+\s*:?=/i.test(sql)) return undefined;
-      modes = { ...modes, ...own };
+      Object.assign(modes, own);
     }
     return modes;
   }

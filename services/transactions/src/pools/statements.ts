@@ -220,8 +220,8 @@ function constantOf([first = "", ...rest]: readonly string[], values: readonly u
   if (first === "NULL") return null;
   if (!/^\$\d+$/.test(first)) return /^(TRUE|FALSE|\d+)$/.test(first) ? first.toLowerCase() : unquoted(first, "'");
   const value = values[Number(first.slice(1)) - 1];
-  if (value === null || value === undefined) return null;
-  return ["string", "number", "bigint", "boolean"].includes(typeof value) ? String(value) : undefined;
+  if (["string", "number", "bigint", "boolean"].includes(typeof value)) return String(value);
+  return value === null || value === undefined ? null : undefined;
 }
 
 function toDefault(name: string): string {
