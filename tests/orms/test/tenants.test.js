@@ -107,6 +107,30 @@ describe("settings in PostgreSQL", () => {
     assert.equal(await user(poolOf("orders", { verify })), "web");
   });
 
+  test("a local role may end with its query, but a pool's query cannot take it from the direct queries", async () => {
+    await run(() => orders.query("SET LOCAL ROLE web; SELECT 1").then(() => orders.query("SELECT 1")));
+    const interrupted = (sql) =>
+      run(async (tx) => {
+        await tx.postgres("orders").query(sql);
+        await orders.query("SELECT 1");
+        return value(tx.postgres("orders"), "SELECT current_user");
+      });
+    assert.equal(await interrupted("SET LOCAL ROLE web"), "web");
+    await assert.rejects(interrupted("SELECT set_config(lower('ROLE'), 'web', true)"), /cannot repeat/);
+    await assert.rejects(interrupted("DO $$ BEGIN SET LOCAL ROLE web; END $$"), /a role that a function sets/);
+  });
+
+  test("a batch with BEGIN and COMMIT has all its results, and a named statement needs its text only once", async () => {
+    const work = async () => {
+      const client = await orders.connect();
+      const batch = await client.query("BEGIN; SELECT 1 AS n; COMMIT");
+      await client.query({ name: "twice", text: "SELECT 2 * $1::int AS n", values: [1] });
+      const again = await client.query({ name: "twice", values: [2] }).finally(() => client.release(true));
+      return [...batch, again].map((result) => [result.command, result.rows]);
+    };
+    assert.deepEqual(await run(work), await work());
+  });
+
   test("a setting returns to its default through set_config, but never past the pool's options", async () => {
     const seen = await run(async () => {
       for (const tenant of ["a", null]) await orders.query("SELECT set_config('app.tenant', $1, false)", [tenant]);

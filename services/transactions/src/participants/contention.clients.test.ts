@@ -223,6 +223,45 @@ test("behind PgBouncer, a pool's level and settings hold in a run, and reach no 
   );
 });
 
+test("a slow deciding commit holds its claim, and a branch that another has ended leaves no settings in PgBouncer", async (t) => {
+  await outside(
+    "b",
+    `CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+      WHILE EXISTS (SELECT FROM pg_prepared_xacts) LOOP PERFORM pg_sleep(0.01); END LOOP; RETURN NULL; END $$;
+    CREATE CONSTRAINT TRIGGER linger AFTER UPDATE ON items INITIALLY DEFERRED FOR EACH ROW EXECUTE PROCEDURE linger()`,
+  );
+  t.after(() => outside("b", "DROP FUNCTION linger CASCADE"));
+  const bouncer = new PgBouncer(SERVERS.postgres);
+  await bouncer.start(2);
+  const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+  const client = openClient(t, { participants: { ...addresses, a } });
+  const [plain, tenant] = [pgPool(client, "a"), pgPool(client, "a", { options: "-c work_mem=77" })];
+  t.after(() => Promise.all([plain.end(), tenant.end()]).then(() => bouncer.remove()));
+  const running = client.run((tx) => tenant.query(ADD).then(() => query(tx, "b", ADD)), { ...PATIENT, decidedBy: "b" });
+  const lingering = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
+  await until(async () => (await outside("b", lingering)).length > 0);
+  const claims = await outside("b", "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock'");
+  const [prepared] = await outside("a", "SELECT gid FROM pg_prepared_xacts");
+  await outside("a", `COMMIT PREPARED '${String(prepared?.["gid"])}'`);
+  await running;
+  assert.equal(claims.length, 1);
+  // The sleep makes these queries use both of PgBouncer's connections.
+  const read = () => plain.query("SELECT current_setting('work_mem') AS seen FROM pg_sleep(0.1)");
+  for (const { rows } of await Promise.all([read(), read()])) assert.deepEqual(rows, [{ seen: "4MB" }]);
+});
+
+test("behind PgBouncer, text keeps its encoding in a database that does not use UTF-8", async (t) => {
+  await outside("a", "CREATE DATABASE latin TEMPLATE template0 ENCODING LATIN1 LC_COLLATE 'C' LC_CTYPE 'C'");
+  const bouncer = new PgBouncer(SERVERS.postgres);
+  await bouncer.start(1);
+  const url = Object.assign(new URL(bouncer.url), { pathname: "latin", password: SERVERS.postgres.password });
+  const client = openClient(t, { participants: { latin: url.href } });
+  const pool = pgPool(client, "latin");
+  t.after(() => pool.end().then(() => bouncer.remove()));
+  const length = async (): Promise<unknown> => (await pool.query("SELECT length('Müller')")).rows[0].length;
+  for (const _ of [1, 2]) assert.deepEqual(await client.run(async () => [await length(), await length()]), [6, 6]);
+});
+
 test("a write within a SELECT is prepared", async (t) => {
   await outside("a", `CREATE FUNCTION adds() RETURNS int LANGUAGE sql AS '${ADD}; SELECT 1'`);
   await outside("m", `CREATE FUNCTION adds() RETURNS int DETERMINISTIC BEGIN ${ADD}; RETURN 1; END`);

@@ -39,6 +39,8 @@ export interface Entry {
    */
   readonly type: "transaction" | "single" | "direct" | "own";
   readonly isReadOnly: boolean;
+  /** Whether one of its statements may have set a role that is meant to end with the unit. */
+  readonly mayHaveLocalRole: boolean;
 }
 
 export interface DatabaseBranch extends Branch {

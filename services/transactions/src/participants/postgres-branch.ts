@@ -24,15 +24,13 @@ import {
   atLeastAsDurable,
   CHECK_HIDDEN_TABLES,
   checkRole,
-  CLEAN,
-  CLEAN_AND_CHECK,
+  cleanUp,
   DURABILITIES,
   durabilityIn,
   FIRE_DEFERRED,
   INITIALLY_IMMEDIATE,
   limitsOf,
   RESET_ROLE,
-  RESET_SESSION,
   type SessionFacts,
 } from "./postgres-session.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
@@ -191,10 +189,11 @@ export class PostgresBranch implements DatabaseBranch {
     const pending = this.begun();
     if (last !== undefined) {
       // The reset would give a connection more rights if a function had restricted it.
-      if (this.expectsLoginRole) pending.push(checkRole(facts));
+      const expectsLoginRole = last.type === "direct" ? hasNoRole(last) : this.expectsLoginRole;
+      if (expectsLoginRole && type !== "own") pending.push(checkRole(facts));
       pending.push(FIRE_DEFERRED, "SET CONSTRAINTS ALL DEFERRED", ...RESET_ROLE);
       if (this.mayHaveTables) pending.push(CHECK_HIDDEN_TABLES);
-      pending.push(...RESET_SESSION, ...this.limits);
+      pending.push(...facts.reset, ...this.limits);
       this.hasSeveralUnits = true;
     }
     this.unit = entry;
@@ -210,7 +209,7 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   keep(): Promise<unknown> | undefined {
-    this.expectsLoginRole = this.unit?.type === "single" && !this.unit.guest.settings.some(isRole);
+    this.expectsLoginRole = this.unit?.type === "single" && hasNoRole(this.unit);
     const release = this.hasSavepoint ? [`RELEASE ${SAVEPOINT}`] : [];
     // Deferred triggers always fire before the next unit, with the settings of their own. Where there are any, they fire
     // now, so that their error reaches the `COMMIT`. The same request shows whether a failed statement has aborted the unit.
@@ -258,18 +257,25 @@ export class PostgresBranch implements DatabaseBranch {
   async claim(): Promise<void> {
     // A transaction that has failed cannot take the lock. It cannot commit either, and `commit` will say why.
     if (this.client?.getTransactionStatus() === "E") return;
-    await this.query(`SELECT pg_advisory_xact_lock_shared(${claimKey(parseBranchId(this.options.branch)!.tx)})`);
+    await this.query(this.takeClaim);
+  }
+
+  private get takeClaim(): string {
+    return `SELECT pg_advisory_xact_lock_shared(${claimKey(parseBranchId(this.options.branch)!.tx)})`;
   }
 
   async prepare(): Promise<void> {
-    const { branch, resetMs, explain } = this.options;
+    const { branch, facts, resetMs, explain } = this.options;
+    // A prepare makes the session's settings permanent. A pooler would hand them to its next client if we never got to
+    // reset them, so that happens in the same request.
+    const reset = facts.isPooled ? ["BEGIN", ...cleanUp(facts), "COMMIT"] : [];
     // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer does not take our server
     // connection away. Otherwise, sessions that wait for this branch's locks could occupy all of the pooler's
     // connections. None would be left for committing the branch.
     const keep = ["BEGIN", `SET LOCAL idle_in_transaction_session_timeout = ${resetMs}`];
     const tags: string[] = [];
     try {
-      await this.end("follows", [branch], [`PREPARE TRANSACTION '${branch}'`, ...keep], tags);
+      await this.end("follows", [branch], [`PREPARE TRANSACTION '${branch}'`, ...reset, ...keep], tags);
     } catch (error) {
       throw obstacleToPrepare(error) !== undefined || lacksPreparedSlot(error) ? explain(error) : error;
     } finally {
@@ -279,11 +285,11 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async commit(markers: readonly string[] = [], tx?: TxId): Promise<"committed" | "unknown"> {
-    const { branch } = this.options;
+    const { branch, facts } = this.options;
     const own = tx === undefined ? branch : branchId(tx, branch.slice(branch.lastIndexOf(".") + 1));
     const tags: string[] = [];
     try {
-      await this.end("decides", [own, ...markers], ["COMMIT", ...CLEAN], tags);
+      await this.end("decides", [own, ...markers], ["COMMIT", ...cleanUp(facts)], tags);
     } catch (error) {
       // After a FATAL error the transaction may have committed. An error after the tag `COMMIT` concerns only the reset.
       const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
@@ -314,7 +320,7 @@ export class PostgresBranch implements DatabaseBranch {
     const timer = destroyAfter(client.connection.stream, resetMs);
     try {
       // All of this is one request, so that a pooler does not take the connection away in between.
-      await runBatch(client, [...end, ...CLEAN_AND_CHECK], tags, this.isPrepared);
+      await runBatch(client, [...end, ...RESET_ROLE, ...cleanUp(this.options.facts, true)], tags, this.isPrepared);
     } catch (error) {
       if (tags.length < end.length) throw explain(error);
     } finally {
@@ -338,6 +344,8 @@ export class PostgresBranch implements DatabaseBranch {
     // The deferred triggers fire first, so that they still see the application's role. The marker rows need ours, and a
     // prepared transaction can be ended only by the role that has prepared it.
     const insert = [FIRE_DEFERRED, ...RESET_ROLE];
+    // Deferred triggers may take so long that recovery sees the prepared branches, and must know that we are alive.
+    if (markers.length > 1 && this.options.facts.deferrable !== "none") insert.unshift(this.takeClaim);
     // Only the last unit's settings still hold, but the commit stands for all units. And a decision for other branches must
     // be on disk before those commit. A prepare is always flushed.
     const own = this.hasSeveralUnits ? this.durability : 0;
@@ -413,6 +421,11 @@ export class PostgresBranch implements DatabaseBranch {
     if (this.client === undefined || this.isEnding) throw this.error("the transaction has ended");
     return this.client;
   }
+}
+
+/** Whether none of the statements that we have recognised has given a unit a role. */
+function hasNoRole({ guest, mayHaveLocalRole }: Entry): boolean {
+  return !mayHaveLocalRole && !guest.settings.some(isRole);
 }
 
 /**

@@ -16,6 +16,8 @@ export interface SessionFacts {
   readonly hasUserTimeout: boolean;
   /** Whether the connection leads through a pooler, which announces a process id of its own at the login. */
   readonly isPooled: boolean;
+  /** The statements that take back all settings except the role, whatever has made them, and remove cursors and temporary tables. */
+  readonly reset: readonly string[];
   /** Whether the database has deferrable constraints or triggers, and whether any of them is `INITIALLY IMMEDIATE`. */
   readonly deferrable: "none" | "deferred" | "immediate";
 }
@@ -23,10 +25,14 @@ export interface SessionFacts {
 /** The values of `synchronous_commit`, from the weakest to the strictest. */
 export const DURABILITIES: readonly string[] = ["off", "local", "remote_write", "on", "remote_apply"];
 
+/** PgBouncer gives a server connection these settings of our login with `SET`, so `RESET ALL` would take them back too. */
+const POOLER_SETTINGS = ["client_encoding", "datestyle", "timezone", "standard_conforming_strings", "application_name"];
+
 const inMs = (name: string): string => `(extract(epoch FROM current_setting('${name}')::interval) * 1000)::text`;
 /** Reads the {@link SessionFacts}. All columns are text, because the application may have replaced the driver's parsers. */
 export const FACTS: string = `SELECT current_setting('default_transaction_isolation') AS level,
   ${inMs("lock_timeout")} AS lock, ${inMs("idle_in_transaction_session_timeout")} AS idle,
+  ${POOLER_SETTINGS.map((name) => `quote_literal(current_setting('${name}')) AS ${name}`).join()},
   quote_literal(current_user) AS role, current_setting('synchronous_commit') AS durability,
   current_setting('server_version_num') AS version, pg_backend_pid()::text AS pid,
   (SELECT bool_and(condeferred)::text FROM pg_constraint WHERE condeferrable) AS deferred`;
@@ -35,23 +41,12 @@ export const FACTS: string = `SELECT current_setting('default_transaction_isolat
 export const FIRE_DEFERRED = "SET CONSTRAINTS ALL IMMEDIATE";
 /** Returns to the role of the login. `RESET ALL` does not do that. */
 export const RESET_ROLE: readonly string[] = ["RESET SESSION AUTHORIZATION", "RESET ROLE"];
-/** Takes back all other settings, whatever has made them, and removes cursors and temporary tables. */
-export const RESET_SESSION: readonly string[] = ["RESET ALL", "CLOSE ALL", "DISCARD TEMP"];
 /** Fails if a temporary table has the name of a lasting one, which later statements would reach once it is removed. */
 export const CHECK_HIDDEN_TABLES = `DO $$ BEGIN IF EXISTS (
   SELECT FROM pg_catalog.pg_class own JOIN pg_catalog.pg_class other USING (relname)
   WHERE own.relnamespace = pg_my_temp_schema() AND own.relkind IN ('r', 'p', 'v') AND other.relpersistence <> 't')
   THEN RAISE 'within run(), a temporary table ends with its transaction, so it must not have the name of another table';
   END IF; END $$`;
-/** Resets a session for its next branch, after it has committed. */
-export const CLEAN: readonly string[] = ["DEALLOCATE ALL", ...RESET_SESSION, "SELECT pg_advisory_unlock_all()"];
-/** Resets any other session. The last statement returns a row only on a primary, and not on a standby. */
-export const CLEAN_AND_CHECK: readonly string[] = [
-  ...RESET_ROLE,
-  "DEALLOCATE ALL",
-  ...RESET_SESSION,
-  "SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()",
-];
 /**
  * `SET CONSTRAINTS` cannot return to the declared modes. So a later unit defers all constraints, and this statement then
  * makes those immediate again that are declared so. It reads the catalog, so it is sent only where there are any.
@@ -62,6 +57,8 @@ export const INITIALLY_IMMEDIATE = `DO $$ BEGIN EXECUTE coalesce((
     AND NOT pg_is_other_temp_schema(connamespace)), ''); END $$`;
 
 export function factsOf(row: Readonly<Record<string, string | null>>, announcedPid: unknown): SessionFacts {
+  const isPooled = Number(row["pid"]) !== announcedPid;
+  const again = isPooled ? POOLER_SETTINGS.map((name) => `SET ${name} = ${row[name]}`) : [];
   return {
     level: levelIn(row["level"]!)!,
     role: row["role"]!,
@@ -69,9 +66,19 @@ export function factsOf(row: Readonly<Record<string, string | null>>, announcedP
     lockMs: Number(row["lock"]),
     idleMs: Number(row["idle"]),
     hasUserTimeout: Number(row["version"]) >= 120_000,
-    isPooled: Number(row["pid"]) !== announcedPid,
+    isPooled,
+    reset: ["RESET ALL", ...again, "CLOSE ALL", "DISCARD TEMP"],
     deferrable: row["deferred"] === null ? "none" : row["deferred"] === "true" ? "deferred" : "immediate",
   };
+}
+
+/**
+ * Returns the statements that reset a session for its next branch, once it has the role of its login.
+ * @param mayBeStandby - Makes the last statement return a row only on a primary.
+ */
+export function cleanUp({ reset }: SessionFacts, mayBeStandby = false): readonly string[] {
+  const condition = mayBeStandby ? " WHERE NOT pg_is_in_recovery()" : "";
+  return ["DEALLOCATE ALL", ...reset, `SELECT pg_advisory_unlock_all()${condition}`];
 }
 
 /** Returns the statements that set a branch's time limits. They leave a stricter limit of the server alone. */

@@ -63,6 +63,8 @@ export class RealClient extends pg.Client {
 /** A client without a socket, whose queries go to its transaction's branch. */
 export class VirtualClient extends pg.Client {
   declare readonly session: Session;
+  /** The texts of the named statements, which a later query may leave out. */
+  declare private readonly named: Map<string | undefined, string>;
   private readonly place: Database;
   private readonly config: pg.ClientConfig;
   /** The settings from the client's options. */
@@ -89,7 +91,7 @@ export class VirtualClient extends pg.Client {
     const client: VirtualClient = Object.create(this);
     Reflect.apply(EventEmitter, client, []);
     const session = new Session(this.place, this.login, tx);
-    return Object.assign(client, { session, _types: new pg.TypeOverrides(this.config.types) });
+    return Object.assign(client, { session, named: new Map(), _types: new pg.TypeOverrides(this.config.types) });
   }
 
   override connect(callback?: unknown): never {
@@ -104,7 +106,10 @@ export class VirtualClient extends pg.Client {
     const [first, second] = args;
     // The arguments are not validated here, because the driver rejects wrong ones.
     const query = (typeof first === "string" ? { text: first } : first) as Options | Submittable;
-    const text = withoutTransaction(query.text ?? (query as Submittable).cursor?.text ?? "");
+    const { name } = query as Options;
+    const whole = query.text ?? (query as Submittable).cursor?.text ?? this.named.get(name) ?? "";
+    if (name) this.named.set(name, whole);
+    const text = withoutTransaction(whole);
     const values: unknown[] | undefined = Array.isArray(second) ? second : (query as Options).values;
     const statement = classify("postgres", text, values);
     const callback = callbackIn(args);
@@ -114,7 +119,12 @@ export class VirtualClient extends pg.Client {
       return deliver(Promise.all(parts.map((sql): Promise<unknown> => this.query(sql))), callback);
     const types: pg.CustomTypesConfig = { getTypeParser: (oid, format) => this.getTypeParser(oid, format) };
     const options = Object.assign({ types }, query, { text, values: values!, callback: undefined });
-    return deliver(this.inBranch(statement, options), callback);
+    const result = this.inBranch(statement, options);
+    if (text === whole) return deliver(result, callback);
+    return deliver(
+      result.then((inner) => [emptyResult("BEGIN"), inner, emptyResult("COMMIT")].flat()),
+      callback,
+    );
   }
 
   private inBranch(statement: Statement, options: QueryOptions): Promise<unknown> {

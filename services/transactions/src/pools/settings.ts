@@ -60,11 +60,11 @@ export class Settings implements Guest {
 }
 
 /** Whether a change makes an earlier one obsolete. */
-export function replaces({ type, names, sql }: Change, earlier: Change): boolean {
+export function replaces({ names, sql }: Change, earlier: Change): boolean {
   const [name] = names;
   // PostgreSQL's `RESET ALL` spares the role, and `DISCARD ALL` does not.
   if (name === "ALL") return /^DISCARD/i.test(sql) || !isRole(earlier);
-  if (type !== "unknown" && sql === earlier.sql) return true;
+  if (sql !== "" && sql === earlier.sql) return true;
   // These statements may change only a part of what the earlier one has set.
   if (name === "CHARACTERISTICS" || name === "TRANSACTION") return false;
   return earlier.names.every((each) => names.includes(each));

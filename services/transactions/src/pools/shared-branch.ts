@@ -10,7 +10,7 @@
 import { pause } from "@quorate/calls";
 
 import type { Waits } from "../client/waits.ts";
-import type { DatabaseBranch, Entry, Level } from "../participants/database-branch.ts";
+import { type DatabaseBranch, type Entry, isRole, type Level } from "../participants/database-branch.ts";
 import { type DatabaseType, statementsOf } from "../participants/keywords.ts";
 import { type BranchLimits, codeOf, ParticipantError } from "../participants/participant.ts";
 import { Restart } from "../participants/temporary.ts";
@@ -58,6 +58,7 @@ export class Unit implements Entry {
   /** The modes that the unit itself has asked for. */
   modes: Modes;
   isReadOnly = false;
+  mayHaveLocalRole = false;
   /** Whether it has sent a statement. Until then, the database knows nothing of it, and its modes can change. */
   isStarted = false;
   statements = 0;
@@ -82,7 +83,7 @@ const OVERLAP =
 const ONE_SNAPSHOT =
   'PostgreSQL has one level and one snapshot for the whole run, so only reads may come before a REPEATABLE READ or SERIALIZABLE transaction, and no query may follow it: move the other queries into that transaction, or pass isolation: "serializable" to run()';
 const UNKNOWN_SETTING =
-  "this connection has called set_config(…, false) in a way that run() cannot repeat: pass the name and the value as literals or parameters in a SELECT without FROM, or make the setting local to a transaction";
+  "this connection has called set_config in a way that run() cannot repeat: pass the name and the value as literals or parameters in a SELECT without FROM, or make the setting local to a transaction that no other query interrupts";
 const UNKNOWN_MODE =
   "this connection has changed its isolation level or its access mode to a value that run() cannot see: name the value, as in SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
 const UNCERTAIN_HOOK =
@@ -328,7 +329,7 @@ export class SharedBranch {
   }
 
   private enter(unit: Unit, branch: DatabaseBranch): void {
-    if (unit.guest.own.some(({ type }) => type === "unknown")) throw this.fail(UNKNOWN_SETTING);
+    if (unit.guest.own.some(({ sql }) => sql === "")) throw this.fail(UNKNOWN_SETTING);
     if (unit.type === "single") unit.marks.push(this.markOf(unit, ""));
     branch.enter(unit);
     unit.isStarted = true;
@@ -341,6 +342,7 @@ export class SharedBranch {
     if (!("name" in step)) {
       // The local settings of the direct queries last for the whole run, although other units may come in between.
       if (step.type !== "local" || unit.type === "direct") unit.guest.record(step);
+      unit.mayHaveLocalRole ||= step.type === "local" && (step.sql === "" || isRole(step));
     } else if (step.type === "savepoint") marks.push(this.markOf(unit, step.name));
     else {
       const index = marks.findLastIndex(({ name }) => name === step.name);

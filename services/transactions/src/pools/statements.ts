@@ -13,7 +13,8 @@ export interface Modes {
 
 /**
  * A change of a setting. `local` lasts until the end of the transaction, and `reset` returns to the value from the login.
- * `unknown` is a session setting whose name or value the statement computes, so that we cannot repeat it.
+ * `unknown` is a session setting whose name or value the statement computes, so that we cannot repeat it. Its
+ * `sql` is empty, and so is that of a computed local setting.
  */
 export interface Change extends Setting {
   readonly type: "set" | "local" | "reset" | "unknown";
@@ -191,13 +192,13 @@ function callsIn({ tokens }: Tokenized, values: readonly unknown[]): readonly Ch
   return tokens.flatMap((token, index): Change | [] => {
     if (token !== "SET_CONFIG" || tokens[index + 1] !== "(") return [];
     const [name, value, scope] = argumentsAt(tokens, index + 2).map((each) => constantOf(each, values));
-    const isLocal = /^(t|true|on|1)$/i.test(scope ?? "");
+    const isLocal = /^(t|true|y|yes|on|1)$/i.test(scope ?? "");
     if (isCertain && typeof name === "string" && value !== undefined && scope !== undefined) {
       if (value === null)
         return { type: isLocal ? "local" : "reset", names: [name.toUpperCase()], sql: toDefault(name) };
       return postgresChange(name, value, isLocal ? "local" : "set");
     }
-    return isLocal ? [] : { type: "unknown", names: [name?.toUpperCase() ?? ""], sql: "" };
+    return { type: isLocal ? "local" : "unknown", names: [name?.toUpperCase() ?? ""], sql: "" };
   });
 }
 
