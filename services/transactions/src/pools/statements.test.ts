@@ -50,7 +50,7 @@ test("the changes that a statement of PostgreSQL makes to its connection are lis
     "SELECT set_config($1, $2::text, $3), set_config('b', '7', true)": "set A,local B",
     "SELECT set_config('a', now()::text, false)": "unknown A",
     "SELECT set_config('a', 'b', false) FROM items": "unknown A",
-    "SELECT set_config(pair->>0, f(1, false), true) FROM pairs": "",
+    "SELECT set_config(pair->>0, f(1, false), true) FROM pairs": "local ",
     "SELECT 'set_config(1, 2, false)'; SET CONSTRAINTS ALL DEFERRED": "",
   })) {
     assert.equal(namesIn("postgres", sql, ["a", 7, false]), expected, sql);
