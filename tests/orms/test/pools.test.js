@@ -12,7 +12,7 @@ import { mysqlPool } from "quorate/mysql2";
 import { pgDriver, pgPool } from "quorate/pg";
 import { Transactions } from "quorate/transactions";
 
-import { ids, open, ORDERS_URL } from "./databases.js";
+import { ids, open, ORDERS_URL, rows } from "./databases.js";
 
 const FAILURE = new Error("the application has failed");
 const transactions = open();
@@ -44,9 +44,12 @@ function routing(name, { pool, callbacks, connect }) {
     assert.deepEqual(await ids(name), []);
   });
 
-  test("a connection from outside joins a run, unless it has a transaction of its own", async () => {
+  test("a connection from outside is refused in a run, unless it has a transaction of its own", async () => {
     const connection = await connect();
-    await aborted(() => connection.query(insert(1)));
+    await assert.rejects(
+      run(() => connection.query(insert(1))),
+      /take it from its pool within run/,
+    );
     await connection.query("BEGIN");
     await aborted(() => connection.query(insert(2)));
     await connection.query("COMMIT");
@@ -57,6 +60,7 @@ function routing(name, { pool, callbacks, connect }) {
   test("a caller that has waited for a connection does not join the run that releases it", async () => {
     const connection = await connect();
     const waiting = pool.query(insert(1));
+    callbacks.once("release", (...args) => void args.at(-1).query("SELECT 1"));
     await aborted(async () => (connection.release(), waiting));
     assert.deepEqual(await ids(name), [1]);
   });
@@ -86,17 +90,15 @@ function savepoints(name, { pool, connect }) {
     connection.release();
   };
 
-  test("a transaction that waits for a query outside it commits", async () => {
-    await run(() => within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"));
-    assert.deepEqual(await ids(name), [1, 2]);
-  });
-
-  test("its rollback would undo that query, and fails the run", async () => {
+  test("a transaction that waits for a query outside it fails the run, unless it has sent nothing yet", async () => {
     await assert.rejects(
-      run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK")),
-      /would undo/,
+      transactions.run(() => within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "COMMIT"), {
+        timeoutMs: 2000,
+      }),
+      /seems to wait for a query/,
     );
-    assert.deepEqual(await ids(name), []);
+    await run(() => within((own) => pool.query(insert(1)).then(() => own.query(insert(2))), "ROLLBACK"));
+    assert.deepEqual(await ids(name), [1]);
   });
 
   test("the rollback of a slow transaction spares a query that only overlaps with it", async () => {
@@ -183,6 +185,16 @@ test("streams read the rows of their run", async () => {
   assert.deepEqual(await run(() => stock.query(sql).stream().toArray()), []);
 });
 
+test("a run may end with a stream, and fails if a deferred constraint rejects what that has written", async (t) => {
+  await rows("orders", "CREATE TABLE ranks (id int UNIQUE INITIALLY DEFERRED)");
+  t.after(() => rows("orders", "DROP TABLE ranks"));
+  const stream = async (sql) => (await orders.connect()).query(new QueryStream(sql)).toArray();
+  const add = () => run(() => stream("INSERT INTO ranks VALUES (1) RETURNING id"));
+  assert.deepEqual(await add(), [{ id: 1 }]);
+  await assert.rejects(add(), { code: "23505" });
+  await run(() => stream("SELECT nothing").catch(() => {}));
+});
+
 test("a deadlock across databases ends if the older transaction waits in a stream", async () => {
   await Promise.all([orders.query(insert(1)), stock.promise().query(insert(1))]);
   const lock = "SELECT id FROM items FOR UPDATE";
@@ -212,7 +224,6 @@ test("a whole transaction in one query joins the run, and half of one is refused
     await orders.query(`BEGIN; ${insert(1)}; COMMIT;`);
     await assert.rejects(orders.query(`BEGIN; ${insert(2)}`), /a query of its own/);
     await assert.rejects(orders.query(`${insert(3)}; COMMIT`));
-    await assert.rejects(orders.query("RESET ALL"), /by its name/);
     await assert.rejects(stock.promise().query("SET autocommit = 0"), /a query of its own/);
     assert.deepEqual(await ids("orders"), []);
   });

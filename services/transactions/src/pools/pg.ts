@@ -4,25 +4,30 @@
  */
 
 import { setImmediate } from "node:timers/promises";
+import { promisify } from "node:util";
 
 import pg from "pg";
-
-import { inCallerContext } from "@quorate/calls";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
-import { usePgPassword } from "../participants/passwords.ts";
-import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
-import { Checkouts } from "./checkouts.ts";
-import { deliver, RoutedClient } from "./pg-client.ts";
-import { placeOf } from "./replicas.ts";
-import { type Database, databaseOf, missingParameter } from "./session.ts";
+import {
+  type Database,
+  databaseOf,
+  type DriverOptions,
+  DRIVERS,
+  driverStateOf,
+  missingParameter,
+  placeOf,
+} from "./database.ts";
+import { deliver, RealClient, VirtualClient } from "./pg-client.ts";
 
-/** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
+/** What {@link pgDriver} replaces in the `pg` module, or adds to it. The returned object has all its other members too. */
 export interface PgDriver {
   readonly Pool: typeof pg.Pool;
   readonly Client: typeof pg.Client;
+  /** Makes a `pg.Pool` that a library has created with this `Client` work like {@link pgPool}. MikroORM has an option of this name. */
+  readonly onPoolCreated: (pool: pg.Pool) => void;
 }
 
 /** An extension for `PrismaClient.$extends`. */
@@ -38,10 +43,11 @@ const TWO_COPIES =
 /**
  * Creates a `pg.Pool` for a participant. Within `transactions.run`, its queries run in the transaction's branch, and
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
- *   a read replica, which serves the pool's queries outside `run`.
+ * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. A replica from the participant's
+ *   `replicas` serves the pool's queries outside `run`.
  * @throws QuorateError `participant` if the installed `pg` is too old
- * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
+ * @throws TypeError if `transactions` has no address of PostgreSQL for `name`, if the options name another server,
+ *   user or database, or if only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
@@ -52,31 +58,46 @@ export function pgPool(transactions: Transactions, name: string, options: pg.Poo
 
 /**
  * Returns a replacement for the `pg` module, for an ORM that opens its own connections. Its `Pool` works like {@link
- * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
- * `run` it borrows a real connection for each query or transaction.
- * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
+ * pgPool}. A `Client` that is created within `run` belongs to that run, and any other is an ordinary one.
+ * @param options - The options of `pg.Pool`. They override the ORM's options. Pass the ORM to `deferCommitHooks`, or add
+ *   `hasCommitHooks: false` here.
  * @throws QuorateError `participant` if the installed `pg` is too old
  * @throws TypeError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
+ * await deferCommitHooks(transactions, orders).initialize();
  */
-export function pgDriver(transactions: Transactions, name: string, options: pg.PoolConfig = {}): PgDriver {
-  const database = databaseOf(transactions, name, "postgres");
-  const shared = new SharedLenders<Lender<pg.PoolClient>>();
+export function pgDriver(
+  transactions: Transactions,
+  name: string,
+  options: pg.PoolConfig & DriverOptions = {},
+): PgDriver {
+  const database = { ...databaseOf(transactions, name, "postgres"), driver: driverStateOf(options) };
   class Pool extends RoutedPool {
     constructor(config: pg.PoolConfig = {}) {
       super(placeOf(database, { ...config, ...options }), { ...config, ...options });
     }
   }
-  class Client extends RoutedClient {
+  class Client extends RealClient {
     constructor(given: string | pg.ClientConfig = {}) {
-      const config = typeof given === "string" ? { connectionString: given } : given;
-      const place = placeOf(database, { ...config, ...options });
-      const lender = shared.join(place.replica, () => lenderOf(place, { ...config, max: 10, ...options }));
-      super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
+      // A pool hides the password in its options from the spread.
+      const own = typeof given === "string" ? { connectionString: given } : { ...given, password: given.password };
+      const config = { ...own, ...options };
+      const place = placeOf(database, config);
+      checkTls(place, config);
+      const tx = transactions.current;
+      // The cast is safe because both kinds of clients have the driver's members.
+      if (tx !== undefined) return new VirtualClient(place, withAddress(place, config)).copyFor(tx) as never;
+      super(place, withAddress(place, config));
     }
   }
-  return { ...pg, Pool, Client };
+  const onPoolCreated = (pool: pg.Pool): void => {
+    const config = { ...pool.options, ...options };
+    route(pool, placeOf(database, config), config);
+  };
+  const driver = { ...pg, Pool, Client, onPoolCreated };
+  for (const each of [driver, Client]) DRIVERS.set(each, database.driver);
+  return driver;
 }
 
 /**
@@ -98,95 +119,96 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
   };
 }
 
-/**
- * A `pg.Pool` that knows about `Transactions.run`. Inside that call, it hands out virtual clients, which send their
- * queries over the transaction's connection. The class name must contain `Pool`, because Drizzle recognises a pool by
- * its name.
- */
+/** A `pg.Pool` that knows about `Transactions.run`. Its name must contain `Pool`, because Drizzle recognises a pool by that. */
 class RoutedPool extends pg.Pool {
-  private readonly participant: Database;
-  private readonly checkouts = new Checkouts<RoutedClient>();
+  readonly participant: string;
 
   constructor(database: Database, options: pg.PoolConfig) {
     checkTls(database, options);
-    class Client extends RoutedClient {
+    class Client extends RealClient {
       constructor(config: pg.ClientConfig = {}) {
-        if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
-        super(database, withAddress(database, config), { type: "socket" });
-        usePgPassword(this, database.newPassword);
+        if ("participant" in config) throw new ParticipantError(database.name, TWO_COPIES);
+        super(database, withAddress(database, config));
       }
     }
     super({ ...options, Client });
-    this.participant = database;
-    // The cast is safe because the pool creates only clients of this class.
-    this.on("release", (_, client) => void (client as unknown as Client).session.reset());
-  }
-
-  // The return type is `never` because the driver's overloads cannot be inherited.
-  override connect(callback?: unknown): never {
-    const tx = this.participant.transactions.current;
-    // If the pool has been ended, let the driver report its usual error.
-    if (tx === undefined || this.ending) {
-      // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
-      // in another caller's context.
-      const bound = typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
-      return super.connect(bound as never) as never;
-    }
-    const withRelease = (error: unknown, client?: { release: () => void }): void =>
-      (callback as (...args: unknown[]) => void)(error ?? undefined, client, client?.release);
-    return deliver(this.checkOut(tx), callback && withRelease);
-  }
-
-  private async checkOut(tx: DistributedTransaction): Promise<pg.PoolClient> {
-    const { participant, checkouts, options } = this;
-    const known = checkouts.take(tx);
-    const client = known ?? new RoutedClient(participant, options, { type: "nowhere", owner: tx });
-    const release = (): void => {
-      void client.session.reset();
-      checkouts.release(tx, client);
-    };
-    const pooled = Object.assign(client, { release });
-    if (known === undefined) {
-      await Promise.resolve(options.onConnect?.(pooled));
-      this.emit("connect", pooled);
-    }
-    this.emit("acquire", pooled);
-    return pooled;
+    this.participant = database.name;
+    route(this, database, this.options);
   }
 }
 
-function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolClient> {
-  checkTls(database, options);
-  class Client extends pg.Client {
-    constructor(config: pg.ClientConfig = {}) {
-      super(withAddress(database, config));
-      usePgPassword(this, database.newPassword);
-      // Connection errors can be ignored, because the next query on a lost connection fails anyway.
-      this.on("error", () => {});
-    }
-  }
-  const pool = new pg.Pool({ ...options, Client }).on("error", () => {});
-  return {
-    acquire: () => pool.connect(),
-    release: (client, isBroken) => client.release(isBroken),
-    execute: (client, sql) => client.query(sql),
-    isInTransaction: (client) => client.getTransactionStatus() !== "I",
-    end: () => pool.end(),
+/** Makes a pool hand out virtual clients inside `Transactions.run`. They do not count towards its limit. */
+function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void {
+  const { transactions, name } = database;
+  const connect = pool.connect.bind(pool);
+  // The driver's types omit this hook.
+  const { verify } = options as { readonly verify?: (client: pg.PoolClient, done: (error?: Error) => void) => void };
+  let template: VirtualClient | undefined;
+
+  const takeReal = async (): Promise<pg.PoolClient> => {
+    const client = await connect();
+    const release = client.release.bind(client);
+    // A release serves the next caller that waits, whose hooks and new connections do not belong to this caller's run.
+    client.release = (error) => transactions.leave(() => release(error));
+    return client;
   };
+
+  const takeVirtual = async (tx: DistributedTransaction): Promise<pg.PoolClient> => {
+    const idle = tx.idleIn<VirtualClient>(pool);
+    const known = idle.pop();
+    const client = known ?? (template ??= new VirtualClient(database, withAddress(database, options))).copyFor(tx);
+    const { session } = client;
+    let isReleased = false;
+    const release = (error?: unknown): void => {
+      if (isReleased) return;
+      isReleased = true;
+      void session.reset();
+      session.callHooks(() => pool.emit("release", error, client));
+      if (!error && options.maxUses !== 1) idle.push(client);
+    };
+    const pooled = Object.assign(client, { release });
+    // As with a real connection, the hooks are not called while the database is down.
+    if (
+      (options.onConnect ?? verify) !== undefined ||
+      pool.listenerCount("connect") + pool.listenerCount("acquire") > 0
+    ) {
+      await tx.branch(name, "postgres");
+      if (known === undefined) await Promise.resolve(options.onConnect?.(pooled));
+      session.callHooks(() => {
+        if (known === undefined) pool.emit("connect", pooled);
+        pool.emit("acquire", pooled);
+      });
+    }
+    if (known === undefined && verify !== undefined) await promisify(verify)(pooled);
+    return pooled;
+  };
+
+  // The cast is needed because the driver has two overloads.
+  pool.connect = ((callback?: (...args: unknown[]) => void) => {
+    const tx = transactions.current;
+    const withRelease = (error: unknown, client?: { release: () => void }): void =>
+      callback!(error ?? undefined, client, client?.release ?? (() => {}));
+    // If the pool has been ended, let the driver report its usual error.
+    return deliver(tx === undefined || pool.ending ? takeReal() : takeVirtual(tx), callback && withRelease);
+  }) as never;
 }
 
 /**
  * Throws if the pool's options ask for TLS but the address does not. Branches connect with the address alone, so
  * queries within `run` would be sent unencrypted.
  */
-function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
-  // This client never connects. It only parses the address.
-  if (ssl && !new pg.Client(database.url).ssl) {
+function checkTls(database: Database, options: pg.PoolConfig): void {
+  // These clients never connect. They only parse the addresses.
+  const { url } = database.transactions.addressOf(database.name)!;
+  if (!database.isReplica && (options.ssl || new pg.Client(database.url).ssl) && !new pg.Client(url).ssl) {
     throw missingParameter(database, "sslmode=verify-full");
   }
 }
 
-function withAddress({ url, password, replica }: Database, config: pg.ClientConfig): pg.ClientConfig {
-  if (replica !== undefined) return config;
-  return { ...config, connectionString: withPassword(url, password()) };
+function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {
+  const address = new URL(withPassword(url, password()));
+  // The driver would let the URL's list of settings replace the pool's own.
+  const settings = [address.searchParams.get("options"), config.options].filter(Boolean);
+  if (settings.length > 1) address.searchParams.set("options", settings.join(" "));
+  return { ...config, connectionString: address.href };
 }
