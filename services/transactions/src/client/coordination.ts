@@ -21,6 +21,7 @@ export interface Plan {
   readonly stop: Stop;
 }
 
+/** What a coordinator gives to an attempt that it has begun. */
 export type Begun = Pick<AttemptOptions, "name" | "readKeys">;
 
 export interface Coordination {

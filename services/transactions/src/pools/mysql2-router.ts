@@ -77,6 +77,7 @@ export function guard(core: Core, database: Database): void {
   }
 }
 
+/** Runs the queries of one virtual connection in the branch, with that connection's options. */
 export class Router {
   readonly session: Session;
   private readonly options: RouterOptions;

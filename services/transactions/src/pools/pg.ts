@@ -22,11 +22,14 @@ import {
 } from "./database.ts";
 import { deliver, RealClient, VirtualClient } from "./pg-client.ts";
 
-/** What {@link pgDriver} replaces in the `pg` module, or adds to it. The returned object has all its other members too. */
+/** The result of {@link pgDriver}. It is a copy of the `pg` module, in which these members are Quorate's own. */
 export interface PgDriver {
   readonly Pool: typeof pg.Pool;
   readonly Client: typeof pg.Client;
-  /** Makes a `pg.Pool` that a library has created with this `Client` work like {@link pgPool}. MikroORM has an option of this name. */
+  /**
+   * Takes a `pg.Pool` that a library has created itself, and makes it work like {@link pgPool}. That pool must use this
+   * driver's `Client`. With MikroORM, pass both in `driverOptions`.
+   */
   readonly onPoolCreated: (pool: pg.Pool) => void;
 }
 
@@ -183,7 +186,7 @@ function route(pool: pg.Pool, database: Database, options: pg.PoolConfig): void 
     return pooled;
   };
 
-  // The cast is needed because the driver has two overloads.
+  // The driver declares `connect` once with a callback and once with a promise. One function serves both, which needs a cast.
   pool.connect = ((callback?: (...args: unknown[]) => void) => {
     const tx = transactions.current;
     const withRelease = (error: unknown, client?: { release: () => void }): void =>

@@ -65,7 +65,8 @@ export function replaces({ names, sql }: Change, earlier: Change): boolean {
   // PostgreSQL's `RESET ALL` spares the role, and `DISCARD ALL` does not.
   if (name === "ALL") return /^DISCARD/i.test(sql) || !isRole(earlier);
   if (sql !== "" && sql === earlier.sql) return true;
-  // These statements may change only a part of what the earlier one has set.
+  // A statement that sets a session's modes may name only the isolation level or only the access mode. The earlier
+  // statement must then stay, because it may have set the other one.
   if (name === "CHARACTERISTICS" || name === "TRANSACTION") return false;
   return earlier.names.every((each) => names.includes(each));
 }
