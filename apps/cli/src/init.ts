@@ -1,10 +1,12 @@
-/** `quorate init`: allows the node of a data directory to found a cluster, once. */
+/** `quorate init`: allows the node of a data directory to found a cluster or a consortium's chain, once. */
 
-import { markFounder, nodeTable, readPage, resolveSettings } from "@quorate/server/settings";
+import { isMarkedIndependent, markFounder, nodeTable, readPage, resolveSettings } from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
 
 import { EXIT, type ExitStatus } from "./errors.ts";
 import type { Terminal } from "./terminal/terminal.ts";
+
+const FOUNDERS = "more than two thirds of its --validators run, and have had quorate init";
 
 export interface InitFlags {
   readonly config?: string;
@@ -17,6 +19,11 @@ export interface InitFlags {
  */
 export async function init({ config: file, ...flags }: InitFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir } = resolveSettings({ dataDir: nodeTable.dataDir }, { flags, environment: process.env, file }).values;
+  if (isMarkedIndependent(dataDir)) {
+    markFounder(dataDir);
+    terminal.write(`if the node of ${dataDir} has no blocks, it founds its chain as soon as ${FOUNDERS}\n`);
+    return EXIT.fine;
+  }
   const charter = readPage(dataDir)?.charter;
   if (charter !== undefined) {
     terminal.write(`${dataDir} already belongs to the cluster ${charter.id}, so nothing was changed\n`);
@@ -25,5 +32,6 @@ export async function init({ config: file, ...flags }: InitFlags, terminal: Term
   await DataDirectory.prepare(dataDir);
   markFounder(dataDir);
   terminal.write(`the node of ${dataDir} founds a cluster as soon as all members in its --cluster run and are empty\n`);
+  terminal.write(`a consortium's node instead founds its chain as soon as ${FOUNDERS}\n`);
   return EXIT.fine;
 }

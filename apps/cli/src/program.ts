@@ -107,7 +107,9 @@ function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 function addInit(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   root
     .command("init")
-    .description("found a new cluster: run this once, for one of its nodes, before or after starting them")
+    .description(
+      "found a new cluster: run this once, for one of its nodes, before or after starting them; for a consortium's new chain, each founder runs it",
+    )
     .option("--data-dir <dir>", "that node's data directory")
     .option("--config <file>", "that node's JSON file with settings")
     .addHelpText("after", examples("quorate init --data-dir /var/lib/quorate"))

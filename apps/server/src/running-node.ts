@@ -31,6 +31,7 @@ import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
+import { refusedChanges } from "./settings/independence.ts";
 import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
 import { addressWarnings } from "./settings/own-address.ts";
@@ -374,6 +375,7 @@ export class RunningNode {
       founding:
         cluster.length === 1 && !needMajority(services) && !needsMemberList(settings) ? "all" : settings.founding,
       foundsAlone: settings.foundsAlone,
+      isIndependent: settings.independence !== undefined,
       // Unlike etcd, ZooKeeper does not require that its servers have the same list of addresses.
       mayTunnel: listeners !== undefined && services.includes("zookeeper"),
       listen: {
@@ -465,17 +467,15 @@ export class RunningNode {
   private createHttp(): HttpPorts {
     const { node, members, reporter, history, supervisor } = this;
     const { settings } = this.options;
-    const { host, hostNames, name } = settings;
+    const { host, hostNames, name, independence } = settings;
     const checksCertificates = (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
     // The HTTP port opens while the services are still loading. A change of members or a backup would leave those out.
     const onceLoaded = (operation: Operation): Operation => {
       return { ...operation, run: async (...args) => (this.hasAllGroups ? operation.run(...args) : notServing()) };
     };
-    const shared = [
-      ...memberOperations(members, settings.insecure && !checksCertificates),
-      ...consensusOperations(node),
-      backupOperation(node, settings, () => members.known(), this.services),
-    ].map(onceLoaded);
+    const changes = memberOperations(members, settings.insecure && !checksCertificates);
+    const backup = onceLoaded(backupOperation(node, settings, () => members.known(), this.services));
+    const shared = [...[...changes, ...consensusOperations(node)].map(onceLoaded), backup];
     return new HttpPorts({
       settings,
       tls: this.tls,
@@ -493,6 +493,7 @@ export class RunningNode {
       serviceChanges: () => supervisor.changes,
       operations: () => {
         const own = [...this.services.values()].flatMap((service) => service.operations ?? []);
+        if (independence !== undefined) return [...refusedChanges(changes, independence), backup, ...own];
         return node.groups.length === 0 ? own : [...shared, ...own];
       },
       rules: this.rules,

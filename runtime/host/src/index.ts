@@ -30,10 +30,12 @@ export { addProcessMetrics, type NodeMetrics } from "./server/metrics.ts";
 export { type GroupOptions, type NodeEvent } from "./core/group/hosted-group.ts";
 export {
   isMarkedFounder,
+  isMarkedIndependent,
   markFounder,
   markJoiner,
   rejectDirectory,
   setAsideIfRejected,
+  unmarkFounder,
 } from "./server/members/disk-standing.ts";
 export { readPage } from "./server/members/page-file.ts";
 export { memberAddress } from "./core/membership.ts";

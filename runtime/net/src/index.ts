@@ -20,7 +20,7 @@ export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
 export { type Listener, ListenError, listenersAt, netOptions } from "./listener.ts";
 export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
-export { type Incoming, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
+export { type Incoming, originOf, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export { type Attempt, isName, resolver, SLOW_LOOKUP } from "./resolver.ts";
 export type { RevocationLists } from "./revocation-lists.ts";

@@ -85,7 +85,7 @@ export interface ThreadHost extends Pick<
  */
 export type ThreadService = Pick<
   PreparedService,
-  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
+  "listen" | "close" | "stats" | "stall" | "linkProblems" | "size" | "routes" | "upgrades" | "operations" | "openBackup"
 >;
 
 /** A consistent copy of the data that a service keeps outside of the replicated logs. */
@@ -144,6 +144,8 @@ export interface PreparedService {
    * progress, or "" if all is well. A non-empty result makes `/health` fail, but does not block membership changes.
    */
   readonly stall?: () => string;
+  /** Only for a service with connections of its own to other nodes. Returns why each missing one is down, by node. */
+  readonly linkProblems?: () => Readonly<Record<string, string>>;
   /**
    * Returns, for each group, the alarms that make this node reject writes, such as `NOSPACE`. An alarm fails `/health`,
    * but the node still votes and membership changes still work.

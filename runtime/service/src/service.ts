@@ -79,6 +79,11 @@ export interface Service<S = object> {
   readonly packages?: readonly OptionalPackage[];
   /** Whether the service, with these settings, runs on a single node only. */
   readonly isForOneNode?: (settings: S) => boolean;
+  /**
+   * If the service, with these settings, finds other nodes by itself and must not trust them, returns a description of
+   * such a node for error messages. The node is then independent: it belongs to no cluster, and runs no other service.
+   */
+  readonly independence?: (settings: S) => string | undefined;
   /** Imports the service's implementation, usually as `() => import("./prepare.ts")`. */
   readonly load: () => Promise<ServiceModule<S>>;
 }

@@ -14,10 +14,9 @@ import type { EngineKind } from "./consensus/engines.ts";
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 import { readKeyFile } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
-import { isByzantine } from "./consensus/pace.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
 import { hasNativeRecovery } from "./execution/signatures.ts";
-import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
+import { type ChainPlan, chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
@@ -36,7 +35,7 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
   const plan = chainPlanOf(given, host.founders.length);
   const { kind, validators } = plan;
   const settings = { ...given, validators };
-  const reason = followingFault(settings, kind);
+  const reason = peeringFault(settings, plan);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
   if (!hasNativeRecovery()) {
     const fault = packageFault(["secp256k1"]) ?? "secp256k1 has no native code for this platform";
@@ -45,17 +44,21 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
   return kind === "dev" ? prepareDevelopment(host, settings, plan) : prepareNetwork(host, settings, plan, kind);
 }
 
-function followingFault(
-  { follow, acceptFollowers, validators, validatorKeyFile }: EthereumSettings,
-  kind: EngineKind | "dev",
+function peeringFault(
+  { peers, acceptFollowers, validatorKeyFile }: EthereumSettings,
+  plan: ChainPlan,
 ): string | undefined {
-  if (follow.length > 0 && validators.length === 0) {
-    return "--follow needs the --validators of the chain: a node with --accept-followers logs them at its start";
+  if (peers.length > 0 && plan.validators.length === 0) {
+    return "--peers needs the --validators of the chain: a node with --accept-followers logs them at its start";
   }
-  if (follow.length > 0 && isByzantine(kind) && validatorKeyFile !== "") {
-    return `a ${kind} validator must be a member: give --join instead of --follow, or no --validator-key-file`;
+  const namesKeys = peers.some(({ key }) => key !== undefined);
+  if (namesKeys && !isConsortium(plan)) {
+    return `the nodes of a ${plan.kind} chain prove no keys: list them in --peers as HOST:PORT`;
   }
-  if (kind !== "dev" || (follow.length === 0 && !acceptFollowers)) return undefined;
+  if (peers.length > 0 && !namesKeys && isConsortium(plan) && validatorKeyFile !== "") {
+    return "a validator must know the other validators' keys: list them in --peers as 0xVALIDATOR@HOST:PORT";
+  }
+  if (plan.kind !== "dev" || (peers.length === 0 && !acceptFollowers)) return undefined;
   return "a development chain cannot have followers: choose another --chain";
 }
 
@@ -93,7 +96,7 @@ async function prepareNetwork(
   kind: EngineKind,
 ): Promise<ThreadService> {
   const { node, founders, listenAt, tls, dataDir, group } = host;
-  const { ethereumOrigins: origins, validators, follow: contacts } = settings;
+  const { ethereumOrigins: origins, validators, peers: listed, acceptFollowers: acceptsFollowers } = settings;
   const isDerived = validators.length === 0;
   if (isDerived && !isLoopback(listenAt("ethereum").host)) {
     const reason =
@@ -104,7 +107,9 @@ async function prepareNetwork(
   const names = founders.map(({ name }) => name);
   for (const warning of warningsOf(settings, plan, names.includes(node.name))) host.logger.warn(warning);
   const own = founders.find(({ name }) => name === node.name) ?? listenAt("ethereum");
-  const hasNeighbours = settings.acceptFollowers || contacts.length > 0;
+  const consortium = isConsortium(plan) ? { dataDir, founders: validators } : undefined;
+  const isIndependent = consortium !== undefined || listed.length > 0;
+  const peering = { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, consortium };
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
@@ -115,9 +120,9 @@ async function prepareNetwork(
     stateHistory: historyOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
-    following: hasNeighbours ? { host: own.host, contacts } : undefined,
+    peering: isIndependent || acceptsFollowers ? peering : undefined,
     isNewcomer: () => {
-      if (contacts.length > 0 || !names.includes(node.name)) return true;
+      if (isIndependent || !names.includes(node.name)) return true;
       return node.hasFirstDisk === undefined ? undefined : !node.hasFirstDisk;
     },
     origins,
@@ -130,11 +135,11 @@ async function prepareNetwork(
 
 /** Returns warnings about settings that are valid, but may not do what the operator expects. */
 function warningsOf(
-  { validators, validatorKeyFile, follow }: EthereumSettings,
+  { validators, validatorKeyFile, peers }: EthereumSettings,
   { genesis: { gasLimit = 0n } }: ChainPlan,
   isFounder: boolean,
 ): readonly string[] {
-  const lacksKey = isFounder && validators.length > 0 && validatorKeyFile === "" && follow.length === 0;
+  const lacksKey = isFounder && validators.length > 0 && validatorKeyFile === "" && peers.length === 0;
   return [
     lacksKey &&
       `this node signs no Ethereum blocks, because it has no --validator-key-file; the chain needs the keys of ${validators.join(", ")}`,
@@ -150,9 +155,13 @@ function networkService(
 ): ThreadService {
   const founding = foundingOf(settings, founders.length);
   const service = {
-    listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
+    listen: async () => {
+      const ethereum = await chain.listen(listenAt("ethereum"));
+      return { ethereum, ...(chain.peerAddress && { "ethereum-peer": chain.peerAddress }) };
+    },
     close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
+    linkProblems: () => chain.linkProblems,
     stall: () => {
       const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
       return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
@@ -177,7 +186,7 @@ function foundingOf(settings: EthereumSettings, founderCount: number): Founding 
     return value === "true" ? flag : `${flag} ${value}`;
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
-  return { flags: flags.join(" "), genesisFile };
+  return { flags: flags.join(" "), genesisFile, isConsortium: isConsortium(chainPlanOf(settings, founderCount)) };
 }
 
 /**

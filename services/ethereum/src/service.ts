@@ -1,7 +1,7 @@
 import type { Service } from "@quorate/service";
 import { packageFault } from "@quorate/service/optional-packages";
 
-import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
+import { chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
 
 /** An Ethereum chain with JSON-RPC. */
@@ -11,7 +11,14 @@ export const ethereum: Service<EthereumSettings> = {
   groupId: 30,
   groupCount: 3,
   engines: [],
-  ports: [{ name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" }],
+  ports: [
+    { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
+    {
+      name: "ethereum-peer",
+      offset: 4,
+      description: "Ethereum nodes outside the cluster: a consortium's validators, and followers",
+    },
+  ],
   settings,
   hasThread: true,
   fixedSettings,
@@ -28,7 +35,11 @@ export const ethereum: Service<EthereumSettings> = {
     "@ethereumjs/vm",
     "classic-level",
   ],
-  isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
+  isForOneNode: ({ chain }) => chain === "dev",
+  independence: (given) => {
+    if (isConsortium(chainPlanOf(given, 1))) return "a node of a bft or proof-of-stake chain with --validators";
+    return given.peers.length > 0 ? "a node with --peers" : undefined;
+  },
   load: () => import("./prepare.ts"),
 };
 

@@ -1,6 +1,7 @@
 import { file, oneOf, origins, parsedText, type SettingTable, toggle, wholeNumber } from "@quorate/service/settings";
 
 import { RANGES } from "./genesis/parameters.ts";
+import { type ListedPeer, parsePeers } from "./peers/listed-peer.ts";
 
 /** The protocols that produce the blocks of an Ethereum chain. `dev`: a single node without consensus. */
 const CHAINS = ["dev", "bft", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
@@ -25,8 +26,8 @@ export interface EthereumSettings {
    * founding nodes.
    */
   readonly validators: readonly string[];
-  /** The Ethereum ports of the nodes to follow, each as `host:port`. */
-  readonly follow: readonly string[];
+  /** The nodes to connect to, for a node that belongs to no cluster. */
+  readonly peers: readonly ListedPeer[];
   readonly acceptFollowers: boolean;
   readonly genesisFile: string;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
@@ -102,18 +103,15 @@ export const settings: SettingTable<EthereumSettings> = {
     }),
     fallback: [],
   },
-  follow: {
+  peers: {
     argument: "<nodes>",
     description:
-      "follow an Ethereum chain without being a member, through the Ethereum ports of these nodes: HOST:PORT,…",
-    ...parsedText("a comma-separated list of HOST:PORT", (list) => {
-      const contacts = list.split(",");
-      return contacts.every((each) => /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i.test(each)) ? contacts : undefined;
-    }),
+      "nodes of the Ethereum chain that a consortium's validator or a follower connects to: [0xVALIDATOR@]HOST:PORT,… with their ethereum-peer ports",
+    ...parsedText("a comma-separated list of different HOST:PORT or 0xVALIDATOR@HOST:PORT", parsePeers),
     fallback: [],
     isPerNode: true,
   },
-  acceptFollowers: toggle("exchange blocks and transactions with followers at the Ethereum port"),
+  acceptFollowers: toggle("exchange blocks and transactions with any node that connects to the ethereum-peer port"),
   genesisFile: file(
     "genesis file in the format of go-ethereum or Besu, with the Ethereum chain's parameters and initial accounts",
   ),

@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url";
 const CACHE = process.getuid?.() === 0 ? "/var/cache" : path.join(os.homedir(), ".cache");
 
 /** The directory with a folder for each installed peer. All clones of the repository share it. */
-export const PEERS: string = process.env["QUORATE_PEERS"] ?? path.join(CACHE, "quorate-peers");
+export const PEERS: string = process.env["QUORATE_PEERS_DIR"] ?? path.join(CACHE, "quorate-peers");
 
 /** Debian's package `chromium-headless-shell`. */
 export const CHROMIUM = "/usr/bin/chromium-headless-shell";

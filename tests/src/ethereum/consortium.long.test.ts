@@ -1,7 +1,9 @@
-/** Follows docs/guides/ethereum-consortium.md from the packed package. Every command comes from that page. */
+/** Follows docs/guides/ethereum-consortium.md from the packed package. Every command of the honest organisations comes from that page. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 import { test } from "node:test";
 
@@ -34,7 +36,7 @@ function commands(heading: string, index: number = 0): string {
 
 /** Turns a command for n1 into that of another organisation, as the guide tells its readers to. */
 function asOther(command: string, name: Name): string {
-  return command.replaceAll(/ n1(?!=)/g, ` ${name}`).replace(" 7500", ` ${PORT_BASES[name]}`);
+  return command.replaceAll(/\bn1\b/g, name).replace(/\b7500\b/, String(PORT_BASES[name]));
 }
 
 function transportOf(name: Name) {
@@ -110,6 +112,24 @@ class Consortium {
     for (const name of names) await this.nodes.get(name)!.killed();
   }
 
+  /** Waits until these validators sign, and each is connected to all others. */
+  async allSign(...names: readonly Name[]): Promise<void> {
+    for (const name of names) {
+      const signs = async () => {
+        const { ownPower, unlinkedValidators } = await statsOf(name);
+        return ownPower === 1 && unlinkedValidators === 0;
+      };
+      await until(`${name} signs`, signs, CHAIN_MS);
+    }
+  }
+
+  /** Runs a command that must fail, and returns its error message. */
+  async refusalOf(command: string): Promise<string> {
+    const { status, stdout, stderr } = await this.installed.shell(`node_modules/.bin/quorate ${command}`);
+    assert.notEqual(status, 0, `${command}: ${stdout}`);
+    return stderr;
+  }
+
   async hasValidators(...names: readonly Name[]): Promise<void> {
     const expected = await this.run(`cat ${names.map((name) => `${name}.address`).join(" ")}`);
     const sorted = (text: string) =>
@@ -131,18 +151,64 @@ async function hasHistory(name: Name, transfers: readonly Hash[]): Promise<void>
   assert.equal(await client.getBalance({ address: PAYEE, blockNumber: first!.blockNumber }), 1n);
 }
 
+/** The hostile organisation has an operator token of its own, as it would on its own machine. */
+const HOSTILE = "--operator-token-file n4.token";
+
+/** n4 tries every operator command at its own node and at n3's, and then stops its node. */
+async function attack(network: Consortium, transfers: Transfers): Promise<void> {
+  const at = (name: Name): string => `--endpoints ${HOST}:${PORT_BASES[name]} ${HOSTILE}`;
+  const address = `--address ${HOST}:7561`;
+  const ofMembers = ["remove n3", `update n3 ${address}`, `add n9 ${address}`, "promote n4", "step-down n3"];
+  for (const command of ["", ...ofMembers]) {
+    assert.match(
+      await network.refusalOf(`members ${command} ${at("n4")}`),
+      /belongs to no cluster, so it has no members/,
+    );
+  }
+  const votes = ["n1", "n2", "n3"].map((name) => `chain vote remove $(cat ${name}.address)`);
+  const ofChain = [...votes, "chain resume", "backup n4.backup"];
+  for (const command of ofChain) await network.run(`npx quorate ${command} ${at("n4")}`);
+  for (const command of [...ofMembers.map((each) => `members ${each}`), ...ofChain.slice(2), "chain stake exit"]) {
+    assert.match(await network.refusalOf(`${command.replace("n4.backup", "n3.backup")} ${at("n3")}`), /operator token/);
+  }
+  for (const name of ["n3", "n4"] as const) {
+    assert.match(await network.refusalOf(`consensus move members --to paxos ${at(name)}`), /does not serve/);
+    // The port on which the members of a cluster trust each other is not even open.
+    await assert.rejects(once(net.connect(PORT_BASES[name] + 1, HOST), "connect"), /ECONNREFUSED/);
+  }
+  await transfers.goOn();
+
+  // It goes back to its backup and signs at once. Then it wipes its disk, and tells the others that the chain is new.
+  const start = `${asOther(commands("Start the validators"), "n4").trimEnd()} ${HOSTILE}`;
+  await network.kill("n4");
+  assert.match(await network.refusalOf("recover --data-dir n4 --as n4 --force"), /recover cannot take over/);
+  assert.match(await network.refusalOf(`${start.replace("npx quorate ", "")} --join ${HOST}:7541`), /remove --join/);
+  await network.run("rm -r n4\nnpx quorate restore n4.backup --name n4 --data-dir n4 --force");
+  await network.start("n4", start);
+  await network.run(`npx quorate chain resume ${at("n4")}`);
+  await transfers.goOn();
+  await network.kill("n4");
+  await transfers.goOn();
+  const missing = /connected to 2 of 3 other validators\n(.*\n)*n1 cannot connect to 0x\w+@.*:7564: connection refused/;
+  await until("status names n4", async () => missing.test(await network.run(commands("Check the network"))), CHAIN_MS);
+  await network.run("rm -r n4\nnpx quorate init --data-dir n4");
+  await network.start("n4", start);
+  await transfers.goOn();
+  await network.hasValidators("n1", "n2", "n3", "n4");
+}
+
 async function changeValidators(network: Consortium, transfers: Transfers): Promise<void> {
   await network.run(commands("Expel a validator"));
   await network.hasValidators("n1", "n2", "n3");
-  await network.run(commands("Expel a validator", 1));
-  await network.nodes.get("n4")!.ended();
   await transfers.goOn();
+  await network.kill("n4");
 
   await network.run(commands("Admit a validator"));
   await network.start("n5", commands("Admit a validator", 1));
   await hasHistory("n5", transfers.confirmed);
   await network.run(commands("Admit a validator", 2));
   await network.hasValidators("n1", "n2", "n3", "n5");
+  await network.allSign("n1", "n2", "n3", "n5");
   await transfers.goOn();
 }
 
@@ -155,6 +221,8 @@ async function replaceDisk(network: Consortium, transfers: Transfers): Promise<v
 
   // Without n2 the others have no quorum, so n3 cannot learn that signing is safe, however long it waits.
   await network.kill("n2");
+  // A start script may still contain `init`, which must not let n3 sign either.
+  await network.run(asOther(commands("Start the validators", 1), "n3"));
   await network.start("n3", commands("Replace a lost disk"));
   await until("n3 abstains", async () => (await statsOf("n3"))["abstainingPower"] === 1, CHAIN_MS);
   assert.match(network.nodes.get("n3")!.stderr, /starts from the verified state of block/);
@@ -174,7 +242,7 @@ async function addFollower(network: Consortium, transfers: Transfers): Promise<v
   await network.kill("f1");
 }
 
-test("four organisations found a network, expel a validator, admit another, replace a disk and restore a backup", async (t) => {
+test("four organisations found a network, withstand and expel a hostile validator, admit another, replace a disk and restore a backup", async (t) => {
   const network = new Consortium();
   t.after(async () => {
     await network.kill(...network.nodes.keys());
@@ -184,12 +252,25 @@ test("four organisations found a network, expel a validator, admit another, repl
   await network.run(commands("Create the keys") + commands("Agree on the settings"));
   const founders = ["n1", "n2", "n3", "n4"] as const;
   const start = commands("Start the validators");
-  await network.run(commands("Start the validators", 1));
-  await Promise.all(founders.map((name) => network.start(name, asOther(start, name))));
+  const init = (name: Name) => network.run(asOther(commands("Start the validators", 1), name));
+  await Promise.all([init("n1"), init("n4")]);
+  await Promise.all(
+    founders.map((name) => network.start(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`)),
+  );
+  assert.match(
+    (await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`)).stdout,
+    /must run quorate init/,
+  );
+  await Promise.all([init("n2"), init("n3")]);
+  await network.allSign(...founders);
   const transfers = new Transfers();
   await transfers.goOn();
-  assert.match(await network.run(commands("Check the network")), /ethereum works/);
+  assert.match(
+    await network.run(commands("Check the network")),
+    /ethereum works.*\nn1 is connected to 3 of 3 other validators/,
+  );
 
+  await attack(network, transfers);
   await changeValidators(network, transfers);
   await replaceDisk(network, transfers);
   await addFollower(network, transfers);
@@ -208,14 +289,17 @@ test("four organisations found a network, expel a validator, admit another, repl
   await Promise.all(members.map((name) => network.start(name, asOther(restart, name))));
   for (const name of members) await hasHistory(name, saved);
   await network.hasValidators(...members);
+  for (const name of members) {
+    assert.equal((await statsOf(name))["abstainingPower"], 1);
+  }
+  for (const name of members) await network.run(asOther(commands("Restore a backup", 2), name));
   const later = new Transfers();
   await later.goOn();
 
   // With n2 down, the chain cannot continue without n3, so after another lost disk it takes an operator to resume it.
   await network.kill("n2", "n3");
   await network.run("rm -r n3-restored");
-  const rejoin = `${asOther(restart, "n3").trimEnd()} --rejoin --join ${HOST}:7501`;
-  await network.start("n3", rejoin);
+  await network.start("n3", asOther(restart, "n3"));
   const isWaiting = async () => {
     const [own, other] = [await statsOf("n3"), await statsOf("n1")];
     return own["abstainingPower"] === 1 && own["height"] === other["height"];

@@ -13,11 +13,13 @@ test("a follower starts with the flags that a validator logs, over TLS, and is n
   await withCluster({ ...options, names: ["n1", "n2"] }, async (cluster) => {
     // The cast is safe because the tests of the `status` command check the format.
     const statusOf = async (name: NodeName) => (await cluster.ask(cluster.http(name))) as Status;
-    const [, contact, validators] = /--follow (\S+) .*--validators ([\w,]+),/.exec(cluster.log("n1"))!;
-    const flags = { "--cluster": `n3=${cluster.peer("n3")}`, "--follow": contact };
+    const [, contact, validators] = /--peers (\S+) .*--validators ([\w,]+),/.exec(cluster.log("n1"))!;
+    const ofMembers = ["--cluster", "--peer-cert-file", "--peer-key-file", "--peer-trusted-ca-file"];
+    const unset = Object.fromEntries(ofMembers.map((flag) => [flag, undefined]));
+    const flags = { ...unset, "--port-base": String(cluster.base("n3")), "--peers": contact };
 
     assert.notEqual(await cluster.launch("n3", flags).ended(), 0);
-    assert.match(cluster.log("n3"), /--follow needs the --validators/);
+    assert.match(cluster.log("n3"), /--peers needs the --validators/);
 
     const follower = cluster.launch("n3", { ...flags, "--validators": validators });
     const { height } = (await statusOf("n1")).stats.ethereum;

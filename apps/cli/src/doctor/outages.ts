@@ -16,10 +16,15 @@ const BASE_BYTES = 512 * 2 ** 20;
 
 const MOVED = "If all members have moved, start each with a --cluster that lists their new addresses";
 
+const PEERS =
+  "ask its operator whether it runs, and where. Then add, correct or delete its entry in --peers, and restart this node";
+
 export function links(seen: Survey): Result {
+  const isIndependent = seen.nodes.some(({ report }) => report?.independence !== undefined);
   const findings = brokenLinks(seen).map((link) => {
-    return { problem: describeLink(link), remedy: remedyFor(link) };
+    return { problem: describeLink(link), remedy: isIndependent ? PEERS : remedyFor(link) };
   });
+  if (isIndependent) return { summary: "no connection to a listed peer or to a validator is missing", findings };
   return { summary: "each member is connected to all others", findings };
 }
 

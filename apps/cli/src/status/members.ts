@@ -1,10 +1,10 @@
 /** `quorate members`: the members of the cluster, with their roles and addresses. */
 
 import { type GroupReport } from "@quorate/server/client";
-import { HTTP } from "@quorate/server/settings";
+import { HTTP, noMembers } from "@quorate/server/settings";
 
 import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
-import { EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { works } from "./status.ts";
@@ -24,9 +24,13 @@ interface Member {
   readonly addresses: Readonly<Record<string, string>>;
 }
 
-/** @throws CliError if no node answers. */
+/** @throws CliError if no node answers, or if the node belongs to no cluster. */
 export async function members(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const seen = await survey(endpointsOf(flags, HTTP));
+  for (const { endpoint, report } of seen.nodes) {
+    if (report?.independence === undefined) continue;
+    throw new CliError({ code: "refused", endpoint, reason: noMembers(report.independence) });
+  }
   const list = membersOf(seen);
   terminal.write(flags.json === true ? `${JSON.stringify({ members: list })}\n` : membersText(list, terminal.paint));
   return works(seen) ? EXIT.fine : EXIT.failed;

@@ -188,7 +188,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
       : [paint("red", split)];
   verdicts.push(...sizeLines(seen), ...snapshotsOf(seen));
   const chain = chainOf(seen);
-  if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
+  if (chain !== undefined) verdicts.push(chainVerdict(chain, paint), ...validatorLinks(seen, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
   verdicts.push(
     ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map((line) =>
@@ -224,10 +224,28 @@ export function rejectedBlocks({ nodes }: Survey): readonly string[] {
   });
 }
 
+/** Returns a line for each validator of a consortium, because each needs a direct connection to all others. */
+function validatorLinks({ nodes }: Survey, paint: Terminal["paint"]): readonly string[] {
+  return nodes.flatMap(({ name, report }) => {
+    const { linkedValidators: linked, unlinkedValidators: unlinked = 0 } = report?.stats["ethereum"] ?? {};
+    if (linked === undefined) return [];
+    const line = `${name} is connected to ${linked} of ${counted(linked + unlinked, "other validator")}`;
+    return paint(unlinked === 0 ? "green" : "yellow", line);
+  });
+}
+
 /** Returns a line for each step that a new node of a chain has yet to finish. */
 function newChainNodes({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, endpoint, report }) => {
-    const { blocksDownloaded, blocksSkipped, abstainingPower } = report?.stats["ethereum"] ?? {};
+    const { height, blocksDownloaded, blocksSkipped, abstainingPower } = report?.stats["ethereum"] ?? {};
+    if (
+      report?.independence !== undefined &&
+      height === 0 &&
+      (blocksDownloaded ?? 0) === 0 &&
+      abstainingPower !== undefined
+    ) {
+      return `${name} waits for blocks from its peers. If the chain is new, more than two thirds of its founders must run quorate init`;
+    }
     const lines = [
       blocksDownloaded !== undefined &&
         `${name} is downloading the chain, and has verified ${counted(blocksDownloaded, "block")}`,

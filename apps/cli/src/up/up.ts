@@ -15,6 +15,7 @@ import {
   portBaseOf,
   resolveSettings,
   ServerError,
+  independenceOf,
   servicesForOneNode,
   settingTable,
   wholeNumber,
@@ -116,6 +117,11 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const resolved = resolveSettings(nodeTable, sources, { name: "n1", dataDir: DATA_DIR });
   checkTimes(resolved);
   const { portBase, certFile, trustedCaFile, services } = resolved.values;
+  const independence = independenceOf(services, sources);
+  if (independence !== undefined) {
+    const reason = `quorate up starts a cluster, but ${independence} belongs to none: start it with quorate serve`;
+    throw new ServerError({ code: "settings", reason });
+  }
   const isAlone = servicesForOneNode(services, sources).length > 0;
   const given = flags.nodes ?? process.env["QUORATE_NODES"];
   const count = nodeCount(given, isAlone ? 1 : 3, needMajority(services));

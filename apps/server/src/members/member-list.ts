@@ -20,8 +20,8 @@ const ID = 99;
  * Whether a node with these settings must run the member list's group, because none of its services has a replicated
  * log that could record the members.
  */
-export function needsMemberList({ services, ofService, founders }: CompleteSettings): boolean {
-  if (needMajority(services)) return false;
+export function needsMemberList({ services, ofService, founders, independence }: CompleteSettings): boolean {
+  if (independence !== undefined || needMajority(services)) return false;
   return servicesNamed(services).some((service) => {
     return service.needsMemberList?.(ofService.get(service.name)!, founders.length) === true;
   });

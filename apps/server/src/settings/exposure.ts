@@ -16,6 +16,7 @@ import type { NodeSettings } from "./table.ts";
 export interface Exposure extends Pick<NodeSettings, "host" | "insecure" | "allowAnonymous" | "services"> {
   readonly cluster: readonly Member[];
   readonly membership: "founder" | "joined" | "joining";
+  readonly independence?: string | undefined;
   readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
   readonly hostTls?: object | undefined;
@@ -56,7 +57,8 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
  * Whether the node lacks peer certificates although it needs them. A single-node cluster has no peer connections, and
  * so needs none. The peer port of a node inside an application is checked with that node's options.
  */
-function needsPeerTls({ peerTls, listeners, peerListener, membership, cluster }: Exposure): boolean {
+function needsPeerTls({ peerTls, listeners, peerListener, membership, cluster, independence }: Exposure): boolean {
+  if (independence !== undefined) return false;
   const isChecked = (peerTls ?? peerListener) !== undefined || listeners?.peerTls?.requestCert === true;
   return !isChecked && (membership !== "founder" || cluster.length > 1);
 }

@@ -15,6 +15,7 @@ import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
 import type { Certificates, ClientPortTls } from "../tls.ts";
 import { type NamedFile, readAuthorities, readIdentity, readRevocationLists } from "./certificates.ts";
 import { checkExposure } from "./exposure.ts";
+import { checkIndependent, independenceOf } from "./independence.ts";
 import { keptFile, type KeptSettings, NOTHING_KEPT, readKept, withKept } from "./kept-settings.ts";
 import { checkNames, checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./table.ts";
@@ -34,6 +35,8 @@ export interface CompleteSettings extends NodeSettings, Certificates {
    * share.
    */
   readonly membership: "founder" | "joined" | "joining";
+  /** Set if the node belongs to no cluster, because its service finds other nodes by itself. It describes such a node. */
+  readonly independence?: string | undefined;
   /** The cluster-wide settings that the user gave explicitly, as opposed to defaults. */
   readonly given: Partial<Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">>;
   /** Returns the number on which a port should listen, or 0 for any free port. */
@@ -104,6 +107,8 @@ export function nodeSettings(
   const { name, dataDir } = values;
   refuseIncomplete(dataDir);
   const saved = readSavedCluster(dataDir);
+  const independence = independenceOf(values.services, sources);
+  if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
   // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members would
   // wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present members.
   const founderNames = saved === undefined && given("cluster") ? readPage(dataDir)?.charter?.founders : undefined;
@@ -142,6 +147,7 @@ export function nodeSettings(
       ...(given("consensus") ? { consensus: values.consensus } : {}),
       ...(given("services") ? { services: values.services } : {}),
     },
+    independence,
     portOf,
     ofService,
     kept: NOTHING_KEPT,
@@ -152,7 +158,7 @@ export function nodeSettings(
   };
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
-  if (complete.listeners === undefined) {
+  if (complete.listeners === undefined && independence === undefined) {
     // In a restored cluster, the log may have no addresses for the initial members. Their addresses then come from the
     // settings and need the same check as in a new cluster.
     const founders = continues(saved, name) ? complete.cluster : [];

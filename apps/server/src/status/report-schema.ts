@@ -62,6 +62,8 @@ const reportSchema = v.object({
   version: text,
   /** The cluster's random id, or "" while the node belongs to no cluster. */
   clusterId: text,
+  /** Set if the node never belongs to a cluster. It describes such a node, as in "a node with --peers". */
+  independence: v.optional(text),
   /** Set if the node's disk takes no part: because it is `outdated` or damaged, or `empty` and not entered yet. */
   absence: v.optional(v.picklist(["outdated", "empty"])),
   /** The peer address that `--cluster` gives this node, if the log has another one. */
@@ -182,6 +184,7 @@ export interface NodeReport {
   readonly name: string;
   readonly version: string;
   readonly clusterId: string;
+  readonly independence?: string | undefined;
   readonly absence?: "outdated" | "empty" | undefined;
   readonly movedTo?: string | undefined;
   readonly clusterToken: string;

@@ -37,7 +37,7 @@ export class Reporter {
   private readonly node: Node;
   private readonly settings: Pick<
     CompleteSettings,
-    "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "kept" | "removed"
+    "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept" | "removed"
   >;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
@@ -49,7 +49,7 @@ export class Reporter {
     node: Node,
     settings: Pick<
       CompleteSettings,
-      "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "kept" | "removed"
+      "clusterToken" | "dataDir" | "electionMs" | "founders" | "given" | "independence" | "kept" | "removed"
     >,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
@@ -127,7 +127,8 @@ export class Reporter {
     return {
       name: node.name,
       version: version(),
-      clusterId: node.clusterId,
+      clusterId: settings.independence === undefined ? node.clusterId : "",
+      independence: settings.independence,
       absence: node.abstains
         ? "outdated"
         : node.groups.length > 0 && node.standing?.groups.length === 0
@@ -150,7 +151,7 @@ export class Reporter {
       peers: Object.fromEntries(node.peers),
       // Truncate each error, because a status report with a text over 1,000 characters fails validation. Errors get
       // long when they quote a peer or list many addresses.
-      linkErrors: Object.fromEntries(Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)])),
+      linkErrors: Object.fromEntries(this.linkProblems().map(([peer, error]) => [peer, error.slice(0, 1000)])),
       met: node.standing?.met ?? [],
       settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
       differences: this.differences,
@@ -166,6 +167,11 @@ export class Reporter {
       stats: this.stats(),
       counters: await this.counters(),
     };
+  }
+
+  private linkProblems(): readonly (readonly [string, string])[] {
+    const own = [...this.services.values()].flatMap(({ linkProblems }) => Object.entries(linkProblems?.() ?? {}));
+    return [...this.node.linkProblems, ...own];
   }
 
   private movedTo(): string | undefined {

@@ -37,6 +37,7 @@ export interface PlainTls {
 export interface ThreadStats {
   readonly stats: Readonly<Record<string, number>>;
   readonly stall: string;
+  readonly linkProblems: Readonly<Record<string, string>>;
   readonly size: StateSize | undefined;
   /** The thread's metrics in the Prometheus text format. */
   readonly metrics: string;

@@ -68,7 +68,7 @@ class ServiceThread {
   private readonly processes: ThreadProcesses;
   private readonly tunnel: Tunnel;
   private readonly terminate: () => Promise<void>;
-  private latest: ThreadStats = { stats: {}, stall: "", size: undefined, metrics: "" };
+  private latest: ThreadStats = { stats: {}, stall: "", linkProblems: {}, size: undefined, metrics: "" };
   private refreshing: Promise<unknown> | undefined;
   private closing: Promise<void> | undefined;
   private isPrepared = false;
@@ -119,6 +119,7 @@ class ServiceThread {
       close: (graceMs) => (this.closing ??= this.close(graceMs)),
       refresh: () => this.refresh(),
       stats: () => this.latest.stats,
+      linkProblems: () => this.latest.linkProblems,
       size: () => this.latest.size,
       stall: () => {
         if (processes.busyMs < STALLED_MS) return this.latest.stall;

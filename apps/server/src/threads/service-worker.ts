@@ -54,6 +54,7 @@ channel.serve<ServiceMethods>({
   stats: async () => ({
     stats: service.stats(),
     stall: service.stall?.() ?? "",
+    linkProblems: service.linkProblems?.() ?? {},
     size: service.size?.(),
     metrics: await node.metrics.registry.metrics(),
   }),

@@ -32,6 +32,11 @@ export interface NodeOptions {
    * be one of several members. By default this follows from `founders` and `founding`.
    */
   readonly foundsAlone?: boolean;
+  /**
+   * Whether this node is the only member, and its service finds other nodes by itself. It then opens no peer port, so that
+   * nobody can draw it into a cluster, and leaves the mark of `quorate init` to that service.
+   */
+  readonly isIndependent?: boolean;
   /** Where to listen for peers, if not at this node's own address in `members`. */
   readonly listen?: Address | PeerPort;
   /**

@@ -445,7 +445,7 @@ export class Node {
     const transport = new Transport({
       identity: { node: name, seed: options.seed ?? "", run },
       settings: () => this.settings,
-      listen: options.listen ?? options.members.get(name)!,
+      listen: options.isIndependent === true ? { listeners: [] } : (options.listen ?? options.members.get(name)!),
       addressesOf: (peer) => this.addresses.of(peer),
       gateOf: (peer) => this.gates.get(peer),
       turn,

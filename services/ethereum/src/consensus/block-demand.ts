@@ -25,7 +25,7 @@ export class BlockDemand {
   private readonly options: DemandOptions;
   /** The last block that was wanted, and the Unix time in milliseconds at which it first was. */
   private wanted = { height: 0, sinceMs: 0 };
-  /** The members that this node was connected to when it last looked. */
+  /** The peers that this node was connected to when it last looked. */
   private connected: readonly string[] = [];
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
@@ -56,9 +56,9 @@ export class BlockDemand {
   }
 
   /**
-   * Asks for a block if the connection to a member was lost. Only an attempt to make a block shows whether the
+   * Asks for a block if the connection to a peer was lost. Only an attempt to make a block shows whether the
    * remaining validators are still a quorum, and an idle chain would not try for minutes.
-   * @param peers - For each other member, whether this node is connected to it.
+   * @param peers - For each peer, whether this node is connected to it.
    */
   onPeers(peers: ReadonlyMap<string, boolean>): void {
     if (this.connected.some((peer) => peers.get(peer) !== true)) this.want();

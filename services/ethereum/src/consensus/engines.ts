@@ -13,6 +13,7 @@ import {
   type StakeState,
   workGenesis,
 } from "@quorate/blockchain";
+import { invariant } from "@quorate/kernel";
 
 import type { BlockTiming } from "../genesis/parameters.ts";
 import { FOUNDERS_POWER } from "../staking/contract.ts";
@@ -46,6 +47,8 @@ export interface CreatedEngine {
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;
+  /** Under `bft` and proof of stake, returns the consensus state at the head. It must not be called otherwise. */
+  readonly byzantineState: () => StakeState;
   /** The timestamp of the head, in Unix milliseconds. */
   readonly headMs: () => number;
 }
@@ -78,8 +81,12 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const engine = engines[kind]();
   const hasStakes = kind === "proof-of-stake" && engine instanceof ProofOfStake;
   const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
+  const byzantineState = (): StakeState => {
+    invariant(engine instanceof ProofOfStake, "only Byzantine consensus has this state");
+    return engine.tree.head.state;
+  };
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, headMs };
+  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {

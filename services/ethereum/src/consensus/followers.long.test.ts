@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
-import { WebSocket } from "ws";
 
 import { call } from "../clients/node.fixture.ts";
 import { CHAIN_MS, type Running, startNetwork, transfer } from "./network.fixture.ts";
@@ -20,8 +18,8 @@ async function isIncluded(hash: unknown, nodes: Iterable<Running>): Promise<void
 
 for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
   test(`by ${kind}, nodes that are no members follow through each other, and outlive their contact`, async (t) => {
-    const following = { host: "127.0.0.1", contacts: [] };
-    const network = await startNetwork(t, { kind, following });
+    const isConsortium = kind === "bft";
+    const network = await startNetwork(t, { kind, isConsortium, acceptsFollowers: true });
     const { running } = network;
     const first = await network.follow("f1", running.get("n1")!);
     const second = await network.follow("f2", first);
@@ -30,23 +28,7 @@ for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
     await first.stop();
     await running.get("n1")!.stop();
     await isIncluded(await transfer(second.url, 1), [second, third, running.get("n4")!]);
-    assert.equal(running.get("n4")!.chain.stats()["neighbours"], 0);
+    if (!isConsortium) assert.equal(running.get("n4")!.chain.stats()["neighbours"], 0);
     assert.deepEqual(network.problems, []);
   });
 }
-
-test("a node is told why it is not accepted as a neighbour", async (t) => {
-  const network = await startNetwork(t, { kind: "proof-of-authority" });
-  const closed = network.running.get("n1")!;
-  const refusalOf = async ({ url }: Running): Promise<string> => {
-    const socket = new WebSocket(url, { headers: { "quorate-chain": "0x00" } });
-    const [, response] = (await once(socket, "unexpected-response")) as [unknown, AsyncIterable<Buffer>];
-    let text = "";
-    for await (const chunk of response) text += chunk.toString();
-    return text;
-  };
-  assert.match(await refusalOf(closed), /without --accept-followers/);
-  const follower = await network.follow("f1", closed);
-  assert.match(await refusalOf(follower), /different chain.*--chain proof-of-authority .*--validators 0x/);
-  assert.equal(follower.chain.stats()["height"], 0);
-});

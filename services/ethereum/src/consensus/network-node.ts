@@ -12,12 +12,14 @@ import {
   type Hash,
   messageCodec,
   recordCodec,
+  type Signer,
   type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
-import { type Address, formatAddress, type PortTls } from "@quorate/net";
+import type { Address, PortTls } from "@quorate/net";
+import { SampledMetrics } from "@quorate/net/metrics";
 import type { OwnBackup } from "@quorate/service";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
@@ -42,8 +44,7 @@ import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
 import { Miner } from "./miner.ts";
-import { isOfNode } from "./neighbour-links.ts";
-import { type Following, Overlay } from "./overlay.ts";
+import { Overlay, type Peering } from "./overlay.ts";
 import { OwnTransactions } from "./own-transactions.ts";
 import { isByzantine, overdueS, type Pace, paceOf } from "./pace.ts";
 
@@ -73,10 +74,11 @@ export interface NetworkOptions {
    * The settings for exchanging blocks with nodes outside the cluster. If undefined, the node talks only to cluster
    * members.
    */
-  readonly following?: Following | undefined;
+  readonly peering?: Peering | undefined;
   /**
    * Whether the chain may have run before this node had its disk, or undefined while that is not known. Such a node
    * starts from a downloaded state, and waits before it signs. By default, a node counts as a founder with its first disk.
+   * In a consortium, a newcomer stops being one when the founders agree that the chain is new.
    */
   readonly isNewcomer?: () => boolean | undefined;
   readonly origins: AllowedOrigins;
@@ -115,6 +117,8 @@ type OpenStore = OpenExecution & { readonly store: LevelStore };
 
 export class NetworkNode {
   readonly engine: CreatedEngine["engine"];
+  /** Where this node accepts nodes from outside its cluster. It is undefined before `listen`, and without `peering`. */
+  peerAddress: Address | undefined;
   private readonly options: NetworkOptions;
   /** The genesis block's hash in the consensus engine. */
   private readonly genesis: Hash;
@@ -126,6 +130,7 @@ export class NetworkNode {
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
   private readonly overlay: Overlay;
+  private readonly metrics: SampledMetrics;
   private readonly createdMs: number;
   private isClosed = false;
   private blocksRejected = 0;
@@ -148,11 +153,12 @@ export class NetworkNode {
     const { node, ids, kind, validators, key, downtimeBlocks } = options;
     const chain = chainOf(options);
     this.options = { ...options, chain };
+    this.metrics = new SampledMetrics(node.metrics.registry);
     this.createdMs = node.clock.wallMs();
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, stakeState, headMs } = createEngine({
+    const { engine, genesisHash, stakeState, byzantineState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
@@ -186,6 +192,7 @@ export class NetworkNode {
       sendOutside: (to, message) => this.overlay.send(to, { type: "engine", message }),
       onOutput: (output) => {
         if (output.type === "head") this.sync.onHead(output.head);
+        if (output.type === "head") this.overlay.onHead();
         this.link.onOutput(output);
       },
       onNote: (note) => {
@@ -195,11 +202,25 @@ export class NetworkNode {
       onError,
       stopped: "refused",
     });
-    this.overlay = new Overlay({
-      node,
-      id: ids[1],
-      genesis: genesisHash,
+    this.overlay = this.createOverlay(signer, byzantineState, onError);
+    this.sync = this.createSync();
+  }
+
+  private createOverlay(
+    signer: Signer | undefined,
+    state: () => StakeState,
+    onError: (error: unknown) => void,
+  ): Overlay {
+    const { options } = this;
+    return new Overlay({
+      node: options.node,
+      id: options.ids[1],
+      genesis: this.genesis,
       flags: flagsOf(options),
+      peering: options.peering,
+      signer,
+      state,
+      onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
       engine: this.consensus,
       onTransactions: (from, transactions) => {
@@ -211,7 +232,6 @@ export class NetworkNode {
       onDownload: (from, message) => this.sync.downloads.onMessage(from, message),
       onError,
     });
-    this.sync = this.createSync();
   }
 
   private createSync(): NodeSync {
@@ -224,7 +244,8 @@ export class NetworkNode {
       address: this.address,
       // Under proof of work, a new node never starts from a downloaded state. No signatures prove a header final there,
       // because anybody can mine another chain.
-      isNewcomer: kind === "proof-of-work" ? () => false : isNewcomer,
+      isNewcomer:
+        kind === "proof-of-work" ? () => false : () => this.overlay.founding?.isAgreed !== true && isNewcomer(),
       depth: CHAIN_DEFAULTS.finalityDepth,
       prunes: stateHistory > 0,
       sources: () => this.overlay.sources,
@@ -255,7 +276,7 @@ export class NetworkNode {
       client,
       version,
       send: (tx) => own.add(tx),
-      peers: () => [...host.peers.values()].filter(Boolean).length + this.overlay.neighbours.length,
+      peers: () => this.overlay.connected.length,
       catchUp: () => this.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
@@ -265,23 +286,19 @@ export class NetworkNode {
       origins,
       tls,
       warnings: host.warnings,
-      upgradeOf: (request) => (isOfNode(request) ? this.overlay.links.accept : undefined),
       registry: host.metrics.registry,
       onBug: (method, error) => host.logger.error({ err: error, method }, "a call has failed"),
     });
+    this.observePeers();
     this.inform();
     this.repeating = setInterval(() => {
       this.inform();
       this.endpoint?.setFault(this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
-    // A follower needs its own port number to connect to other nodes, because they identify it by that port. With port
-    // 0, the number is known only after `listen`. In that case a follower starts serving clients without catching up
-    // first.
-    if (address.port > 0) this.join(address);
-    if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
+    if (!this.isClosed) this.peerAddress = await this.overlay.listen();
+    await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
-    if (address.port === 0) this.join(bound);
     this.isServing = true;
     return bound;
   }
@@ -321,14 +338,27 @@ export class NetworkNode {
     });
   }
 
+  /** Whether this node is neither a member of a cluster nor a validator, and so cannot ask for a block. */
   private get isFollower(): boolean {
-    return (this.options.following?.contacts.length ?? 0) > 0;
+    return this.overlay.isIndependent && !this.engine.validators.some(({ address }) => address === this.address);
   }
 
-  private join({ port }: Address): void {
-    const { following } = this.options;
-    if (following === undefined || this.isClosed) return;
-    this.overlay.join(formatAddress({ host: following.host, port }), following.contacts);
+  /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
+  get linkProblems(): Readonly<Record<string, string>> {
+    return this.overlay.linkProblems;
+  }
+
+  /** For a consortium's validator, counts the other validators to which it is connected, and those to which it is not. */
+  private links(): Readonly<Record<string, number>> {
+    const { peers, founding } = this.overlay;
+    if (founding === undefined || peers.size === 0) return {};
+    const linkedValidators = [...peers.values()].filter(Boolean).length;
+    return { linkedValidators, unlinkedValidators: peers.size - linkedValidators };
+  }
+
+  private observePeers(): void {
+    const help = "Other validators to which this validator of a consortium has no connection";
+    this.metrics.gauge("quorate_ethereum_unlinked_validators", help, () => this.links()["unlinkedValidators"] ?? 0);
   }
 
   /** The operators' interface to the chain. It is undefined until the chain is open. */
@@ -381,7 +411,8 @@ export class NetworkNode {
       ...(this.sync.downloaded !== undefined && { blocksDownloaded: this.sync.downloaded }),
       validators: this.engine.validators.length,
       ...this.powers(),
-      ...(this.options.following && { neighbours: this.overlay.neighbours.length }),
+      ...(this.options.peering && { neighbours: this.overlay.neighbours.length }),
+      ...this.links(),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
@@ -407,7 +438,8 @@ export class NetworkNode {
     clearInterval(this.repeating);
     clearTimeout(this.awaitingClock);
     this.demand?.close();
-    this.overlay.links.close();
+    this.metrics.close();
+    await this.overlay.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
     // If the database was never opened, skip closing `link`. That would hang, because its queued work waits for the
@@ -456,11 +488,11 @@ export class NetworkNode {
    */
   private inform(): void {
     this.sendTime();
-    this.overlay.setPeers([...this.options.node.peers.keys()]);
+    this.overlay.updatePeers();
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
-    this.demand?.onPeers(this.options.node.peers);
+    this.demand?.onPeers(this.overlay.peers);
     this.demand?.checkSoon();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)
@@ -472,9 +504,9 @@ export class NetworkNode {
   }
 
   /**
-   * Gives the consensus engine the current time. A validator first waits until its clock has been compared with a
+   * Gives the consensus engine the current time. A validator in a cluster first waits until its clock has been compared with a
    * peer's. With a wrong clock, it would sign a block that the others reject, and then stick to that block. Waiting
-   * costs nothing, since the chain cannot advance without peers. A follower has no peers and does not wait.
+   * costs nothing, since the chain cannot advance without peers. A node outside a cluster trusts nobody's clock but its own.
    */
   private sendTime(): void {
     const { clock } = this.options.node;
@@ -482,7 +514,7 @@ export class NetworkNode {
     // Withhold the time until the node is ready. That holds the consensus engine back, because it neither accepts nor
     // signs blocks without knowing the time.
     if (!this.sync.isReady || this.isClosed) return;
-    if (clock.isUnchecked && this.engine.validators.length > 1 && !this.isFollower) {
+    if (clock.isUnchecked && this.engine.validators.length > 1 && !this.overlay.isIndependent) {
       this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
     } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
   }

@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 
-import type { Address } from "@quorate/net";
+import { type Address, formatAddress } from "@quorate/net";
+import { NODE_PORTS, ownAddress, PORT_BASE } from "@quorate/testkit/addresses";
 import { ANY_PORT, startService } from "@quorate/testkit/service";
 
 import { ethereum } from "../service.ts";
@@ -26,7 +27,12 @@ export interface Running {
   stop(): Promise<void>;
 }
 
-type Settings = Pick<NetworkOptions, "kind"> & Partial<NetworkOptions>;
+type Settings = Pick<NetworkOptions, "kind"> &
+  Partial<NetworkOptions> & {
+    /** Whether the nodes are independent and know each other by their keys. By default they form a cluster. */
+    readonly isConsortium?: boolean;
+    readonly acceptsFollowers?: boolean;
+  };
 
 /** A chain in this process: four validators, and possibly further nodes. */
 export class Network {
@@ -34,6 +40,7 @@ export class Network {
   readonly problems: unknown[] = [];
   private readonly directory: string;
   private readonly settings: Settings;
+  private readonly host = ownAddress();
   private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, ANY_PORT]));
   /** Nodes get their peer ports one after another, because each must know those of the nodes before it. */
   private hosting: Promise<unknown> = Promise.resolve();
@@ -44,29 +51,42 @@ export class Network {
   }
 
   /**
-   * Starts a member of the cluster.
+   * Starts a member of the cluster, or a node of the consortium that lists the initial validators.
    * @param key - The node's validator key. By default, only the initial validators have one.
    */
   start(
     name: string,
     key: Uint8Array | undefined = VALIDATORS.includes(name) ? keyOf(name) : undefined,
   ): Promise<Running> {
-    return this.launch(name, this.addresses, { key });
+    const { host } = this;
+    const { isConsortium = false, acceptsFollowers = false } = this.settings;
+    const addressFor = (each: string) => ({ host, port: PORT_BASE + NODE_PORTS * Number(each.slice(1)) });
+    const peering = { listenAt: addressFor(name), host, listed: [], acceptsFollowers };
+    if (!isConsortium)
+      return this.launch(name, this.addresses, { key, peering: acceptsFollowers ? peering : undefined });
+    const listed = VALIDATORS.map((each) => ({
+      key: addressOf(keyOf(each)),
+      address: formatAddress(addressFor(each)),
+    }));
+    return this.launch(name, new Map([[name, ANY_PORT]]), { key, peering: { ...peering, listed } });
   }
 
   /** Starts a follower of the given nodes. It runs outside their cluster, in a cluster of its own. */
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
-    const following = { host: "127.0.0.1", contacts: nodes.map(({ url }) => new URL(url).host) };
-    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, following });
+    const listed = nodes.map(({ chain }) => ({ key: undefined, address: formatAddress(chain.peerAddress!) }));
+    const peering = { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true };
+    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, peering });
   }
 
   private async launch(
     name: string,
     members: Map<string, Address>,
-    own: Pick<NetworkOptions, "key" | "following">,
+    { key, peering }: Pick<NetworkOptions, "key" | "peering">,
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
+    const validators = VALIDATORS.map((each) => addressOf(keyOf(each)));
+    const consortium = this.settings.isConsortium === true ? { dataDir, founders: validators } : undefined;
     const host = () =>
       startService(
         ethereum,
@@ -77,17 +97,18 @@ export class Network {
             dataDir: path.join(dataDir, "ethereum"),
             chain: networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis: {} }),
             stateHistory: 8,
-            validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
+            validators,
             origins: [],
             tls: undefined,
             version: "test",
             onFatal,
             ...this.settings,
-            ...own,
+            key,
+            peering: peering && { ...peering, consortium },
           });
           return { chain, close: () => chain.close() };
         },
-        { name, members, founders: own.following === undefined ? VALIDATORS : [name], dataDir, onFatal },
+        { name, members, founders: members === this.addresses ? VALIDATORS : [name], dataDir, onFatal },
       );
     const hosted = this.hosting.then(host);
     this.hosting = hosted;

@@ -1,7 +1,8 @@
 /**
- * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the connections
- * to those neighbours. A neighbour is a node outside the cluster. Cluster members are called peers, and are reached
- * over the cluster's own connections.
+ * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the routes to other
+ * nodes. Proposals and votes are exchanged only between peers. In a cluster, the peers are the other members, which are
+ * reached over the cluster's own connections. In a consortium, they are the other validators, which `PeerLinks` reaches.
+ * A neighbour is any node with which this one exchanges only blocks and transactions.
  */
 
 import {
@@ -11,23 +12,29 @@ import {
   type GossipVocabulary,
   type Hash,
   messageCodec,
+  type Signer,
+  type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
-import { type Codec, decode, demand, encode, type NodeId, union } from "@quorate/kernel";
-import type { PortTls } from "@quorate/net";
+import { type Codec, decode, encode, type NodeId, union } from "@quorate/kernel";
+import { type Address, formatAddress, type PortTls } from "@quorate/net";
 
+import { Founding, type FoundingOptions } from "../peers/founding.ts";
+import type { ListedPeer } from "../peers/listed-peer.ts";
+import { PeerLinks, type Sender, validatorName } from "../peers/peer-links.ts";
 import { downloadCodec, type DownloadMessage, Relay, type RelayVocabulary } from "../sync/downloads.ts";
 import { crypto } from "./identity.ts";
-import { NeighbourLinks } from "./neighbour-links.ts";
 
-/** How a node takes part in the network of followers. */
-export interface Following {
-  /** The host name or IP address at which other nodes can reach this node's Ethereum port. */
+/** How a node connects to nodes outside of a cluster. */
+export interface Peering {
+  /** Where to listen for them. */
+  readonly listenAt: Address;
+  /** The host name or IP address at which they can reach this node. */
   readonly host: string;
-  /**
-   * The Ethereum port addresses of the nodes to follow. It is empty for a cluster member that only accepts followers.
-   */
-  readonly contacts: readonly NodeId[];
+  readonly listed: readonly ListedPeer[];
+  readonly acceptsFollowers: boolean;
+  /** Set for a node of a consortium: a chain whose validators recognise each other by their keys. */
+  readonly consortium?: Pick<FoundingOptions, "dataDir" | "founders"> | undefined;
 }
 
 export interface OverlayOptions {
@@ -35,8 +42,15 @@ export interface OverlayOptions {
   /** The group id under which the node hosts the gossip process. The relay for downloads has the next one. */
   readonly id: number;
   readonly genesis: Hash;
-  /** The command-line flags that another node needs to join this chain. They appear in logs and error messages. */
+  /** The command-line flags that another node needs to join this chain. They appear in the log. */
   readonly flags: string;
+  /** If undefined, the node talks only to the members of its cluster. */
+  readonly peering: Peering | undefined;
+  readonly signer: Signer | undefined;
+  /** Under Byzantine consensus, returns the consensus state at the head. */
+  readonly state: () => Pick<StakeState, "height" | "validators" | "admitted">;
+  /** Called when a consortium's founders have agreed that the chain is new. */
+  readonly onFounded: () => void;
   readonly tls: PortTls | undefined;
   readonly engine: Driver<EngineVocabulary>;
   readonly onTransactions: (from: NodeId, transactions: readonly Uint8Array[]) => void;
@@ -47,12 +61,15 @@ export interface OverlayOptions {
 type Packet =
   | { readonly type: "engine"; readonly message: EngineVocabulary["Message"] }
   | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] }
-  | { readonly type: "download"; readonly message: DownloadMessage };
+  | { readonly type: "download"; readonly message: DownloadMessage }
+  /** The sender's operator has said that the chain is new, and the sender has no blocks. */
+  | { readonly type: "founding" };
 
 const PACKET: Codec<Packet> = union<Packet>({
   engine: [1, { message: messageCodec }],
   gossip: [2, { message: gossipCodec }],
   download: [3, { message: downloadCodec }],
+  founding: [4, {}],
 });
 
 const NO_RECORDS: Codec<never> = {
@@ -62,33 +79,43 @@ const NO_RECORDS: Codec<never> = {
   },
 };
 
-/**
- * The types of consensus messages that nodes outside the cluster may send. Proposals and votes are accepted only from
- * cluster members.
- */
+/** The types of consensus messages that every node may send. All others are accepted only from validators. */
 const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
+/** The types of gossip messages that concern transactions. All others maintain the neighbours. */
+const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
+/** Estimates of the work that follows later when a stranger sends a transaction, or asks for something on the disk. */
+const [TRANSACTION_MS, READ_MS] = [0.2, 5];
+/** How often a founder without blocks looks for the mark of `quorate init`. */
+const FOUNDING_MS = 200;
 
 export class Overlay {
-  readonly links: NeighbourLinks;
   neighbours: readonly NodeId[] = [];
+  /** It exists only in a consortium. */
+  readonly founding: Founding | undefined;
   private readonly options: OverlayOptions;
+  private readonly links: PeerLinks | undefined;
   private readonly gossip: Driver<GossipVocabulary>;
   private readonly relay: Driver<RelayVocabulary>;
-  private contacts: readonly NodeId[] = [];
+  /** In a consortium, the keys of the other validators. It is empty unless this node is a validator itself. */
+  private others: readonly string[] = [];
+  private awaitingInit: NodeJS.Timeout | undefined;
 
   constructor(options: OverlayOptions) {
-    const { node, id, genesis, flags, tls, engine, onTransactions, onError } = options;
+    const { node, id, genesis, tls, engine, peering, onTransactions, onError } = options;
     this.options = options;
-    this.links = new NeighbourLinks({
-      chain: genesis,
-      remedy: `start with an empty data directory and ${flags}`,
-      tls,
-      onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
-      onUnreachable: (other, reason) => {
-        if (this.contacts.includes(other)) node.warnings.warn(other, `cannot follow it: ${reason}`);
-        this.gossip.unreachable(other);
-      },
-    });
+    this.links =
+      peering &&
+      new PeerLinks({
+        ...peering,
+        chain: genesis,
+        signer: peering.consortium && options.signer,
+        tls,
+        warnings: node.warnings,
+        onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
+        onUnreachable: (other) => this.gossip.unreachable(other),
+        onError,
+      });
+    this.founding = peering?.consortium && this.createFounding(peering.consortium);
     this.gossip = node.host<GossipVocabulary>({
       group: id,
       name: "ethereum transactions",
@@ -119,10 +146,59 @@ export class Overlay {
     });
   }
 
-  /** The nodes from which this node can download the chain: its contacts, its neighbours and the connected members. */
+  private createFounding(consortium: NonNullable<Peering["consortium"]>): Founding {
+    const { node, signer, state, onFounded } = this.options;
+    return new Founding({
+      ...consortium,
+      self: signer?.address,
+      hasPeers: this.contacts.length > 0,
+      hasBlocks: () => state().height > 0,
+      announce: () => this.others.forEach((key) => this.send(validatorName(key), { type: "founding" })),
+      onAgreed: onFounded,
+      warn: (text) => node.warnings.warn(node.name, text),
+    });
+  }
+
+  private get contacts(): readonly NodeId[] {
+    return this.links?.listed.map(({ address }) => address) ?? [];
+  }
+
+  /** Whether this node belongs to no cluster, and so finds its peers by itself. */
+  get isIndependent(): boolean {
+    return this.founding !== undefined || this.contacts.length > 0;
+  }
+
+  /** For each peer, whether this node is connected to it. */
+  get peers(): ReadonlyMap<NodeId, boolean> {
+    if (!this.isIndependent) return this.options.node.peers;
+    return new Map(this.others.map(validatorName).map((name) => [name, this.links!.senderAt(name) !== undefined]));
+  }
+
+  /** The peers and neighbours to which this node is connected. */
+  get connected(): readonly NodeId[] {
+    const peers = [...this.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
+    return [...new Set([...peers, ...this.neighbours.map((address) => this.nameAt(address))])];
+  }
+
+  /** The nodes from which this node can download the chain: the connected ones, and those in its list. */
   get sources(): readonly NodeId[] {
-    const members = [...this.options.node.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
-    return [...new Set([...members, ...this.contacts, ...this.neighbours])];
+    return [...new Set([...this.connected, ...this.contacts.map((address) => this.nameAt(address))])];
+  }
+
+  /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
+  get linkProblems(): Readonly<Record<string, string>> {
+    const { links } = this;
+    if (links === undefined) return {};
+    const failed = [...links.problems].filter(([{ key = "" }]) => links.senderAt(validatorName(key)) === undefined);
+    const unlisted = this.others.filter((key) => {
+      return links.senderAt(validatorName(key)) === undefined && !links.listed.some((peer) => peer.key === key);
+    });
+    return Object.fromEntries([
+      ...failed.map(
+        ([{ key, address }, reason]) => [key === undefined ? address : `${key}@${address}`, reason] as const,
+      ),
+      ...unlisted.map((key) => [key, "this validator is not in --peers, and has not connected by itself"] as const),
+    ]);
   }
 
   /** Sends a request or an answer of a download, to a member or to a node outside the cluster. */
@@ -131,19 +207,45 @@ export class Overlay {
   }
 
   /**
-   * Starts looking for neighbours and accepting their connections.
-   * @param self - The address of this node's Ethereum port.
+   * Starts connecting to nodes outside the cluster. Resolves to the address at which this node accepts them, if it does.
+   * @throws ListenError
    */
-  join(self: NodeId, contacts: readonly NodeId[]): void {
-    const { node, flags } = this.options;
-    this.contacts = contacts;
-    this.links.open(self);
-    this.gossip.request({ type: "contacts", self, contacts }, () => {});
-    node.logger.info(`a follower of this node needs --follow ${self} ${flags}`);
+  async listen(): Promise<Address | undefined> {
+    const { node, flags, peering } = this.options;
+    if (peering === undefined) return undefined;
+    this.updatePeers();
+    if (this.founding?.poll() === true) {
+      this.awaitingInit = setInterval(() => this.founding!.poll() || clearInterval(this.awaitingInit), FOUNDING_MS);
+    }
+    const bound = await this.links!.listen(peering.listenAt, peering.host);
+    const self = formatAddress({ host: peering.host, port: bound.port });
+    this.gossip.request({ type: "contacts", self, contacts: this.contacts }, () => {});
+    if (peering.acceptsFollowers) node.logger.info(`a follower of this node needs --peers ${self} ${flags}`);
+    return bound;
   }
 
-  setPeers(peers: readonly NodeId[]): void {
-    this.options.engine.request({ type: "peers", peers }, () => {});
+  async close(): Promise<void> {
+    clearInterval(this.awaitingInit);
+    await this.links?.close();
+  }
+
+  /** Called with each new head, because a consortium's peers are the validators at the head. */
+  onHead(): void {
+    if (this.founding !== undefined) this.updatePeers();
+  }
+
+  /** Tells the engine and the gossip process who their peers are. */
+  updatePeers(): void {
+    const { engine, signer, state } = this.options;
+    if (this.founding !== undefined) {
+      // Accounts without power count too, because a jailed validator has to reach the others to be released.
+      const { admitted } = state();
+      const self = signer?.address ?? "";
+      this.others = admitted.includes(self) ? admitted.filter((key) => key !== self) : [];
+      this.links!.setValidators(admitted);
+    }
+    const peers = [...this.peers.keys()];
+    engine.request({ type: "peers", peers }, () => {});
     this.gossip.request({ type: "peers", peers }, () => {});
   }
 
@@ -158,15 +260,48 @@ export class Overlay {
 
   /** Sends a packet to a node outside the cluster. For a cluster member it sends nothing and returns false. */
   send(to: NodeId, packet: Packet): boolean {
-    if (!this.links.reaches(to)) return false;
-    this.links.send(to, encode(PACKET, packet));
+    // The names of other nodes contain a colon, and members' names cannot.
+    if (!to.includes(":")) return false;
+    // Two peers may also be neighbours. They tell each other about blocks and transactions only once, as peers.
+    if (isAboutNeighbours(packet) || this.nameAt(to) === to) this.links?.send(to, () => encode(PACKET, packet));
     return true;
   }
 
-  private receive(from: NodeId, packet: Packet): void {
-    if (packet.type === "gossip") return this.gossip.receive(from, packet.message);
-    if (packet.type === "download") return this.relay.receive(from, packet.message);
-    demand(OF_NEIGHBOURS.has(packet.message.type), "only members may propose and vote");
-    this.options.engine.receive(from, packet.message);
+  /** Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later. */
+  private receive(sender: Sender, packet: Packet): number {
+    const from = isAboutNeighbours(packet) ? sender.address : this.nameOf(sender);
+    if (packet.type === "gossip") this.gossip.receive(from, packet.message);
+    else if (packet.type === "download") this.relay.receive(from, packet.message);
+    else if (packet.type === "founding") this.founding?.onAnnounced(sender.validator ?? "");
+    // Dropping a vote is no accusation. Its sender may be a block ahead, and so know that it has become a validator.
+    else if (OF_NEIGHBOURS.has(packet.message.type) || this.mayVote(sender)) {
+      this.options.engine.receive(from, packet.message);
+    }
+    // A follower has nothing more important to do than to serve other followers.
+    return sender.validator === undefined && (this.others.length > 0 || !this.isIndependent) ? laterWorkOf(packet) : 0;
   }
+
+  private mayVote({ validator }: Sender): boolean {
+    return validator !== undefined && this.options.state().validators.some(({ address }) => address === validator);
+  }
+
+  /** Returns the name under which the engine knows a node: a peer's key, or anybody else's address. */
+  private nameOf({ address, validator }: Sender): NodeId {
+    return validator !== undefined && this.others.includes(validator) ? validatorName(validator) : address;
+  }
+
+  private nameAt(name: NodeId): NodeId {
+    const sender = this.links?.senderAt(name);
+    return sender?.validator !== undefined && this.others.includes(sender.validator) ? this.nameOf(sender) : name;
+  }
+}
+
+function isAboutNeighbours(packet: Packet): boolean {
+  return packet.type === "gossip" && !OF_TRANSACTIONS.has(packet.message.type);
+}
+
+function laterWorkOf(packet: Packet): number {
+  if (packet.type === "founding") return 0;
+  if (packet.type === "download" || packet.message.type === "fetch") return READ_MS;
+  return packet.message.type === "transactions" ? packet.message.transactions.length * TRANSACTION_MS : 0;
 }

@@ -45,6 +45,9 @@ async function pay({ url }: Running, nonce: number): Promise<number> {
 /** Keeps a chain without transactions growing, for tests that wait for blocks. */
 const timing = { emptyBlockPeriodSeconds: 1 };
 
+/** A new validator is a follower until it is admitted. */
+const consortium = { isConsortium: true, acceptsFollowers: true };
+
 /** The protected methods through which the consensus engine signs and sends its votes. */
 interface Voting {
   broadcast(ctx: unknown, message: EngineVocabulary["Message"]): void;
@@ -68,7 +71,7 @@ function voteTwice(t: TestContext, { chain }: Running): void {
 
 test("a consortium expels a running validator and admits another one, on a chain that is idle", async (t) => {
   // The test never lasts an hour, so only its votes and transfers can cause blocks.
-  const network = await startNetwork(t, { kind: "bft", timing: { emptyBlockPeriodSeconds: 3_600 } });
+  const network = await startNetwork(t, { kind: "bft", ...consortium, timing: { emptyBlockPeriodSeconds: 3_600 } });
   const founder = network.running.get("n1")!;
   const validatorsAre = (...names: readonly string[]) => {
     const expected = names
@@ -101,7 +104,7 @@ test("a deposit gives no power until the validators admit the account, which is 
   const alloc = { [address]: { balance }, [alice.address]: { balance } };
   const { genesis } = readGenesisFile(JSON.stringify({ alloc }));
   const chain = networkChain({ rules: { chainId: 31_337, hardfork: "osaka" }, genesis });
-  const network = await startNetwork(t, { kind: "proof-of-stake", chain, timing });
+  const network = await startNetwork(t, { kind: "proof-of-stake", ...consortium, chain, timing });
   const founder = network.running.get("n1")!;
 
   const fifth = await network.start("n5", key);
@@ -134,7 +137,8 @@ test("a deposit gives no power until the validators admit the account, which is 
 });
 
 test("an absent validator is jailed, and returns when its node runs again", async (t) => {
-  const network = await startNetwork(t, { kind: "proof-of-stake", downtimeBlocks: 8, timing });
+  // No node accepts followers, so the jailed validator must still be recognised by its key.
+  const network = await startNetwork(t, { kind: "proof-of-stake", isConsortium: true, downtimeBlocks: 8, timing });
   // Stop it at once. Every block then needs the three others, so none of them can be jailed for late votes.
   await network.running.get("n4")!.stop();
   const [founder, address] = [network.running.get("n1")!, addressOf(keyOf("n4"))];

@@ -10,9 +10,9 @@ import { Dispatcher } from "../rpc/dispatcher.ts";
 import { Filters } from "../rpc/filters.ts";
 import type { Methods, RpcNode } from "../rpc/method.ts";
 import { rpcMethods } from "../rpc/methods.ts";
-import { RpcServer, type RpcServerOptions } from "./rpc-server.ts";
+import { RpcServer } from "./rpc-server.ts";
 
-export interface EndpointOptions extends Pick<RpcServerOptions, "upgradeOf"> {
+export interface EndpointOptions {
   readonly node: RpcNode;
   /** Extra methods, in addition to those that every node has. */
   readonly methods?: Methods;

@@ -3,7 +3,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
 import {
-  type AcceptUpgrade,
   type AllowedOrigins,
   type AllowedPages,
   HttpPort,
@@ -29,11 +28,6 @@ export interface RpcServerOptions {
   readonly warnings?: PeerWarnings | undefined;
   /** The maximum size of a request. Default: 5 MiB. */
   readonly requestBytes?: number | undefined;
-  /**
-   * Lets other code take over a WebSocket connection that is not for JSON-RPC. Returns the handler for such a request,
-   * or undefined for an ordinary JSON-RPC client.
-   */
-  readonly upgradeOf?: ((request: IncomingMessage) => AcceptUpgrade | undefined) | undefined;
 }
 
 const REQUEST_BYTES = 5 << 20;
@@ -66,7 +60,7 @@ export class RpcServer {
 
   constructor(options: RpcServerOptions) {
     this.options = options;
-    const { origins, tls, warnings, upgradeOf } = options;
+    const { origins, tls, warnings } = options;
     this.pages = { origins, extensions: true, remedy: "see --ethereum-origins" };
     this.sockets = new WebSocketPort({
       pages: this.pages,
@@ -77,7 +71,7 @@ export class RpcServer {
     });
     this.port = new HttpPort({
       handler: (request, response) => this.onRequest(request, response),
-      onUpgrade: (request, ...rest) => (upgradeOf?.(request) ?? this.sockets.accept)(request, ...rest),
+      onUpgrade: this.sockets.accept,
       keepAliveMs: KEEP_ALIVE_MS,
       tls,
       warnings,

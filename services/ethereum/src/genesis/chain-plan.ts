@@ -49,6 +49,14 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
   return plan;
 }
 
+/**
+ * Whether a chain is run by organisations that need not trust each other: its consensus is Byzantine, and its validators
+ * have keys of their own.
+ */
+export function isConsortium({ kind, validators }: Pick<ChainPlan, "kind" | "validators">): boolean {
+  return (kind === "bft" || kind === "proof-of-stake") && validators.length > 0;
+}
+
 /** Completes block 0 with the defaults that do not depend on the kind of chain, and with those in `usual`. */
 export function genesisOf(
   { rules, genesis }: Pick<ChainPlan, "rules" | "genesis">,

@@ -9,7 +9,7 @@
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 
-import { bytes, decode, encode, list, struct, text } from "@quorate/kernel";
+import { bool, bytes, decode, encode, list, struct, text } from "@quorate/kernel";
 
 import { type Entries, LevelStore } from "../storage/level-store.ts";
 import type { Change } from "../storage/store.ts";
@@ -21,6 +21,8 @@ export interface Founding {
   readonly flags: string;
   /** The contents of the genesis file, or "" if the chain has none. */
   readonly genesisFile: string;
+  /** Whether the chain's nodes are independent, so that a restored validator waits for its operator before it signs. */
+  readonly isConsortium: boolean;
 }
 
 interface Entry {
@@ -28,7 +30,7 @@ interface Entry {
   readonly value: Uint8Array;
 }
 
-const FOUNDING = struct<Founding>({ flags: text, genesisFile: text });
+const FOUNDING = struct<Founding>({ flags: text, genesisFile: text, isConsortium: bool });
 const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
 /**
  * The first byte of a piece, which says whether more pieces of the section follow. Both values are even, because the
@@ -90,11 +92,16 @@ export async function restore(
   } finally {
     await store.close();
   }
-  const { flags, genesisFile } = founding!;
-  const advice = `The Ethereum chain continues with the same validator keys, and needs ${flags}`;
-  if (genesisFile === "") return `${advice}.`;
-  writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
-  return `${advice}. A copy of the genesis file is in the data directory, as ethereum/genesis.json.`;
+  const { flags, genesisFile, isConsortium } = founding!;
+  const advice = [`The Ethereum chain continues with the same validator keys, and needs ${flags}.`];
+  if (genesisFile !== "") {
+    writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
+    advice.push("A copy of the genesis file is in the data directory, as ethereum/genesis.json.");
+  }
+  if (isConsortium) {
+    advice.push("If all validators continue from this backup, run quorate chain resume at each after its start.");
+  }
+  return advice.join(" ");
 }
 
 function* piecesOf(section: Uint8Array): Generator<Uint8Array, void> {

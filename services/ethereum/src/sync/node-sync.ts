@@ -157,10 +157,12 @@ export class NodeSync {
 
   /** Tries one source after another, until one has given this node a verified state or has shown that none is needed. */
   private async download(execution: OpenExecution): Promise<void> {
-    const { engine, depth, sources, node } = this.options;
+    const { engine, depth, sources, node, isNewcomer } = this.options;
     const { signal } = this.stopping;
     const known = { ...execution, rules: engine.rules, genesis: engine.tree.root, depth };
     for (let turn = 0; !signal.aborted; turn++, await pause(RETRY_MS)) {
+      // A consortium's founders wait for each other here, until they agree that the chain is new.
+      if (isNewcomer() === false) break;
       const all = sources();
       const source = all[turn % all.length];
       if (source === undefined) continue;
@@ -182,6 +184,7 @@ export class NodeSync {
         node.warnings.warn(source, `cannot download its chain: ${error.message}`);
       }
     }
+    this.downloaded = undefined;
   }
 
   private async skipTo(checkpoint: ChainCheckpoint): Promise<void> {

@@ -3,10 +3,11 @@
  *
  *     INIT          The directory may found a cluster. `quorate init` and a restore write it.
  *     JOINS         The directory is meant for a cluster that exists, so it must not found one.
+ *     INDEPENDENT   The node belongs to no cluster but its own. It leaves INIT to its service, such as a consortium's chain.
  *     REJECTED      The cluster has gone on without this directory. The file contains the reason.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  *
- * The node deletes the first two as soon as it belongs to a cluster.
+ * The node deletes the first two as soon as it belongs to a cluster, unless it is independent.
  */
 
 import fs from "node:fs";
@@ -17,6 +18,7 @@ import { DataDirectory, INIT_NAME, isLockName, replaceFile, syncDirectorySync } 
 import { HostError } from "../../core/errors.ts";
 
 const JOINS = "JOINS";
+const INDEPENDENT = "INDEPENDENT";
 const REJECTED = "REJECTED";
 const SET_ASIDE = "set-aside-";
 
@@ -30,6 +32,21 @@ export function markFounder(dataDir: string): void {
 
 export function isMarkedFounder(dataDir: string): boolean {
   return fs.existsSync(path.join(dataDir, INIT_NAME));
+}
+
+/** Takes back {@link markFounder}, once there is nothing left to found. */
+export function unmarkFounder(dataDir: string): void {
+  fs.rmSync(path.join(dataDir, INIT_NAME), { force: true });
+}
+
+/** Durably records whether the node is independent, so that `quorate init` knows what is left to found. */
+export function markIndependent(dataDir: string, isIndependent: boolean): void {
+  if (!isIndependent) fs.rmSync(path.join(dataDir, INDEPENDENT), { force: true });
+  else if (!isMarkedIndependent(dataDir)) replaceFile(path.join(dataDir, INDEPENDENT), "");
+}
+
+export function isMarkedIndependent(dataDir: string): boolean {
+  return fs.existsSync(path.join(dataDir, INDEPENDENT));
 }
 
 /** Durably forbids the node of a directory to found a cluster. */

@@ -17,7 +17,14 @@ import { ADMISSION, type AdmissionOptions, errorOf, HostedAdmission } from "../.
 import { checkRejoin, type Damage } from "../health/damage.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { Transport } from "../transport/transport.ts";
-import { isMarkedFounder, isMarkedJoiner, rejectDirectory, setAsideIfRejected, unmark } from "./disk-standing.ts";
+import {
+  isMarkedFounder,
+  isMarkedJoiner,
+  markIndependent,
+  rejectDirectory,
+  setAsideIfRejected,
+  unmark,
+} from "./disk-standing.ts";
 import { checkFormerLogs, markHasPeers } from "./former-logs.ts";
 import { PageFile } from "./page-file.ts";
 import type { PeerAddresses } from "./peer-addresses.ts";
@@ -94,6 +101,7 @@ export class NodeAdmission {
   async start(transport: Transport, storedGroups: readonly number[]): Promise<void> {
     const { node } = this;
     const { name, dataDir } = this.options;
+    markIndependent(dataDir, this.options.isIndependent === true);
     let firstError: unknown;
     const pageFile = new PageFile(dataDir, {
       onDurable: (place) => process.hosted.onDurable(place),
@@ -217,7 +225,7 @@ export class NodeAdmission {
     if (standing.clusterId !== "" && this.watchingInit !== undefined) {
       clearInterval(this.watchingInit);
       this.watchingInit = undefined;
-      unmark(options.dataDir);
+      if (options.isIndependent !== true) unmark(options.dataDir);
     }
     if (standing.met.length > 0 && node.wal() !== undefined) markHasPeers(options);
     const others = standing.invitation.filter(({ name }) => name !== options.name).map(({ address }) => address);

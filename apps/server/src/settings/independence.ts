@@ -1,0 +1,63 @@
+/**
+ * An independent node belongs to no cluster, because its service finds other nodes by itself and does not trust them, as a
+ * consortium's blockchain does. The members of a cluster must trust each other, so everything that would make such a node
+ * a member is refused.
+ */
+
+import { type Operation, refused } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
+
+import { servicesNamed } from "../catalogue.ts";
+import type { SavedCluster } from "../members/saved-cluster.ts";
+import { type Resolved, resolveSettings, type Sources } from "./resolve.ts";
+import { type NodeSettings, portTable } from "./table.ts";
+
+const OF_MEMBERS = [
+  "cluster",
+  "join",
+  "joinAs",
+  "rejoin",
+  "peerCertFile",
+  "peerKeyFile",
+  "peerTrustedCaFile",
+  "peerCrlFile",
+] as const;
+
+/** If one of these services makes its node independent, returns its description of such a node. */
+export function independenceOf(services: readonly string[], sources: Sources): string | undefined {
+  return servicesNamed(services)
+    .map((service) => service.independence?.(resolveSettings(service.settings, sources).values))
+    .find((description) => description !== undefined);
+}
+
+/** @throws ServerError if an independent node has other services, or a setting or a directory of a cluster's member. */
+export function checkIndependent(
+  independence: string,
+  { values, given, sourceOf }: Resolved<NodeSettings>,
+  sources: Sources,
+  saved: SavedCluster | undefined,
+): void {
+  const refuse = (remedy: string): never => {
+    throw new ServerError({ code: "settings", reason: `${independence} belongs to no cluster: ${remedy}` });
+  };
+  const others = values.services.filter((name) => independenceOf([name], sources) === undefined);
+  if (others.length > 0)
+    refuse(`remove ${others.join(", ")} from ${sourceOf("services")}, and use other nodes for that`);
+  const ports = resolveSettings(portTable, sources);
+  const [setting] = OF_MEMBERS.filter((name) => given(name));
+  const source = setting === undefined ? ports.given("peerPort") && ports.sourceOf("peerPort") : sourceOf(setting);
+  if (source !== false) refuse(`remove ${source}, and list the other nodes in --peers`);
+  if (saved !== undefined && saved.members.length > 1) {
+    refuse(`${values.dataDir} is the directory of a member. Use an empty one, or restore the backup without --cluster`);
+  }
+}
+
+/** Replaces the operations that change a cluster's members by ones that say why an independent node has none. */
+export function refusedChanges(changes: readonly Operation[], independence: string): readonly Operation[] {
+  return changes.map(({ path }) => ({ path, run: async () => refused(409, "independent", noMembers(independence)) }));
+}
+
+/** Tells an operator why `quorate members` does not apply to an independent node. */
+export function noMembers(independence: string): string {
+  return `${independence} belongs to no cluster, so it has no members: see quorate chain validators, quorate chain vote and --peers`;
+}

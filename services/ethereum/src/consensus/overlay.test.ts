@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { tmpdir } from "node:os";
+import { test, type TestContext } from "node:test";
+
+import type { EngineRequest, EngineVocabulary, Signer } from "@quorate/blockchain";
+import { formatAddress, PeerWarnings } from "@quorate/net";
+import { createLogger } from "@quorate/net/logging";
+import { ANY_PORT } from "@quorate/testkit/service";
+import { until } from "@quorate/testkit/wait";
+
+import { A, B, C, CHAIN, OUTSIDER } from "../peers/links.fixture.ts";
+import type { ListedPeer } from "../peers/listed-peer.ts";
+import { validatorName } from "../peers/peer-links.ts";
+import { Overlay, type OverlayOptions } from "./overlay.ts";
+
+/** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
+async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[]) {
+  const received: string[] = [];
+  const requests: EngineRequest[] = [];
+  const idle = { request: () => 0, receive: () => {}, unreachable: () => {} };
+  const node = { host: () => idle, warnings: new PeerWarnings(() => {}), logger: createLogger("n", "silent") };
+  const engine = {
+    request: (request: EngineRequest) => requests.push(request),
+    receive: (from: string, { type }: EngineVocabulary["Message"]) => received.push(`${type} ${from}`),
+  };
+  const seats = [A, B].map(({ address }) => ({ address, power: 1, priority: 0, missed: 0 }));
+  const state = { height: 1, validators: seats, admitted: [A, B, C].map(({ address }) => address) };
+  const consortium = { dataDir: `${tmpdir()}/quorate-no-such-directory`, founders: [] };
+  const overlay = new Overlay({
+    // The cast is safe because an overlay uses no other part of its node and its engine.
+    ...({ node, engine } as unknown as Pick<OverlayOptions, "node" | "engine">),
+    id: 0,
+    genesis: CHAIN,
+    flags: "",
+    tls: undefined,
+    peering: { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true, consortium },
+    signer,
+    state: () => state,
+    onFounded: () => {},
+    onTransactions: () => {},
+    onDownload: () => {},
+    onError: (error) => assert.fail(String(error)),
+  });
+  t.after(() => overlay.close());
+  const address = formatAddress((await overlay.listen())!);
+  return { overlay, address, key: signer.address, received, requests, state };
+}
+
+test("only a current validator's votes reach the engine, and the peers follow the head", async (t) => {
+  const a = await start(t, A, []);
+  assert.deepEqual(Object.keys(a.overlay.linkProblems), [B.address, C.address]);
+  for (const signer of [OUTSIDER, C, B]) {
+    const { overlay, address } = await start(t, signer, [a]);
+    await until("it is linked", () => overlay.peers.get(validatorName(A.address)) ?? true);
+    const to = signer === OUTSIDER ? a.address : validatorName(A.address);
+    a.received.length = 0;
+    overlay.send(to, { type: "engine", message: { type: "votes", height: 2, votes: [] } });
+    overlay.send(to, { type: "engine", message: { type: "fetch", from: 1 } });
+    const name = signer === OUTSIDER ? address : validatorName(signer.address);
+    await until("the request arrives", () => a.received.includes(`fetch ${name}`));
+    assert.deepEqual(a.received.slice(0, -1), signer === B ? [`votes ${name}`] : []);
+  }
+  assert.deepEqual(a.overlay.linkProblems, {});
+  a.state.admitted = [A.address, OUTSIDER.address];
+  a.overlay.onHead();
+  assert.deepEqual(a.requests.at(-1), { type: "peers", peers: [validatorName(OUTSIDER.address)] });
+});

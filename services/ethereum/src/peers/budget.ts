@@ -1,0 +1,91 @@
+/**
+ * Limits how much of the thread's time and of the bandwidth some connections may use. It is a token bucket whose unit is a
+ * millisecond of work, and bytes are converted into that unit. While the bucket is empty, work waits, and the clients
+ * take turns so that a busy one cannot starve the others.
+ */
+
+export interface BudgetLimits {
+  /** The fraction of the time that the work may take in the long run. */
+  readonly share: number;
+  /** The traffic that uses up the whole share. */
+  readonly bytesPerSecond: number;
+}
+
+/** Does one short piece of work, and returns whether more is waiting. */
+export type Step = () => boolean;
+
+/** How much work may be done at once after a quiet time. */
+const BURST_MS = 250;
+
+export class Budget {
+  private readonly limits: BudgetLimits;
+  private readonly now: () => number;
+  /** The work that may still be done. It is negative after a step that cost more than was left. */
+  private creditMs = BURST_MS;
+  private refilledMs: number;
+  /** The waiting steps of each client. The first client has the next turn. */
+  private readonly waiting = new Map<string, Set<Step>>();
+  private timer: NodeJS.Timeout | undefined;
+  private isRunning = false;
+
+  /** @param now - Returns a monotonic time in milliseconds. */
+  constructor(limits: BudgetLimits, now: () => number = () => performance.now()) {
+    this.limits = limits;
+    this.now = now;
+    this.refilledMs = now();
+  }
+
+  /** Calls `step` until it returns false, as fast as the budget allows. The time that it takes is charged. */
+  run(client: string, step: Step): void {
+    this.enqueue(client, step);
+    if (this.timer === undefined && !this.isRunning) this.work();
+  }
+
+  /** Forgets a waiting step, because its connection has closed. */
+  cancel(client: string, step: Step): void {
+    const steps = this.waiting.get(client);
+    steps?.delete(step);
+    if (steps?.size === 0) this.waiting.delete(client);
+  }
+
+  /** Charges work that happens outside of a step. */
+  charge(ms: number): void {
+    this.refill();
+    this.creditMs -= ms;
+  }
+
+  chargeBytes(bytes: number): void {
+    const { share, bytesPerSecond } = this.limits;
+    this.charge((bytes / bytesPerSecond) * share * 1000);
+  }
+
+  private enqueue(client: string, step: Step): void {
+    this.waiting.set(client, (this.waiting.get(client) ?? new Set<Step>()).add(step));
+  }
+
+  private work(): void {
+    this.timer = undefined;
+    this.isRunning = true;
+    this.refill();
+    // A client that is inserted again moves to the end of the map, where this loop meets it once more.
+    for (const [client, steps] of this.waiting) {
+      if (this.creditMs <= 0) break;
+      const [step] = steps;
+      steps.delete(step!);
+      this.waiting.delete(client);
+      if (steps.size > 0) this.waiting.set(client, steps);
+      const startMs = this.now();
+      if (step!()) this.enqueue(client, step!);
+      this.charge(this.now() - startMs);
+    }
+    this.isRunning = false;
+    if (this.waiting.size === 0) return;
+    this.timer = setTimeout(() => this.work(), 1 - this.creditMs / this.limits.share).unref();
+  }
+
+  private refill(): void {
+    const nowMs = this.now();
+    this.creditMs = Math.min(BURST_MS, this.creditMs + (nowMs - this.refilledMs) * this.limits.share);
+    this.refilledMs = nowMs;
+  }
+}

@@ -1,0 +1,286 @@
+/**
+ * Decides with which nodes outside a cluster this node is connected, and what each of them may use up.
+ *
+ * A validator is known by its key, and is named `validator:0x…`. A node with a key keeps a link to each peer whose key its
+ * operator has listed, and accepts links from all validators. A link carries both directions, so one of two is enough.
+ *
+ * Every other node is a stranger, and is named by its `host:port`. A link to such a node is opened for the first message,
+ * and closes when it falls silent. Strangers share a bounded number of links and one {@link Budget}, while each validator has
+ * a budget of its own.
+ */
+
+import { MalformedInput, type NodeId } from "@quorate/kernel";
+import { type Address, formatAddress } from "@quorate/net";
+
+import { Budget } from "./budget.ts";
+import type { Refusal } from "./handshake.ts";
+import { isHostAndPort, type ListedPeer } from "./listed-peer.ts";
+import { type Credentials, type Link, PeerPort, type PeerPortOptions, remoteOf } from "./peer-port.ts";
+
+/** The node from which a message has come. */
+export interface Sender {
+  readonly address: NodeId;
+  /** Its key, if it has proved one and that key is a validator's. */
+  readonly validator: string | undefined;
+}
+
+export interface LinkOptions extends Pick<PeerPortOptions, "chain" | "signer" | "tls" | "warnings"> {
+  readonly listed: readonly ListedPeer[];
+  /** Whether this node talks to nodes that are neither validators nor listed. */
+  readonly acceptsFollowers: boolean;
+  /** The number of links that those nodes share. Default: 256. */
+  readonly strangersMax?: number;
+  /**
+   * Handles a message, and returns an estimate in milliseconds of the work that it has left to be done later.
+   * @throws MalformedInput to close the connection.
+   */
+  readonly onMessage: (from: Sender, message: Uint8Array) => number;
+  /** Called when a message could not be sent, because the node cannot or may not be dialled. */
+  readonly onUnreachable: (address: NodeId) => void;
+  /** Called when `onMessage` has failed with another error. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** Encodes a message. It is called only if the message is really sent, so a dropped message costs nothing. */
+type Encode = () => Uint8Array;
+
+const VALIDATOR = "validator:";
+/** The maximum size of a message, which is more than a batch of blocks needs. */
+const MESSAGE_BYTES = 16 << 20;
+const OF_VALIDATOR = { share: 0.25, bytesPerSecond: 32 << 20 };
+const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
+const STRANGERS_MAX = 256;
+/** Messages to a stranger are dropped while it has this many unsent bytes. A validator may have a whole message more. */
+const UNSENT_BYTES = 1 << 20;
+/** The memory for all strangers' incomplete and unsent messages. Beyond it, those that hold the most are disconnected. */
+const HELD_BYTES = 64 << 20;
+/** At most this many addresses from other nodes are dialled at once, and each has at most this many waiting messages. */
+const WAITING_MAX = 64;
+/** The interval at which lost peers are dialled, and at which links between keys send an empty message as a keep-alive. */
+const TICK_MS = 1000;
+/** A link is closed after this many ticks in which nothing has arrived. Neighbours send keep-alives more often. */
+const SILENT_TICKS = 15;
+
+export function validatorName(key: string): NodeId {
+  return VALIDATOR + key;
+}
+
+export class PeerLinks {
+  /** The listed peers, without this node's own entry. */
+  readonly listed: readonly ListedPeer[];
+  private readonly options: LinkOptions;
+  private readonly port: PeerPort;
+  /** The open links, oldest first, each with the number of ticks for which it has been silent. */
+  private readonly links = new Map<Link, number>();
+  /** The link on which to send, for each name. */
+  private routes: ReadonlyMap<NodeId, Link> = new Map();
+  /** The addresses that are being dialled, each with the messages that wait for the link. */
+  private readonly dialling = new Map<NodeId, Encode[]>();
+  /** Why the last attempt to dial a listed peer has failed, by its address. */
+  private readonly failures = new Map<NodeId, string>();
+  /** The validators' budgets, by key. A budget outlives a link, so reconnecting gains nothing. */
+  private validators: ReadonlyMap<string, Budget> = new Map();
+  private readonly strangers = new Budget(OF_STRANGERS);
+  /** It is undefined while the node neither makes nor accepts connections. */
+  private ticking: NodeJS.Timeout | undefined;
+  private isClosed = false;
+
+  constructor(options: LinkOptions) {
+    this.options = options;
+    this.listed = options.listed.filter(({ key }) => key === undefined || key !== options.signer?.address);
+    this.port = new PeerPort({
+      ...options,
+      refusalOf: (link) => this.refusalOf(link),
+      onLink: (link) => this.add(link),
+      // Only a new handshake shows whether a follower's certificate is still trusted.
+      onRenewed: () => this.destroy((link) => this.isStranger(link) && link.certifiedUntilMs < Infinity),
+    });
+  }
+
+  /**
+   * Starts accepting and dialling, and resolves to the bound address.
+   * @param host - The host at which other nodes can reach this one.
+   * @throws ListenError
+   */
+  async listen(address: Address, host: string): Promise<Address> {
+    const bound = await this.port.listen(address);
+    this.port.self = formatAddress({ host, port: bound.port });
+    if (this.isClosed) await this.port.close();
+    else {
+      this.ticking = setInterval(() => this.tick(), TICK_MS).unref();
+      this.tick();
+    }
+    return bound;
+  }
+
+  /** Sets the keys that count as validators'. A former validator's links become a stranger's, or close. */
+  setValidators(keys: readonly string[]): void {
+    const former = this.validators;
+    if (keys.length === former.size && keys.every((key) => former.has(key))) return;
+    this.validators = new Map(keys.map((key) => [key, former.get(key) ?? new Budget(OF_VALIDATOR)]));
+    for (const link of this.links.keys()) this.receiveFrom(link);
+    this.closeUnwanted();
+  }
+
+  /** Returns the node at the other end of the link with this name, or undefined if there is no such link. */
+  senderAt(name: NodeId): Sender | undefined {
+    const link = this.routes.get(name);
+    return link && this.senderOf(link);
+  }
+
+  /** Why listed peers are not connected, by their entry in the list. */
+  get problems(): ReadonlyMap<ListedPeer, string> {
+    const failed = this.listed.filter(({ address }) => this.failures.has(address) && !this.routes.has(address));
+    return new Map(failed.map((peer) => [peer, this.failures.get(peer.address)!]));
+  }
+
+  /** Sends a message to a validator or to an address, which is dialled if necessary. Delivery is not guaranteed. */
+  send(to: NodeId, encode: Encode): void {
+    const link = this.routes.get(to);
+    if (link === undefined) return to.startsWith(VALIDATOR) ? undefined : this.dial(to, encode);
+    const { connection } = link;
+    const mostBytes = UNSENT_BYTES + (this.senderOf(link).validator === undefined ? 0 : MESSAGE_BYTES);
+    if (connection.socket.writableLength < mostBytes) connection.send(encode());
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    clearInterval(this.ticking);
+    this.ticking = undefined;
+    await this.port.close();
+  }
+
+  private dial(address: NodeId, encode?: Encode): void {
+    if (this.ticking === undefined) return;
+    const { acceptsFollowers, warnings, onUnreachable } = this.options;
+    const messages = this.dialling.get(address) ?? [];
+    if (encode !== undefined && messages.length < WAITING_MAX) messages.push(encode);
+    if (this.dialling.has(address)) return;
+    const listed = this.listed.find((peer) => peer.address === address);
+    if (listed === undefined && !(acceptsFollowers && isHostAndPort(address) && this.dialling.size < WAITING_MAX)) {
+      // Report it later, because the caller is in the middle of sending.
+      return queueMicrotask(() => onUnreachable(address));
+    }
+    this.dialling.set(address, messages);
+    void this.port.dial(listed ?? { address, key: undefined }).then((failure) => {
+      this.dialling.delete(address);
+      if (failure === "") this.failures.delete(address);
+      if (this.routes.has(address)) return messages.forEach((each) => this.send(address, each));
+      if (this.isClosed) return;
+      if (listed !== undefined && failure !== "") {
+        this.failures.set(address, failure);
+        warnings.warn(address, `cannot connect to this peer: ${failure}`);
+      }
+      onUnreachable(address);
+    });
+  }
+
+  private refusalOf(link: Credentials): Refusal | undefined {
+    if (!this.isStranger(link)) return undefined;
+    if (!this.options.acceptsFollowers && !link.isDialled) return "followers";
+    return link.certifiedUntilMs > Date.now() ? undefined : "certificate";
+  }
+
+  /** Whether a node has proved neither a validator's key nor a key that the operator has listed. */
+  private isStranger({ key }: Pick<Link, "key">): boolean {
+    return key === undefined || !(this.validators.has(key) || this.listed.some((peer) => peer.key === key));
+  }
+
+  private add(given: Link): void {
+    const link = { ...given, address: this.addressOf(given) };
+    const { key, connection } = link;
+    // A key has one accepted link. The newest wins, because the older one may be left over from before a restart.
+    if (key !== undefined && !link.isDialled) this.destroy((other) => other.key === key && !other.isDialled);
+    this.links.set(link, 0);
+    connection.socket.once("close", () => this.forget(link));
+    this.receiveFrom(link);
+    this.closeUnwanted();
+    this.route();
+  }
+
+  /** An address that is listed with a key belongs to that key, whatever an accepted node says about itself. */
+  private addressOf({ address, key, isDialled, connection }: Link): NodeId {
+    if (isDialled) return address;
+    const pinned = this.listed.filter((peer) => peer.key !== undefined);
+    const own = pinned.find((peer) => peer.key === key);
+    return own?.address ?? (pinned.some((peer) => peer.address === address) ? remoteOf(connection.socket) : address);
+  }
+
+  private senderOf({ address, key }: Link): Sender {
+    return { address, validator: key !== undefined && this.validators.has(key) ? key : undefined };
+  }
+
+  private receiveFrom(link: Link): void {
+    const { onMessage, onError, warnings } = this.options;
+    const sender = this.senderOf(link);
+    const budget = this.validators.get(sender.validator ?? "") ?? this.strangers;
+    link.connection.setReceiver({
+      messageBytes: MESSAGE_BYTES,
+      budget,
+      onMessage: (message) => {
+        try {
+          if (message.length > 0) budget.charge(onMessage(sender, message));
+        } catch (error) {
+          if (error instanceof MalformedInput) warnings.warn(link.address, `disconnected: ${error.message}`);
+          else onError(error);
+          this.destroy((other) => other === link);
+        }
+      },
+    });
+  }
+
+  private tick(): void {
+    const { signer } = this.options;
+    for (const [link, silent] of this.links) {
+      const { connection, key } = link;
+      this.links.set(link, connection.hasReceived ? 0 : silent + 1);
+      connection.hasReceived = false;
+      if (signer !== undefined && key !== undefined) connection.send(new Uint8Array());
+    }
+    this.closeUnwanted();
+    const kept = signer === undefined ? [] : this.listed.filter(({ key }) => key !== undefined);
+    for (const { address } of kept) if (!this.routes.has(address)) this.dial(address);
+    this.port.expect(this.listed);
+  }
+
+  /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */
+  private closeUnwanted(): void {
+    this.destroy((link) => this.links.get(link)! >= SILENT_TICKS || this.refusalOf(link) !== undefined);
+    const strangers = [...this.links.keys()].filter((link) => this.isStranger(link));
+    const { strangersMax = STRANGERS_MAX } = this.options;
+    if (strangers.length > strangersMax) {
+      // Take the room from the machine with the most links, so that one attacker cannot keep other followers out.
+      const counts = new Map<string, number>();
+      for (const { origin } of strangers) counts.set(origin, (counts.get(origin) ?? 0) + 1);
+      const crowded = strangers.toSorted((a, b) => counts.get(b.origin)! - counts.get(a.origin)!);
+      const excess = crowded.slice(0, strangers.length - strangersMax);
+      this.destroy((link) => excess.includes(link));
+    }
+    const others = [...this.links.keys()].filter((link) => this.senderOf(link).validator === undefined);
+    let heldBytes = 0;
+    const bySize = others.toSorted((a, b) => a.connection.heldBytes - b.connection.heldBytes);
+    const large = bySize.filter(({ connection }) => (heldBytes += connection.heldBytes) > HELD_BYTES);
+    this.destroy((link) => large.includes(link));
+  }
+
+  private destroy(isUnwanted: (link: Link) => boolean): void {
+    for (const link of [...this.links.keys()].filter(isUnwanted)) {
+      link.connection.socket.destroy();
+      this.forget(link);
+    }
+  }
+
+  private forget(link: Link): void {
+    if (this.links.delete(link)) this.route();
+  }
+
+  /** For a key, the newest link wins. For an address, a link that this node has dialled wins over one that claims it. */
+  private route(): void {
+    const routes = new Map<NodeId, Link>();
+    for (const link of this.links.keys()) {
+      if (link.key !== undefined) routes.set(validatorName(link.key), link);
+      if (routes.get(link.address)?.isDialled !== true) routes.set(link.address, link);
+    }
+    this.routes = routes;
+  }
+}
