@@ -32,6 +32,6 @@ export async function init({ config: file, ...flags }: InitFlags, terminal: Term
   await DataDirectory.prepare(dataDir);
   markFounder(dataDir);
   terminal.write(`the node of ${dataDir} founds a cluster as soon as all members in its --cluster run and are empty\n`);
-  terminal.write(`a consortium's node instead founds its chain as soon as ${FOUNDERS}\n`);
+  terminal.write(`(a consortium's node has no --cluster, and founds its chain as soon as ${FOUNDERS})\n`);
   return EXIT.fine;
 }

@@ -16,8 +16,13 @@ import { Overlay, type OverlayOptions } from "./overlay.ts";
 /** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
 async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[]) {
   const received: string[] = [];
+  const gossiped: unknown[] = [];
   const requests: EngineRequest[] = [];
-  const idle = { request: () => 0, receive: () => {}, unreachable: () => {} };
+  const idle = {
+    request: () => 0,
+    receive: (_from: string, message: unknown) => gossiped.push(message),
+    unreachable: () => {},
+  };
   const node = { host: () => idle, warnings: new PeerWarnings(() => {}), logger: createLogger("n", "silent") };
   const engine = {
     request: (request: EngineRequest) => requests.push(request),
@@ -43,7 +48,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
   });
   t.after(() => overlay.close());
   const address = formatAddress((await overlay.listen())!);
-  return { overlay, address, key: signer.address, received, requests, state };
+  return { overlay, address, key: signer.address, received, gossiped, requests, state };
 }
 
 test("only a current validator's votes reach the engine, and the peers follow the head", async (t) => {
@@ -64,4 +69,20 @@ test("only a current validator's votes reach the engine, and the peers follow th
   a.state.admitted = [A.address, OUTSIDER.address];
   a.overlay.onHead();
   assert.deepEqual(a.requests.at(-1), { type: "peers", peers: [validatorName(OUTSIDER.address)] });
+});
+
+test("a listed validator is a source only once it is linked, and then under its key", async (t) => {
+  const a = await start(t, A, []);
+  const { overlay } = await start(t, B, [a, { key: C.address, address: "127.0.0.1:1" }]);
+  await until("it has a source", () => overlay.sources.length > 0);
+  assert.deepEqual(overlay.sources, [validatorName(A.address)]);
+});
+
+test("a validator takes a bounded number of transactions from a stranger's message", async (t) => {
+  const a = await start(t, A, []);
+  const { overlay } = await start(t, OUTSIDER, [a]);
+  const transactions = Array.from({ length: 1001 }, () => Uint8Array.of(1));
+  overlay.send(a.address, { type: "gossip", message: { type: "transactions", transactions } });
+  const message = await until("they arrive", () => a.gossiped[0]);
+  assert.deepEqual(message, { type: "transactions", transactions: transactions.slice(1) });
 });

@@ -85,6 +85,11 @@ const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]
 const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
 /** Estimates of the work that follows later when a stranger sends a transaction, or asks for something on the disk. */
 const [TRANSACTION_MS, READ_MS] = [0.2, 5];
+/**
+ * Only this many transactions are taken from one message of a stranger, so that it cannot put the budget of all strangers
+ * deep into debt. The node that a transaction came from sends it again if no block includes it.
+ */
+const TRANSACTIONS_MAX = 1000;
 /** How often a founder without blocks looks for the mark of `quorate init`. */
 const FOUNDING_MS = 200;
 
@@ -180,9 +185,11 @@ export class Overlay {
     return [...new Set([...peers, ...this.neighbours.map((address) => this.nameAt(address))])];
   }
 
-  /** The nodes from which this node can download the chain: the connected ones, and those in its list. */
+  /** The nodes from which this node can download the chain: the connected ones, and listed ones that it can dial. */
   get sources(): readonly NodeId[] {
-    return [...new Set([...this.connected, ...this.contacts.map((address) => this.nameAt(address))])];
+    // Leave out lost peers. They would get another name in the middle of a download, once they have proved their keys.
+    const listed = this.links?.listed.filter((peer) => !this.links!.isLost(peer)) ?? [];
+    return [...new Set([...this.connected, ...listed.map(({ address }) => this.nameAt(address))])];
   }
 
   /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
@@ -268,7 +275,10 @@ export class Overlay {
   }
 
   /** Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later. */
-  private receive(sender: Sender, packet: Packet): number {
+  private receive(sender: Sender, given: Packet): number {
+    // A follower has nothing more important to do than to serve other followers.
+    const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
+    const packet = isCharged ? shortened(given) : given;
     const from = isAboutNeighbours(packet) ? sender.address : this.nameOf(sender);
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
     else if (packet.type === "download") this.relay.receive(from, packet.message);
@@ -277,8 +287,7 @@ export class Overlay {
     else if (OF_NEIGHBOURS.has(packet.message.type) || this.mayVote(sender)) {
       this.options.engine.receive(from, packet.message);
     }
-    // A follower has nothing more important to do than to serve other followers.
-    return sender.validator === undefined && (this.others.length > 0 || !this.isIndependent) ? laterWorkOf(packet) : 0;
+    return isCharged ? laterWorkOf(packet) : 0;
   }
 
   private mayVote({ validator }: Sender): boolean {
@@ -298,6 +307,12 @@ export class Overlay {
 
 function isAboutNeighbours(packet: Packet): boolean {
   return packet.type === "gossip" && !OF_TRANSACTIONS.has(packet.message.type);
+}
+
+function shortened(packet: Packet): Packet {
+  if (packet.type !== "gossip" || packet.message.type !== "transactions") return packet;
+  const transactions = packet.message.transactions.slice(0, TRANSACTIONS_MAX);
+  return { type: "gossip", message: { type: "transactions", transactions } };
 }
 
 function laterWorkOf(packet: Packet): number {

@@ -10,9 +10,10 @@ test("clients take turns, and together get only their share of the time and the 
   const done = { busy: 0, modest: 0 };
   const step = (client: keyof typeof done) => () => {
     done[client]++;
-    // Each step costs 10 ms: 5 ms of time, and bytes that are worth as much.
-    nowMs += 5;
-    budget.chargeBytes(20);
+    // Half of a step's cost is time, and half is bytes. A busy step costs 50 ms, and a modest one 2 ms.
+    const ms = client === "busy" ? 25 : 1;
+    nowMs += ms;
+    budget.chargeBytes(4 * ms);
     return true;
   };
   for (let i = 0; i < 50; i++) budget.run("busy", step("busy"));
@@ -23,6 +24,7 @@ test("clients take turns, and together get only their share of the time and the 
     nowMs++;
     t.mock.timers.tick(1);
   }
-  assert.ok(burst < 35, `${burst} steps ran at once`);
-  assert.ok(Math.abs(done.modest - 500) < 10 && Math.abs(done.busy - burst - 500) < 10, JSON.stringify(done));
+  const [busyMs, modestMs] = [50 * (done.busy - burst), 2 * done.modest];
+  assert.ok(burst <= 6, `${burst} steps ran at once`);
+  assert.ok(Math.abs(busyMs + modestMs - 10_000) < 100 && modestMs > 3000, `${busyMs} and ${modestMs} ms`);
 });

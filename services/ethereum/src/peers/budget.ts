@@ -16,6 +16,8 @@ export type Step = () => boolean;
 
 /** How much work may be done at once after a quiet time. */
 const BURST_MS = 250;
+/** A turn lasts for this much work, and not for one step, so that a client gains nothing from expensive steps. */
+const TURN_MS = 25;
 
 export class Budget {
   private readonly limits: BudgetLimits;
@@ -25,6 +27,8 @@ export class Budget {
   private refilledMs: number;
   /** The waiting steps of each client. The first client has the next turn. */
   private readonly waiting = new Map<string, Set<Step>>();
+  /** The work that has been charged in the current turn. */
+  private turnMs = 0;
   private timer: NodeJS.Timeout | undefined;
   private isRunning = false;
 
@@ -37,7 +41,7 @@ export class Budget {
 
   /** Calls `step` until it returns false, as fast as the budget allows. The time that it takes is charged. */
   run(client: string, step: Step): void {
-    this.enqueue(client, step);
+    this.waiting.set(client, (this.waiting.get(client) ?? new Set<Step>()).add(step));
     if (this.timer === undefined && !this.isRunning) this.work();
   }
 
@@ -45,13 +49,15 @@ export class Budget {
   cancel(client: string, step: Step): void {
     const steps = this.waiting.get(client);
     steps?.delete(step);
-    if (steps?.size === 0) this.waiting.delete(client);
+    // While steps run, `takeStep` may hold this set, and removes it itself.
+    if (steps?.size === 0 && !this.isRunning) this.waiting.delete(client);
   }
 
-  /** Charges work that happens outside of a step. */
+  /** Charges work that a step's own time does not include. */
   charge(ms: number): void {
     this.refill();
     this.creditMs -= ms;
+    this.turnMs += ms;
   }
 
   chargeBytes(bytes: number): void {
@@ -59,28 +65,27 @@ export class Budget {
     this.charge((bytes / bytesPerSecond) * share * 1000);
   }
 
-  private enqueue(client: string, step: Step): void {
-    this.waiting.set(client, (this.waiting.get(client) ?? new Set<Step>()).add(step));
-  }
-
   private work(): void {
     this.timer = undefined;
     this.isRunning = true;
     this.refill();
-    // A client that is inserted again moves to the end of the map, where this loop meets it once more.
-    for (const [client, steps] of this.waiting) {
-      if (this.creditMs <= 0) break;
-      const [step] = steps;
-      steps.delete(step!);
-      this.waiting.delete(client);
-      if (steps.size > 0) this.waiting.set(client, steps);
-      const startMs = this.now();
-      if (step!()) this.enqueue(client, step!);
-      this.charge(this.now() - startMs);
-    }
+    while (this.waiting.size > 0 && this.creditMs > 0) this.takeStep();
     this.isRunning = false;
     if (this.waiting.size === 0) return;
     this.timer = setTimeout(() => this.work(), 1 - this.creditMs / this.limits.share).unref();
+  }
+
+  private takeStep(): void {
+    const [first] = this.waiting;
+    const [client, steps] = first!;
+    const [step] = steps;
+    const startMs = this.now();
+    if (step !== undefined && steps.delete(step) && step()) steps.add(step);
+    this.charge(this.now() - startMs);
+    if (steps.size > 0 && this.turnMs < TURN_MS) return;
+    this.turnMs = 0;
+    this.waiting.delete(client);
+    if (steps.size > 0) this.waiting.set(client, steps);
   }
 
   private refill(): void {

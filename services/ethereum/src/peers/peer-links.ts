@@ -107,6 +107,7 @@ export class PeerLinks {
     this.port.self = formatAddress({ host, port: bound.port });
     if (this.isClosed) await this.port.close();
     else {
+      for (const peer of this.listed) this.port.expect(peer);
       this.ticking = setInterval(() => this.tick(), TICK_MS).unref();
       this.tick();
     }
@@ -126,6 +127,11 @@ export class PeerLinks {
   senderAt(name: NodeId): Sender | undefined {
     const link = this.routes.get(name);
     return link && this.senderOf(link);
+  }
+
+  /** Whether this node keeps a link to a listed peer, but does not have one now. Other peers are dialled on demand. */
+  isLost({ key, address }: ListedPeer): boolean {
+    return key !== undefined && this.options.signer !== undefined && !this.routes.has(address);
   }
 
   /** Why listed peers are not connected, by their entry in the list. */
@@ -162,6 +168,7 @@ export class PeerLinks {
       return queueMicrotask(() => onUnreachable(address));
     }
     this.dialling.set(address, messages);
+    if (listed !== undefined) this.port.expect(listed);
     void this.port.dial(listed ?? { address, key: undefined }).then((failure) => {
       this.dialling.delete(address);
       if (failure === "") this.failures.delete(address);
@@ -169,7 +176,7 @@ export class PeerLinks {
       if (this.isClosed) return;
       if (listed !== undefined && failure !== "") {
         this.failures.set(address, failure);
-        warnings.warn(address, `cannot connect to this peer: ${failure}`);
+        warnings.warn(address, `cannot connect to the peer at ${address}: ${failure}`);
       }
       onUnreachable(address);
     });
@@ -238,9 +245,7 @@ export class PeerLinks {
       if (signer !== undefined && key !== undefined) connection.send(new Uint8Array());
     }
     this.closeUnwanted();
-    const kept = signer === undefined ? [] : this.listed.filter(({ key }) => key !== undefined);
-    for (const { address } of kept) if (!this.routes.has(address)) this.dial(address);
-    this.port.expect(this.listed);
+    for (const { address } of this.listed.filter((peer) => this.isLost(peer))) this.dial(address);
   }
 
   /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */

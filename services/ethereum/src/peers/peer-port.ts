@@ -119,14 +119,12 @@ export class PeerPort {
     return this.port.listen(address);
   }
 
-  /** Looks up the machines of listed peers, whose connections are then accepted ahead of strangers'. */
-  expect(peers: readonly ListedPeer[]): void {
-    for (const { address } of peers) {
-      const { host } = parseAddress(address)!;
-      const note = (found: readonly string[]) => this.listedOrigins.set(host, found.map(originOfHost));
-      // A name that does not resolve is reported when it is dialled.
-      resolver.addressesOf(host).then(note, () => {});
-    }
+  /** Looks up the machine of a listed peer, whose connections are then accepted ahead of strangers'. */
+  expect({ address }: ListedPeer): void {
+    const { host } = parseAddress(address)!;
+    const note = (found: readonly string[]) => this.listedOrigins.set(host, found.map(originOfHost));
+    // A name that does not resolve is reported when it is dialled.
+    resolver.addressesOf(host).then(note, () => {});
   }
 
   /** Connects to a node. Resolves to "" once `onLink` has the connection, or else to the reason for the failure. */
