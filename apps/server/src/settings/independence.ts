@@ -44,7 +44,7 @@ export function checkIndependent(
   if (others.length > 0)
     refuse(`remove ${others.join(", ")} from ${sourceOf("services")}, and use other nodes for that`);
   const ports = resolveSettings(portTable, sources);
-  const [setting] = OF_MEMBERS.filter((name) => given(name));
+  const setting = OF_MEMBERS.find((name) => given(name));
   const source = setting === undefined ? ports.given("peerPort") && ports.sourceOf("peerPort") : sourceOf(setting);
   if (source !== false) refuse(`remove ${source}, and list the other nodes in --peers`);
   if (saved !== undefined && saved.members.length > 1) {

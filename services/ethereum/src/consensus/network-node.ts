@@ -276,7 +276,7 @@ export class NetworkNode {
       client,
       version,
       send: (tx) => own.add(tx),
-      peers: () => this.overlay.connected.length,
+      peers: () => this.overlay.connections,
       catchUp: () => this.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);

@@ -16,11 +16,12 @@ import { Overlay, type OverlayOptions } from "./overlay.ts";
 /** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
 async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[]) {
   const received: string[] = [];
-  const gossiped: unknown[] = [];
+  /** What the gossip process and the relay for downloads have received. */
+  const others: unknown[] = [];
   const requests: EngineRequest[] = [];
   const idle = {
     request: () => 0,
-    receive: (_from: string, message: unknown) => gossiped.push(message),
+    receive: (from: string, message: unknown) => others.push({ from, message }),
     unreachable: () => {},
   };
   const node = { host: () => idle, warnings: new PeerWarnings(() => {}), logger: createLogger("n", "silent") };
@@ -48,7 +49,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
   });
   t.after(() => overlay.close());
   const address = formatAddress((await overlay.listen())!);
-  return { overlay, address, key: signer.address, received, gossiped, requests, state };
+  return { overlay, address, key: signer.address, received, others, requests, state };
 }
 
 test("only a current validator's votes reach the engine, and the peers follow the head", async (t) => {
@@ -71,18 +72,23 @@ test("only a current validator's votes reach the engine, and the peers follow th
   assert.deepEqual(a.requests.at(-1), { type: "peers", peers: [validatorName(OUTSIDER.address)] });
 });
 
-test("a listed validator is a source only once it is linked, and then under its key", async (t) => {
+test("a listed validator keeps its name as a source when it has proved its key", async (t) => {
   const a = await start(t, A, []);
-  const { overlay } = await start(t, B, [a, { key: C.address, address: "127.0.0.1:1" }]);
-  await until("it has a source", () => overlay.sources.length > 0);
-  assert.deepEqual(overlay.sources, [validatorName(A.address)]);
+  const b = await start(t, B, [a]);
+  assert.deepEqual(b.overlay.sources, [a.address]);
+  await until("they are linked", () => b.overlay.peers.get(validatorName(A.address)));
+  const message = { type: "unready", id: 1 } as const;
+  b.overlay.send(a.address, { type: "download", message });
+  assert.deepEqual(await until("it arrives", () => a.others[0]), { from: validatorName(B.address), message });
+  a.overlay.send(validatorName(B.address), { type: "download", message });
+  assert.deepEqual(await until("the answer arrives", () => b.others[0]), { from: a.address, message });
 });
 
 test("a validator takes a bounded number of transactions from a stranger's message", async (t) => {
   const a = await start(t, A, []);
-  const { overlay } = await start(t, OUTSIDER, [a]);
+  const { overlay, address: from } = await start(t, OUTSIDER, [a]);
   const transactions = Array.from({ length: 1001 }, () => Uint8Array.of(1));
   overlay.send(a.address, { type: "gossip", message: { type: "transactions", transactions } });
-  const message = await until("they arrive", () => a.gossiped[0]);
-  assert.deepEqual(message, { type: "transactions", transactions: transactions.slice(1) });
+  const message = { type: "transactions", transactions: transactions.slice(1) };
+  assert.deepEqual(await until("they arrive", () => a.others[0]), { from, message });
 });

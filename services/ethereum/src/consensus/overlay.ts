@@ -179,17 +179,19 @@ export class Overlay {
     return new Map(this.others.map(validatorName).map((name) => [name, this.links!.senderAt(name) !== undefined]));
   }
 
-  /** The peers and neighbours to which this node is connected. */
-  get connected(): readonly NodeId[] {
+  /** The number of peers and neighbours to which this node is connected. */
+  get connections(): number {
     const peers = [...this.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
-    return [...new Set([...peers, ...this.neighbours.map((address) => this.nameAt(address))])];
+    return new Set([...peers, ...this.neighbours.map((address) => this.nameAt(address))]).size;
   }
 
-  /** The nodes from which this node can download the chain: the connected ones, and listed ones that it can dial. */
+  /**
+   * The nodes from which this node downloads the chain. They are those that its operator has listed, under names that
+   * never change. A node without a list uses its connected peers.
+   */
   get sources(): readonly NodeId[] {
-    // Leave out lost peers. They would get another name in the middle of a download, once they have proved their keys.
-    const listed = this.links?.listed.filter((peer) => !this.links!.isLost(peer)) ?? [];
-    return [...new Set([...this.connected, ...listed.map(({ address }) => this.nameAt(address))])];
+    if (this.contacts.length > 0) return this.contacts;
+    return [...this.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
   }
 
   /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
@@ -270,7 +272,7 @@ export class Overlay {
     // The names of other nodes contain a colon, and members' names cannot.
     if (!to.includes(":")) return false;
     // Two peers may also be neighbours. They tell each other about blocks and transactions only once, as peers.
-    if (isAboutNeighbours(packet) || this.nameAt(to) === to) this.links?.send(to, () => encode(PACKET, packet));
+    if (this.goesByAddress(packet, to) || this.nameAt(to) === to) this.links?.send(to, () => encode(PACKET, packet));
     return true;
   }
 
@@ -279,7 +281,7 @@ export class Overlay {
     // A follower has nothing more important to do than to serve other followers.
     const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
     const packet = isCharged ? shortened(given) : given;
-    const from = isAboutNeighbours(packet) ? sender.address : this.nameOf(sender);
+    const from = this.goesByAddress(packet, sender.address) ? sender.address : this.nameOf(sender);
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
     else if (packet.type === "download") this.relay.receive(from, packet.message);
     else if (packet.type === "founding") this.founding?.onAnnounced(sender.validator ?? "");
@@ -288,6 +290,12 @@ export class Overlay {
       this.options.engine.receive(from, packet.message);
     }
     return isCharged ? laterWorkOf(packet) : 0;
+  }
+
+  /** Whether a packet names the other node by its address even if that is a peer, as neighbours and sources do. */
+  private goesByAddress(packet: Packet, address: NodeId): boolean {
+    if (packet.type === "download") return this.contacts.includes(address);
+    return packet.type === "gossip" && !OF_TRANSACTIONS.has(packet.message.type);
   }
 
   private mayVote({ validator }: Sender): boolean {
@@ -303,10 +311,6 @@ export class Overlay {
     const sender = this.links?.senderAt(name);
     return sender?.validator !== undefined && this.others.includes(sender.validator) ? this.nameOf(sender) : name;
   }
-}
-
-function isAboutNeighbours(packet: Packet): boolean {
-  return packet.type === "gossip" && !OF_TRANSACTIONS.has(packet.message.type);
 }
 
 function shortened(packet: Packet): Packet {

@@ -129,11 +129,6 @@ export class PeerLinks {
     return link && this.senderOf(link);
   }
 
-  /** Whether this node keeps a link to a listed peer, but does not have one now. Other peers are dialled on demand. */
-  isLost({ key, address }: ListedPeer): boolean {
-    return key !== undefined && this.options.signer !== undefined && !this.routes.has(address);
-  }
-
   /** Why listed peers are not connected, by their entry in the list. */
   get problems(): ReadonlyMap<ListedPeer, string> {
     const failed = this.listed.filter(({ address }) => this.failures.has(address) && !this.routes.has(address));
@@ -158,7 +153,7 @@ export class PeerLinks {
 
   private dial(address: NodeId, encode?: Encode): void {
     if (this.ticking === undefined) return;
-    const { acceptsFollowers, warnings, onUnreachable } = this.options;
+    const { acceptsFollowers, onUnreachable } = this.options;
     const messages = this.dialling.get(address) ?? [];
     if (encode !== undefined && messages.length < WAITING_MAX) messages.push(encode);
     if (this.dialling.has(address)) return;
@@ -169,17 +164,21 @@ export class PeerLinks {
     }
     this.dialling.set(address, messages);
     if (listed !== undefined) this.port.expect(listed);
-    void this.port.dial(listed ?? { address, key: undefined }).then((failure) => {
-      this.dialling.delete(address);
-      if (failure === "") this.failures.delete(address);
-      if (this.routes.has(address)) return messages.forEach((each) => this.send(address, each));
-      if (this.isClosed) return;
-      if (listed !== undefined && failure !== "") {
-        this.failures.set(address, failure);
-        warnings.warn(address, `cannot connect to the peer at ${address}: ${failure}`);
-      }
-      onUnreachable(address);
-    });
+    void this.port.dial(listed ?? { address, key: undefined }).then((failure) => this.onDialled(address, failure));
+  }
+
+  private onDialled(address: NodeId, failure: string): void {
+    const { warnings, onUnreachable } = this.options;
+    const messages = this.dialling.get(address)!;
+    this.dialling.delete(address);
+    if (failure === "") this.failures.delete(address);
+    if (this.routes.has(address)) return messages.forEach((each) => this.send(address, each));
+    if (this.isClosed) return;
+    if (failure !== "" && this.listed.some((peer) => peer.address === address)) {
+      this.failures.set(address, failure);
+      warnings.warn(address, `cannot connect to the peer at ${address}: ${failure}`);
+    }
+    onUnreachable(address);
   }
 
   private refusalOf(link: Credentials): Refusal | undefined {
@@ -245,7 +244,9 @@ export class PeerLinks {
       if (signer !== undefined && key !== undefined) connection.send(new Uint8Array());
     }
     this.closeUnwanted();
-    for (const { address } of this.listed.filter((peer) => this.isLost(peer))) this.dial(address);
+    // Only links between two keys are kept. Other peers are dialled when there is a message for them.
+    const kept = signer === undefined ? [] : this.listed.filter(({ key }) => key !== undefined);
+    for (const { address } of kept) if (!this.routes.has(address)) this.dial(address);
   }
 
   /** Closes the links that are silent or no longer allowed, and those by which strangers exceed their limits. */
@@ -258,14 +259,14 @@ export class PeerLinks {
       const counts = new Map<string, number>();
       for (const { origin } of strangers) counts.set(origin, (counts.get(origin) ?? 0) + 1);
       const crowded = strangers.toSorted((a, b) => counts.get(b.origin)! - counts.get(a.origin)!);
-      const excess = crowded.slice(0, strangers.length - strangersMax);
-      this.destroy((link) => excess.includes(link));
+      const excess = new Set(crowded.slice(0, strangers.length - strangersMax));
+      this.destroy((link) => excess.has(link));
     }
     const others = [...this.links.keys()].filter((link) => this.senderOf(link).validator === undefined);
     let heldBytes = 0;
     const bySize = others.toSorted((a, b) => a.connection.heldBytes - b.connection.heldBytes);
-    const large = bySize.filter(({ connection }) => (heldBytes += connection.heldBytes) > HELD_BYTES);
-    this.destroy((link) => large.includes(link));
+    const large = new Set(bySize.filter(({ connection }) => (heldBytes += connection.heldBytes) > HELD_BYTES));
+    this.destroy((link) => large.has(link));
   }
 
   private destroy(isUnwanted: (link: Link) => boolean): void {

@@ -47,9 +47,16 @@ export function damageOfPage(dataDir: string, groups: readonly NodeGroup[]): Dam
  * Checks that a member with a damaged disk can wait to rejoin its cluster.
  * @throws HostError, which says what helps instead.
  */
-export function checkRejoin({ type, finding, hasOthers }: Damage, mayRejoin: boolean): void {
+export function checkRejoin(
+  { type, finding, hasOthers }: Damage,
+  mayRejoin: boolean,
+  isIndependent: boolean = false,
+): void {
   if (hasOthers && mayRejoin) return;
-  const alone = type === "page" ? "The data is intact: run quorate recover" : NO_OTHERS;
+  const inCluster = type === "page" ? "The data is intact: run quorate recover" : NO_OTHERS;
+  const alone = isIndependent
+    ? "Start the node on an empty directory, and it fetches the data from its peers"
+    : inCluster;
   throw new HostError({ code: "unusableData", reason: `${finding}. ${hasOthers ? REJOIN : alone}` });
 }
 

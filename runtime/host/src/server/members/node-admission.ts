@@ -88,7 +88,7 @@ export class NodeAdmission {
   /** Takes no part with a damaged disk, but keeps its data. @throws HostError if the node cannot rejoin. */
   abstain(damage: Damage | undefined): void {
     if (damage === undefined) return;
-    checkRejoin(damage, this.mayRejoin);
+    checkRejoin(damage, this.mayRejoin, this.options.isIndependent);
     this.damage = damage;
     this.node.logger.error(`${damage.finding}. The data is kept until a majority goes on without it`);
   }
