@@ -141,7 +141,8 @@ function settings(reports: Reports): Result {
 function clocks(seen: Survey): Result {
   const remedy = "synchronize it, for instance with chrony; the node needs no restart";
   const findings = wrongClocks(seen).map((problem) => ({ problem, remedy }));
-  return { summary: "within a second of each other", findings };
+  const isIndependent = seen.nodes.some(({ report }) => report?.independence !== undefined);
+  return { summary: isIndependent ? "not compared outside a cluster" : "within a second of each other", findings };
 }
 
 function disks(reports: Reports): Result {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { type Block, type EngineRequest, ForeignChain } from "@quorate/blockchain";
+import { until, within } from "@quorate/testkit/wait";
 
 import { addresses, genesis, settings, transfer } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
@@ -60,6 +61,18 @@ test("a block of this node is written once, and names the first block of its cha
   await adopted;
   await checkOrigin(store, "first");
   await assert.rejects(checkOrigin(store, "another"), ForeignChain);
+});
+
+test("a slow read of old blocks for another node does not delay the next block", async (t) => {
+  const { store, asked, output, link } = await start(t);
+  let endRead = (): void => {};
+  const slow = new Promise<undefined>((resolve) => (endRead = () => resolve(undefined)));
+  const get = t.mock.method(store, "get", () => slow, { times: 1 });
+  link.onOutput({ type: "read", to: "stranger:1", from: 1, count: 1, bytes: 1 });
+  await until("the read has begun", () => get.mock.callCount() === 1);
+  const place = { parent: "first", height: 1, timestamp: genesis.timestamp + 1, proposer: addresses[2]!.toString() };
+  await within("the block is built", output({ type: "build", ...place, offenders: [] })).finally(endRead);
+  assert.equal(asked[0]?.type, "built");
 });
 
 test("each decided block is stored with its signatures, also if the heads arrive late", async (t) => {

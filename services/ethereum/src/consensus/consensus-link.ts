@@ -66,6 +66,8 @@ export class ConsensusLink {
   private head: Hash | undefined;
   private readonly options: LinkOptions;
   private readonly turns = new OneAtATime();
+  /** Old blocks are read beside the other work, so that other nodes' requests cannot delay the next block. */
+  private readonly reads = new OneAtATime();
   private readonly builder: BlockBuilder;
   private archived = 0;
   /** The block that was validated last. It is cached because most of the engine's outputs are about it. */
@@ -95,6 +97,7 @@ export class ConsensusLink {
   }
 
   onOutput(output: EngineOutput): void {
+    if (output.type === "read") return this.inTurn(() => this.read(output), this.reads);
     this.inTurn(async () => {
       await this.handle(output);
       this.builder.resume();
@@ -116,8 +119,9 @@ export class ConsensusLink {
   }
 
   /** Ignores all further engine outputs. Resolves once the link no longer uses the chain's store. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.isClosed = true;
+    await this.reads.run(() => Promise.resolve());
     return this.turns.run(() => {
       this.unwatch?.();
       clearTimeout(this.refreshing);
@@ -125,14 +129,14 @@ export class ConsensusLink {
     });
   }
 
-  private inTurn(work: () => Promise<void> | void): void {
+  private inTurn(work: () => Promise<void> | void, queue: OneAtATime = this.turns): void {
     const run = async (): Promise<void> => {
       if (!this.isClosed) await work();
     };
-    this.turns.run(run).catch(this.options.onFatal);
+    queue.run(run).catch(this.options.onFatal);
   }
 
-  private async handle(output: EngineOutput): Promise<void> {
+  private async handle(output: Exclude<EngineOutput, { readonly type: "read" }>): Promise<void> {
     switch (output.type) {
       case "build":
         return this.builder.request(output);
@@ -142,8 +146,6 @@ export class ConsensusLink {
       case "head":
         this.builder.onHead(output.head.height);
         return this.follow(output);
-      case "read":
-        return this.read(output);
       case "mine":
         return this.mine(output);
       default:

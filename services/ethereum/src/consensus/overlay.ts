@@ -83,8 +83,8 @@ const NO_RECORDS: Codec<never> = {
 const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 /** The types of gossip messages that concern transactions. All others maintain the neighbours. */
 const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
-/** Estimates of the work that follows later when a stranger sends a transaction, or asks for something on the disk. */
-const [TRANSACTION_MS, READ_MS] = [0.2, 5];
+/** Estimates of the work that follows later when a stranger sends a transaction, asks for blocks, or downloads. */
+const [TRANSACTION_MS, FETCH_MS, DOWNLOAD_MS] = [0.2, 5, 20];
 /**
  * Only this many transactions are taken from one message of a stranger, so that it cannot put the budget of all strangers
  * deep into debt. The node that a transaction came from sends it again if no block includes it.
@@ -321,6 +321,7 @@ function shortened(packet: Packet): Packet {
 
 function laterWorkOf(packet: Packet): number {
   if (packet.type === "founding") return 0;
-  if (packet.type === "download" || packet.message.type === "fetch") return READ_MS;
+  if (packet.type === "download") return DOWNLOAD_MS;
+  if (packet.message.type === "fetch") return FETCH_MS;
   return packet.message.type === "transactions" ? packet.message.transactions.length * TRANSACTION_MS : 0;
 }
