@@ -102,6 +102,9 @@ test("each decided block is stored with its signatures, also if the heads arrive
     const hash = hashes[height]!;
     link.onOutput({ type: "head", head: { hash, height }, finalized, removed: [], added: [hash] });
   }
+  // The engine asks to read only the blocks that the link has reported as archived.
+  const head = { hash: "third", height: 2 };
+  await output({ type: "head", head, finalized: head, removed: [], added: [] });
   await output({ type: "read", to: "n2", from: 1, count: 2, bytes: 1 << 20 });
   const answer = asked.at(-1);
   assert.ok(answer?.type === "blocks");
