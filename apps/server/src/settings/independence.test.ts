@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
 import { test } from "node:test";
 
 import { needsMemberList } from "../members/member-list.ts";
+import { saveCluster } from "../members/saved-cluster.ts";
 import { nodeSettings } from "./node-settings.ts";
 
 const VALIDATOR = `0x${"a".repeat(40)}`;
@@ -39,4 +43,22 @@ test("a malformed or repeated entry of --peers is refused", () => {
   for (const peers of ["a", "a:0", "a:65536", "0x12@a:1", "unix:/socket", `a:1,${VALIDATOR}@a:1`]) {
     assert.throws(() => settingsOf({ ...CONSORTIUM, peers }), /--peers/);
   }
+});
+
+test("a consortium's node takes a directory that was restored for it alone, also if it listens on all addresses", (t) => {
+  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-independent-"));
+  t.after(() => fs.rmSync(dataDir, { recursive: true }));
+  const restoredFor = (...names: readonly string[]) => {
+    const members = names.map((name) => ({ name, host: "127.0.0.1", port: 0 }));
+    saveCluster(dataDir, {
+      clusterToken: "t",
+      founders: members,
+      members,
+      services: ["ethereum"],
+      consensus: new Map(),
+    });
+    return settingsOf({ ...CONSORTIUM, dataDir, host: "0.0.0.0", insecure: true });
+  };
+  assert.equal(restoredFor("n1").cluster.length, 1);
+  assert.throws(() => restoredFor("n1", "n2"), /restore the backup without --cluster/);
 });

@@ -79,7 +79,7 @@ export function readConfig(config: Section, timestamp: number): ChainConfig {
   config.bytes("eip150Hash", 32);
   config.never("ethash", "remove it, and pass --chain proof-of-work if you want mining");
   config.never("transitions", "a chain keeps the parameters with which it began");
-  config.never("discovery", "nodes find each other through --join or --follow");
+  config.never("discovery", "nodes find each other through --join or --peers");
   config.never("maxCodeSizeConfig", "use contractSizeLimit, in bytes");
   config.end();
   return result;
