@@ -90,6 +90,8 @@ export class Writer {
 export class Reader {
   offset = 0;
   readonly bytes: Uint8Array;
+  /** The limits of the {@link strict} codec that is reading, if any. `items` counts down. */
+  limits: { items: number; readonly textBytes: number } | undefined;
   /** Caches `bytes.buffer` on first use, because in V8 that getter is as slow as creating a view. */
   private buffer: ArrayBufferLike | undefined;
 
@@ -210,6 +212,7 @@ export const uint: Codec<number> = {
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (value > Number.MAX_SAFE_INTEGER) break;
+        if (byte === 0) demand(reader.limits === undefined, "integer padded with zeros");
         return value;
       }
       scale *= 0x80;
@@ -279,7 +282,11 @@ export const text: Codec<string> = {
     }
     writer.length = end;
   },
-  read: (reader) => readUtf8(reader, uint.read(reader)),
+  read(reader) {
+    const length = uint.read(reader);
+    if (reader.limits !== undefined) demand(length <= reader.limits.textBytes, "text too long");
+    return readUtf8(reader, length);
+  },
 };
 
 /**
@@ -298,6 +305,7 @@ export function list<T>(item: Codec<T>): Codec<readonly T[]> {
     read(reader) {
       const length = uint.read(reader);
       if (length > reader.left) throw new MalformedInput("list longer than the input");
+      if (reader.limits !== undefined) demand((reader.limits.items -= length) >= 0, "too many items");
       const values: T[] = [];
       for (let i = 0; i < length; i++) values.push(item.read(reader));
       return values;
@@ -405,6 +413,25 @@ export function union<T extends { readonly type: string }>(members: {
       const { keys, codecs } = member;
       for (let i = 0; i < keys.length; i++) value[keys[i]!] = codecs[i]!.read(reader);
       return value as unknown as T;
+    },
+  };
+}
+
+/**
+ * Wraps the codec of a message that strangers may send. An item of one byte can become an object of a hundred, so the
+ * message's length alone does not bound the memory that decoding takes. The wrapped codec refuses a message whose lists
+ * have more than `items` items together, or that has a text of more than `textBytes` bytes. It also refuses integers
+ * that are padded with zeros, so that each value has only one encoding.
+ */
+export function strict<T>(codec: Codec<T>, limits: { readonly items: number; readonly textBytes: number }): Codec<T> {
+  return {
+    write: (writer, value) => codec.write(writer, value),
+    read(reader) {
+      const outer = reader.limits;
+      reader.limits = { ...limits };
+      const value = codec.read(reader);
+      reader.limits = outer;
+      return value;
     },
   };
 }

@@ -16,6 +16,7 @@ export {
   option,
   Reader,
   readUtf8,
+  strict,
   struct,
   text,
   uint,

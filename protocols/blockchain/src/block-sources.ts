@@ -3,8 +3,11 @@
  * once.
  *
  * A node may announce blocks and then withhold them. If its answer is late or contains nothing new, it counts as _slow_
- * until it delivers a new block. A slow node is asked last, and its answer is not awaited. It can therefore delay this
- * node only once, not for every block.
+ * until it delivers a new block. A slow node is asked last, and its answer is not awaited. It can therefore delay
+ * this node only once, not for every block. A stranger is always treated in that way, because it can take a new name.
+ *
+ * The others take turns, so a node that hands out one block at a time cannot hold this one back. Only a node that has
+ * just delivered a full batch is asked again at once.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -12,7 +15,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { BlockId } from "./block.ts";
 
 /** A block that another node has. */
-interface Offer extends BlockId {
+export interface Offer extends BlockId {
   /**
    * The height at which the next fetch should start. It is only set if an earlier answer from the same node has shown
    * where to continue.
@@ -25,12 +28,21 @@ interface Source {
   /** When the node was sent its unanswered request; undefined if none is pending. */
   askedAt: number | undefined;
   isSlow: boolean;
+  /** Whether the node's last answer was a full batch of new blocks. */
+  isStreaming: boolean;
+}
+
+interface Turn {
+  readonly node: NodeId;
+  readonly offer: Offer;
+  readonly isAwaited: boolean;
+  readonly isStreaming: boolean;
 }
 
 const SOURCES_MAX = 256;
 
 export class BlockSources {
-  /** The nodes that have offered blocks, ordered by their latest offer, oldest first. */
+  /** The nodes that have offered blocks. The one that has waited longest for its turn comes first. */
   private readonly sources: Map<NodeId, Source> = new Map();
   /** The node whose answer is awaited. No other node is asked until it has answered or is marked as slow. */
   private awaited: NodeId | undefined;
@@ -45,36 +57,36 @@ export class BlockSources {
    * Records that a node has announced a block. This replaces the node's previous announcement, unless this node is in
    * the middle of fetching several batches from it.
    */
-  add(node: NodeId, offer: Offer): void {
-    const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false };
+  add(node: NodeId, offer: Offer, isKnown: (node: NodeId) => boolean): void {
+    const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false, isStreaming: false };
     if (source.offer?.from === undefined) source.offer = offer;
-    this.sources.delete(node);
     this.sources.set(node, source);
-    const [oldest] = this.sources.keys();
-    if (this.sources.size > SOURCES_MAX) this.sources.delete(oldest!);
+    if (this.sources.size <= SOURCES_MAX) return;
+    this.sources.delete([...this.sources.keys()].find((each) => !isKnown(each)) ?? node);
   }
 
   /**
    * Picks the announced block to fetch next, if there is one, and removes it. If the result's `isAwaited` is true, the
    * caller must set a timeout that calls {@link expire}.
+   * @param isKnown - Whether a node is a peer or a neighbour.
    */
-  take(
-    now: number,
-    isMissing: (offer: Offer) => boolean,
-  ): { readonly node: NodeId; readonly offer: Offer; readonly isAwaited: boolean } | undefined {
+  take(now: number, isMissing: (offer: Offer) => boolean, isKnown: (node: NodeId) => boolean): Turn | undefined {
     if (this.awaited !== undefined) return undefined;
     const ready = [...this.sources].filter(([, source]) => {
       if (source.offer !== undefined && !isMissing(source.offer)) source.offer = undefined;
       return source.offer !== undefined && now >= (source.askedAt ?? -Infinity) + this.retryMs;
     });
-    const [best] = ready.toSorted(([, a], [, b]) => rankOf(a) - rankOf(b));
+    const prompt = ready.filter(([node, { isSlow }]) => !isSlow && isKnown(node));
+    const best = prompt.find(([, { isStreaming }]) => isStreaming) ?? prompt[0] ?? ready[0];
     if (best === undefined) return undefined;
     const [node, source] = best;
     const offer = source.offer!;
     source.offer = undefined;
     source.askedAt = now;
-    if (!source.isSlow) this.awaited = node;
-    return { node, offer, isAwaited: !source.isSlow };
+    this.sources.delete(node);
+    this.sources.set(node, source);
+    if (prompt.length > 0) this.awaited = node;
+    return { node, offer, isAwaited: prompt.length > 0, isStreaming: source.isStreaming };
   }
 
   isAsked(node: NodeId): boolean {
@@ -83,13 +95,15 @@ export class BlockSources {
 
   /**
    * Records that a node has answered.
-   * @param hasNews - Whether the answer had a block that this node lacked.
+   * @param news - How many of the answer's blocks this node lacked: none, some, or a whole batch.
    */
-  answered(node: NodeId, hasNews: boolean): void {
+  answered(node: NodeId, news: "none" | "some" | "batch"): void {
     if (this.awaited === node) this.awaited = undefined;
-    const source = this.sources.get(node)!;
+    const source = this.sources.get(node);
+    if (source === undefined) return;
     source.askedAt = undefined;
-    source.isSlow = !hasNews;
+    source.isSlow = news === "none";
+    source.isStreaming = news === "batch";
   }
 
   /** Stops waiting for a late answer and marks its node as slow. The answer is still accepted if it arrives. */
@@ -98,12 +112,4 @@ export class BlockSources {
     if (source !== undefined) source.isSlow = true;
     this.awaited = undefined;
   }
-}
-
-/**
- * Ranks a node that has announced blocks; the lowest rank is asked first. Slow nodes come last. Continuing a fetch goes
- * before starting a new one.
- */
-function rankOf({ isSlow, offer }: Source): number {
-  return (isSlow ? 2 : 0) + (offer?.from === undefined ? 1 : 0);
 }

@@ -45,12 +45,7 @@ export interface BlockId {
   readonly height: number;
 }
 
-/** Returns the longest prefix of `blocks` whose payloads fit into `bytesMax`, but at least the first block. */
-export function firstBatch(blocks: readonly Block[], bytesMax: number): readonly Block[] {
-  let bytes = 0;
-  const end = blocks.findIndex(({ payload }, i) => {
-    bytes += payload.length;
-    return i > 0 && bytes > bytesMax;
-  });
-  return end < 0 ? blocks : blocks.slice(0, end);
+/** Whether a header has no proof, like that of a proposal. The hash leaves the proof out, so anybody could add one. */
+export function hasEmptyProof({ proof }: Header): boolean {
+  return proof.round === 0 && proof.signatures.length === 0;
 }

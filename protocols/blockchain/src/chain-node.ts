@@ -24,11 +24,12 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import { BlockSources } from "./block-sources.ts";
+import { Allowances, STRANGERS } from "./allowances.ts";
+import { BlockSources, type Offer } from "./block-sources.ts";
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
 import type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
-import { type Block, type BlockId, firstBatch, type Header } from "./block.ts";
+import type { Block, BlockId, Header } from "./block.ts";
 import type { Validator } from "./seals.ts";
 import type { Address, Hash } from "./crypto.ts";
 import { ForeignChain } from "./foreign-chain.ts";
@@ -38,6 +39,7 @@ import { PeerFaults } from "./peer-faults.ts";
 import type { Rules } from "./rules.ts";
 import type { ConsensusState } from "./state.ts";
 import { stateAfter } from "./verification.ts";
+import { firstBatch, sizeOf } from "./wire.ts";
 
 export type Ctx = Context<EngineVocabulary>;
 
@@ -48,6 +50,11 @@ export type Verdict = Extract<EngineRequest, { readonly type: "verdict" }>;
 
 /** How many hashes of invalid blocks are remembered, so that those blocks are not executed again. */
 const INVALID_MAX = 1_024;
+/**
+ * Another node is sent at most this many times `batchBytes` in a second. A small block counts as so large that the
+ * allowance is enough for the square of this number times `batchBlocks`.
+ */
+const BATCHES_PER_SECOND = 4;
 
 export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig> implements Engine {
   protected readonly config: C;
@@ -68,6 +75,12 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private readonly sources: BlockSources;
   /** The nodes that have asked for old blocks, which the execution layer is still reading from its archive. */
   private readonly reading: Set<NodeId> = new Set();
+  /** How many bytes of blocks each node may still fetch (blockchain-B2). */
+  private readonly allowances: Allowances;
+  /** The peers and neighbours whose request waits for their allowance, each with the height that it asked for. */
+  private readonly postponed: Map<NodeId, number> = new Map();
+  /** Whether the last answer with new blocks said that more would follow. */
+  private expectsMore = false;
 
   /** The last height for which the execution layer or a peer has asked for a block. */
   private wanted = 0;
@@ -83,6 +96,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.rules = rules;
     this.peers = Object.freeze([...config.peers]);
     this.sources = new BlockSources(config.fetchMs);
+    this.allowances = new Allowances(BATCHES_PER_SECOND * config.batchBytes);
     const { genesis, checkpoint } = config;
     const first = checkpoint ?? { block: genesis, state: rules.initial(genesis), updates: [] };
     this.tree = new BlockTree(this.rootEntry(first));
@@ -165,7 +179,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
         if (!this.isAbstaining) this.resumeSigning(ctx);
         return "done";
       case "skip":
-        return this.skip(ctx, request.checkpoint);
+        return this.skip(ctx, request.checkpoint, request.blocks ?? []);
       case "verdict":
         this.onVerdict(ctx, request);
         return "done";
@@ -191,11 +205,14 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.schedule(ctx);
   }
 
-  private skip(ctx: Ctx, checkpoint: ChainCheckpoint): EngineResponse {
+  private skip(ctx: Ctx, checkpoint: ChainCheckpoint, blocks: readonly Block[]): EngineResponse {
     if (!this.tree.isEmpty) return "refused";
-    this.tree = new BlockTree(this.rootEntry(checkpoint));
-    this.write(ctx, { type: "root", ...checkpoint });
-    this.outputHead(ctx, { removed: [], added: [] });
+    if (checkpoint.block.height > 0) {
+      this.tree = new BlockTree(this.rootEntry(checkpoint));
+      this.write(ctx, { type: "root", ...checkpoint });
+      this.outputHead(ctx, { removed: [], added: [] });
+    }
+    for (const block of blocks) this.insert(ctx, block, hashOf(this.config.crypto, block));
     return "done";
   }
 
@@ -219,6 +236,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     else {
       this.tree.remove(hash);
       this.invalid.set(hash, true);
+      this.catchUp = undefined;
       // Blame the sender, because a correct node sends only blocks that its own execution layer has accepted.
       const sender = this.senders.get(hash);
       if (sender !== undefined) this.blame(ctx, sender);
@@ -331,14 +349,14 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Adds a block on top of the head. The block must obey the consensus rules. If this node proposed it, it is published
-   * once the execution layer has accepted it.
+   * Adds a block whose parent is in the tree, and which is known to obey the consensus rules. If this node proposed it,
+   * it is published once the execution layer has accepted it.
    */
   protected insert(ctx: Ctx, block: Block, hash: Hash): void {
-    const { head } = this.tree;
-    const state = this.rules.next(head.state, block);
+    const parent = this.tree.get(block.parent)!;
+    const state = this.rules.next(parent.state, block);
     invariant(typeof state !== "string", "a node makes correct blocks");
-    this.place(ctx, head, { hash, block, state });
+    this.place(ctx, parent, { hash, block, state });
   }
 
   // Receiving blocks from other nodes.
@@ -401,7 +419,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     if (parent === undefined) {
       const height = block.height - 1;
       if (height <= tree.final.block.height) ctx.note({ type: "diverged", peer: from });
-      else this.sources.add(from, { hash: block.parent, height, from: this.startFor(height) });
+      else this.offer(from, { hash: block.parent, height, from: this.startFor(height) });
       return "unusable";
     }
     const state = this.stateAfter(parent, block);
@@ -438,6 +456,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
         const others = [...this.neighbours].filter(([, hash]) => hash !== this.head.hash);
         this.sendStatus(ctx, [...this.peers, ...others.map(([node]) => node)]);
         this.wakePeers(ctx);
+        for (const [node, from] of [...this.postponed]) this.onFetch(ctx, node, from);
         return ctx.setTimer("status", this.config.statusMs, this.config.statusMs);
       }
       case "fetch":
@@ -464,8 +483,16 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private onStatus(ctx: Ctx, from: NodeId, head: BlockId): void {
     if (this.neighbours.has(from)) this.neighbours.set(from, head.hash);
     if (!this.lacks(head)) return;
-    this.sources.add(from, head);
+    this.offer(from, head);
     this.fetch(ctx);
+  }
+
+  private offer(node: NodeId, offer: Offer): void {
+    this.sources.add(node, offer, (each) => this.isKnown(each));
+  }
+
+  private isKnown(node: NodeId): boolean {
+    return this.neighbours.has(node) || this.peers.includes(node);
   }
 
   private lacks({ hash, height }: BlockId): boolean {
@@ -478,14 +505,15 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    */
   private fetch(ctx: Ctx): void {
     if (this.tree.isWaiting) return;
-    const next = this.sources.take(ctx.now, (offer) => this.lacks(offer));
+    const isKnown = (node: NodeId) => this.isKnown(node);
+    const next = this.sources.take(ctx.now, (offer) => this.lacks(offer), isKnown);
     if (next === undefined) return;
-    const { node, offer, isAwaited } = next;
-    const { batchBlocks, fetchMs, hedgeMs } = this.config;
+    const { node, offer, isAwaited, isStreaming } = next;
+    const from = Math.max(offer.from ?? this.startFor(offer.height), this.finalized.height + 1);
     // Send eagerly, without waiting for the disk, because this request depends on no log record.
-    ctx.sendEagerly(node, { type: "fetch", from: offer.from ?? this.startFor(offer.height) });
+    ctx.sendEagerly(node, { type: "fetch", from });
     if (!isAwaited) return this.fetch(ctx);
-    ctx.setTimer("fetch", offer.height > this.head.height + batchBlocks ? fetchMs : hedgeMs);
+    ctx.setTimer("fetch", isStreaming ? this.config.fetchMs : this.config.hedgeMs);
   }
 
   /**
@@ -505,6 +533,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    */
   private onFetch(ctx: Ctx, to: NodeId, from: number): void {
     const { tree, config } = this;
+    this.postponed.delete(to);
+    if (!this.mayFetch(ctx, to)) {
+      if (this.isKnown(to)) this.postponed.set(to, from);
+      return;
+    }
     if (from > tree.root.block.height) {
       const blocks = tree.chain(from, from + config.batchBlocks - 1).map(({ block }) => block);
       return this.sendBlocks(ctx, to, blocks);
@@ -512,30 +545,49 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     // Allow only one pending archive read for each requesting node.
     if (this.reading.has(to)) return;
     this.reading.add(to);
+    // Charge for the read at once, because many strangers could ask before the first is answered.
+    this.charge(ctx, to, config.batchBytes / BATCHES_PER_SECOND ** 2);
     const count = Math.min(config.batchBlocks, tree.root.block.height - from + 1);
     ctx.output({ type: "read", to, from, count, bytes: config.batchBytes });
   }
 
+  protected mayFetch(ctx: Ctx, node: NodeId): boolean {
+    return this.allowances.waitMs(ctx.now, this.isKnown(node) ? node : STRANGERS) === 0;
+  }
+
+  private charge(ctx: Ctx, node: NodeId, bytes: number): void {
+    this.allowances.spend(ctx.now, this.isKnown(node) ? node : STRANGERS, bytes);
+  }
+
   private sendBlocks(ctx: Ctx, to: NodeId, blocks: readonly Block[]): void {
-    const batch = firstBatch(blocks, this.config.batchBytes);
+    const { batchBytes, batchBlocks } = this.config;
+    const batch = firstBatch(blocks, batchBytes);
+    const leastBytes = batchBytes / batchBlocks / BATCHES_PER_SECOND;
+    for (const block of batch) this.charge(ctx, to, Math.max(leastBytes, sizeOf(block)));
     ctx.send(to, { type: "blocks", blocks: batch, height: this.head.height });
   }
 
-  private onBlocks(ctx: Ctx, from: NodeId, blocks: readonly Block[], height: number): void {
+  /** Handles the answer to `fetch`. `height` is only the sender's claim (blockchain-B3). */
+  protected onBlocks(ctx: Ctx, from: NodeId, blocks: readonly Block[], height: number): void {
     if (!this.sources.isAsked(from)) return;
-    let hasNews = false;
+    const { batchBlocks, batchBytes } = this.config;
+    // End the wait first, because a block that breaks a rule ends this method.
+    this.sources.answered(from, "none");
+    const news: Block[] = [];
     const isUsable = blocks.every((block) => {
       const outcome = this.receive(ctx, from, block);
-      hasNews ||= outcome === "new";
+      if (outcome === "new") news.push(block);
       return outcome !== "unusable";
     });
-    this.sources.answered(from, hasNews);
-    const last = blocks.at(-1);
-    if (!isUsable || last === undefined || last.height >= height) return;
-    const { catchUp, head } = this;
-    const isUnderWay = catchUp !== undefined && head.height < catchUp.to;
-    this.catchUp = { from: isUnderWay ? catchUp.from : head.height, to: height };
-    this.sources.add(from, { hash: "", height, from: last.height + 1 });
+    const last = blocks.at(-1)?.height ?? height;
+    if (isUsable && last < height) this.offer(from, { hash: "", height, from: last + 1 });
+    if (news.length === 0) return;
+    const isFull = news.length >= batchBlocks || 2 * news.reduce((sum, block) => sum + sizeOf(block), 0) > batchBytes;
+    this.sources.answered(from, isFull ? "batch" : "some");
+    const began = this.expectsMore ? this.catchUp?.from : undefined;
+    this.expectsMore = last < height;
+    if (this.expectsMore || began !== undefined)
+      this.catchUp = { from: began ?? this.head.height, to: news.at(-1)!.height };
   }
 
   // Stable storage.

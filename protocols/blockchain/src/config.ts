@@ -4,7 +4,7 @@ import { checkWholeNumber, type NodeId, type OptionNames, withDefaults } from "@
 
 import type { Block } from "./block.ts";
 import type { Validator } from "./seals.ts";
-import type { Crypto, Signer } from "./crypto.ts";
+import { type Crypto, LONGEST_TEXT, type Signer } from "./crypto.ts";
 import type { ConsensusState } from "./state.ts";
 
 export interface ChainConfig {
@@ -49,13 +49,13 @@ export interface ChainConfig {
   /** How long a node may take to answer a request for blocks, before it is asked again. */
   readonly fetchMs: number;
   /**
-   * If a request for blocks goes unanswered for this long, a second node is asked as well. This is only done if all
-   * missing blocks fit into one message. If the value is too low, blocks arrive twice.
+   * If a request for blocks goes unanswered for this long, a second node is asked as well. A node that has just
+   * delivered a full batch gets `fetchMs` instead. If the value is too low, blocks arrive twice.
    */
   readonly hedgeMs: number;
   /**
-   * Maximum number of blocks in one message. `batchBytes` limits their total payload, but a single larger block is
-   * still sent.
+   * Maximum number of blocks in one message. `batchBytes` limits their total size, but a single larger block is
+   * still sent. Another node is sent at most 4 times `batchBytes`, and 16 times `batchBlocks`, in a second.
    */
   readonly batchBlocks: number;
   readonly batchBytes: number;
@@ -103,7 +103,16 @@ export function checkedSettings<Defaults extends object, Given extends object>(
   const missing = ["crypto", "genesis", "peers", ...Object.keys(required)].find((name) => !(name in all));
   if (missing !== undefined) throw new TypeError(`blockchain.${missing} is required`);
   checkNumbers(all);
+  // The cast is safe because the settings of every engine include these.
+  checkLengths(all as unknown as Pick<ChainConfig, "crypto" | "signer">);
   return all;
+}
+
+/** @throws RangeError if other nodes would refuse this node's hashes, address or signatures for their length. */
+function checkLengths({ crypto, signer }: Pick<ChainConfig, "crypto" | "signer">): void {
+  const hash = crypto.hash(new Uint8Array(0));
+  if ([hash, signer?.address ?? "", signer?.sign(hash) ?? ""].every(({ length }) => length <= LONGEST_TEXT)) return;
+  throw new RangeError(`a blockchain's hashes, addresses and signatures may have at most ${LONGEST_TEXT} characters`);
 }
 
 /**

@@ -8,9 +8,12 @@ export type Address = string;
 
 export type Signature = string;
 
+/** The most characters in a hash, an address or a signature. Nodes keep these for others, so they refuse longer ones. */
+export const LONGEST_TEXT = 256;
+
 /**
  * Hashing and signature verification, as pure functions. Production uses real cryptography, and simulators use a fast
- * fake. The object must be frozen.
+ * fake. The object must be frozen. Hashes, addresses and signatures are ASCII texts of at most 256 characters.
  */
 export interface Crypto {
   hash(bytes: Uint8Array): Hash;

@@ -110,9 +110,10 @@ export type EngineRequest =
   | { readonly type: "abstain"; readonly isAbstaining: boolean }
   /**
    * Makes a node that has no blocks yet continue from a final block, without the blocks before it. Execution must have
-   * the state after that block. Send it before `clock`. A node that already has blocks refuses.
+   * the state after that block. `blocks` are the blocks after it whose proofs the caller has verified, oldest first.
+   * Send it before `clock`. A node that already has blocks refuses.
    */
-  | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint }
+  | { readonly type: "skip"; readonly checkpoint: ChainCheckpoint; readonly blocks?: readonly Block[] }
   /** The answer to `build`, with its `parent` and `timestamp`. */
   | { readonly type: "built"; readonly parent: Hash; readonly timestamp: number; readonly payload: Uint8Array }
   /**
@@ -169,7 +170,8 @@ export interface Engine extends Process<EngineVocabulary> {
   readonly finalized: BlockId;
   /**
    * Describes the last time that this node fell more than one batch of blocks behind a peer, if it ever did. `from` was
-   * this node's height then, and `to` was the peer's.
+   * this node's height then. `to` is the last block that it has fetched and verified since, and never a height that a
+   * peer merely claims.
    */
   readonly catchUp: { readonly from: number; readonly to: number } | undefined;
   /** The validators that may propose and vote on the next block. Empty for proof of work. */

@@ -5,10 +5,20 @@ export {
   ProofOfAuthority,
 } from "./authority/proof-of-authority.ts";
 export type { Engine, EngineOutput, EngineRequest, EngineResponse, EngineVocabulary } from "./engine.ts";
+export { Allowances } from "./allowances.ts";
 export type { Ballot } from "./ballots.ts";
 export type { Block, BlockId, Header, Proof } from "./block.ts";
 export type { Validator } from "./seals.ts";
 export type { Address, Crypto, Hash, Signature, Signer } from "./crypto.ts";
+export {
+  ChainDownload,
+  type Conflict,
+  type DownloadAnswer,
+  type DownloadConfig,
+  type DownloadStep,
+  type Proven,
+  type Steps,
+} from "./chain-download.ts";
 export { CHAIN_DEFAULTS, type ChainCheckpoint, type ChainConfig } from "./config.ts";
 export { fakeCrypto, fakeSigner } from "./fake-crypto.ts";
 export { ForeignChain } from "./foreign-chain.ts";
@@ -33,10 +43,11 @@ export { STAKE_DEFAULTS, type StakeConfig } from "./stake/config.ts";
 export { stakeGenesis } from "./stake/genesis.ts";
 export { ProofOfStake } from "./stake/proof-of-stake.ts";
 export { StakeRules } from "./stake/rules.ts";
+export { signVote } from "./stake/votes.ts";
 export type { StakeState } from "./state.ts";
 export type { Vote, VoteKind } from "./seals.ts";
 export { type Checkpoint, beginAt, type Verified, verifyNext } from "./verification.ts";
 export { ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "./work/proof-of-work.ts";
 export type { WorkFunction } from "./work/rules.ts";
 export { BITCOIN, type Difficulty } from "./work/targets.ts";
-export { blockCodec, messageCodec, recordCodec } from "./wire.ts";
+export { blockCodec, MESSAGE_LIMITS, messageCodec, recordCodec, sizeOf, withoutPayload } from "./wire.ts";

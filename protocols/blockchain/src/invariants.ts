@@ -3,13 +3,15 @@
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 
 import { type BlockTree, idOf } from "./block-tree.ts";
-import type { Block, BlockId } from "./block.ts";
+import { type Block, type BlockId, hasEmptyProof } from "./block.ts";
 import type { Validator, Vote } from "./seals.ts";
 import type { Address, Hash } from "./crypto.ts";
+import type { Engine } from "./engine.ts";
 import type { Message } from "./messages.ts";
 import { idText } from "./format.ts";
 import type { Rules } from "./rules.ts";
 import { hasCorrect, totalPower } from "./stake/validators.ts";
+import { isBounded } from "./stake/votes.ts";
 import type { StakeState } from "./state.ts";
 import type { VoteBook } from "./stake/vote-book.ts";
 
@@ -21,7 +23,8 @@ export interface ObservedChain {
 }
 
 /** The additional state that the proof-of-stake invariants see. */
-export interface ObservedVotes {
+export interface ObservedVotes extends Pick<Engine, "catchUp"> {
+  readonly tree: BlockTree<unknown>;
   readonly height: number;
   readonly votes: VoteBook;
   readonly validators: readonly Validator[];
@@ -186,6 +189,30 @@ class LocksAreKept implements Invariant<ObservedVotes> {
   }
 }
 
+/** Whatever a correct node keeps for a faulty one, it may resend every second to all others. */
+class MessagesAreBounded implements Invariant<ObservedVotes> {
+  readonly name = "blockchain-B1";
+  readonly sentence = "a node keeps and relays only votes and proposals of a bounded size";
+
+  checkMessage(node: NodeId, message: Message): string | undefined {
+    if (message.type === "votes" && !message.votes.every(isBounded)) return `${node} relays an oversized vote`;
+    const isPadded = message.type === "proposal" && !hasEmptyProof(message.proposal.block);
+    return isPadded ? `${node} proposes a block with a padded proof` : undefined;
+  }
+}
+
+/** An operator's backups and a client's `eth_syncing` depend on the height that a node says it is catching up to. */
+class HeightsAreVerified implements Invariant<ObservedVotes> {
+  readonly name = "blockchain-B3";
+  readonly sentence = "a height counts only once its blocks are verified";
+
+  check(node: NodeId, { catchUp, tree }: ObservedVotes): string | undefined {
+    const verified = tree.root.block.height + tree.size - 1;
+    if (catchUp === undefined || catchUp.to <= verified) return undefined;
+    return `${node} believes in the height ${catchUp.to}, but has verified only ${verified} blocks`;
+  }
+}
+
 /**
  * Counts the votes in the final blocks independently of the engine, and checks that a majority supported each admission
  * or removal of an account. It also checks that only admitted accounts have voting power.
@@ -253,5 +280,11 @@ export function admissionInvariants(): readonly Invariant<ObservedAdmission>[] {
 
 /** Creates the additional invariants of proof of stake. They keep state, so create new ones for each run. */
 export function stakeInvariants(): readonly Invariant<ObservedVotes>[] {
-  return [new OneVoteInEachStep(), new VotesAreDurable(), new LocksAreKept()];
+  return [
+    new OneVoteInEachStep(),
+    new VotesAreDurable(),
+    new LocksAreKept(),
+    new MessagesAreBounded(),
+    new HeightsAreVerified(),
+  ];
 }

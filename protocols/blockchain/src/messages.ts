@@ -14,7 +14,7 @@ export type Message =
   | { readonly type: "status"; readonly head: BlockId }
   /** Asks for blocks of the receiver's chain, from this height. */
   | { readonly type: "fetch"; readonly from: number }
-  /** Consecutive blocks of the sender's chain, and the height of its head. */
+  /** Consecutive blocks of the sender's chain. `height` is that of its head, and only tells whether to ask for more. */
   | { readonly type: "blocks"; readonly blocks: readonly Block[]; readonly height: number }
   /**
    * The sender has a transaction or a vote for the block of this height, so the receiver should not wait out

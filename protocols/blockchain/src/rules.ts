@@ -31,9 +31,9 @@ export interface Rules<S> {
 
 /** Checks the proof of a block in engines where only the proposer signs it. */
 export function isSignedByProposer(crypto: Crypto, header: Header, hash: Hash): boolean {
-  const { signatures } = header.proof;
+  const { round, signatures } = header.proof;
   const [signed] = signatures;
-  if (signatures.length !== 1 || signed?.signer !== header.proposer) return false;
+  if (round !== 0 || signatures.length !== 1 || signed?.signer !== header.proposer) return false;
   return crypto.verify(signed.signer, hash, signed.signature);
 }
 

@@ -8,10 +8,12 @@ import {
   bytes,
   type Codec,
   demand,
+  encode,
   int,
   list,
   oneOf,
   option,
+  strict,
   struct,
   text,
   uint,
@@ -22,6 +24,7 @@ import {
 import type { Ballot } from "./ballots.ts";
 import type { ConsensusState, Departure } from "./state.ts";
 import type { Block, BlockId, Proof, Signed } from "./block.ts";
+import { LONGEST_TEXT } from "./crypto.ts";
 import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
 import type { Seat } from "./stake/validators.ts";
@@ -73,6 +76,31 @@ const HEADER = {
 
 export const blockCodec: Codec<Block> = struct<Block>({ ...HEADER, payload: bytes });
 
+const NO_PAYLOAD = new Uint8Array(0);
+
+/** Returns a block without its payload, for a receiver that needs only the header. */
+export function withoutPayload(block: Block): Block {
+  return { ...block, payload: NO_PAYLOAD };
+}
+
+/** Returns about how many bytes a block takes in a message, with its header and its proof. */
+export function sizeOf(block: Block): number {
+  return encode(blockCodec, withoutPayload(block)).length + block.payload.length;
+}
+
+/** Returns the longest prefix of `blocks` that fits into `bytesMax`, but at least the first block. */
+export function firstBatch(blocks: readonly Block[], bytesMax: number): readonly Block[] {
+  let size = 0;
+  const end = blocks.findIndex((block, i) => (size += sizeOf(block)) > bytesMax && i > 0);
+  return end < 0 ? blocks : blocks.slice(0, end);
+}
+
+/**
+ * The limits for whatever another node sends about blocks and votes. A batch of blocks, or the votes of a thousand
+ * validators, have far fewer items.
+ */
+export const MESSAGE_LIMITS: Parameters<typeof strict>[1] = { items: 65_536, textBytes: LONGEST_TEXT };
+
 /** Encodes a bigint as hexadecimal text. */
 const BIG: Codec<bigint> = {
   write: (writer, value) => text.write(writer, value.toString(16)),
@@ -107,7 +135,7 @@ const PROPOSAL: Codec<Proposal> = struct<Proposal>({
   signature: text,
 });
 
-export const messageCodec: Codec<Message> = union<Message>({
+const MESSAGE: Codec<Message> = union<Message>({
   block: [1, { block: blockCodec }],
   status: [2, { head: struct<BlockId>({ hash: text, height: NUMBER }) }],
   fetch: [3, { from: NUMBER }],
@@ -116,6 +144,8 @@ export const messageCodec: Codec<Message> = union<Message>({
   votes: [6, { height: NUMBER, votes: list(VOTE) }],
   wanted: [7, { height: NUMBER }],
 });
+
+export const messageCodec: Codec<Message> = strict(MESSAGE, MESSAGE_LIMITS);
 
 export const recordCodec: Codec<Record> = union<Record>({
   root: [1, { block: blockCodec, updates: VALIDATORS, state: stateCodec }],

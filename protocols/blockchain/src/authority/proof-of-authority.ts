@@ -13,7 +13,7 @@ import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
 import { CHAIN_DEFAULTS, type ChainConfig, checkedSettings } from "../config.ts";
 import type { EngineRequest, EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
-import type { Address, Crypto, Hash } from "../crypto.ts";
+import { type Address, type Crypto, type Hash, LONGEST_TEXT } from "../crypto.ts";
 import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { AuthoritySeal, SignerVote } from "../seals.ts";
 import { AuthorityRules, isInTurn, maySign } from "./rules.ts";
@@ -207,6 +207,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   private onVote(ctx: Ctx, vote: SignerVote): EngineResponse {
     const address = this.config.signer?.address;
     if (address === undefined || !this.tree.head.state.signers.includes(address)) return "refused";
+    if (vote.candidate.length > LONGEST_TEXT) return "refused";
     this.votes = withOwnVote(this.votes, vote);
     this.wake(ctx, this.head.height + 1);
     return "done";

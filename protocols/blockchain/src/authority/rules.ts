@@ -8,7 +8,7 @@
 import { type Ballot, endsEpoch, isUseful, withBallot } from "../ballots.ts";
 import type { Header } from "../block.ts";
 import type { Validator, AuthoritySeal, SignerVote } from "../seals.ts";
-import type { Address, Crypto, Hash } from "../crypto.ts";
+import { type Address, type Crypto, type Hash, LONGEST_TEXT } from "../crypto.ts";
 import { equalPower, isSignedByProposer, type Rules } from "../rules.ts";
 import type { AuthorityState } from "../state.ts";
 
@@ -42,6 +42,7 @@ export class AuthorityRules implements Rules<AuthorityState> {
     if (timestamp < before.timestamp + this.config.periodMs / 1000) {
       return "authority-R3: the block is too soon after its parent";
     }
+    if ((seal.vote?.candidate.length ?? 0) > LONGEST_TEXT) return "blockchain-B1: the candidate's address is too long";
     const isLast = endsEpoch(height, this.config.epochBlocks);
     if (!isSame(seal.signers, isLast ? signers : []) || (isLast && seal.vote !== undefined)) {
       return "authority-R4: the last block of an epoch lists all signers and has no vote";

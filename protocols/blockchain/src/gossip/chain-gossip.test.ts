@@ -96,3 +96,56 @@ test("names of any length are not accepted from other nodes", () => {
   const bytes = encode(gossipCodec, sent("a".repeat(301)));
   assert.throws(() => decode(gossipCodec, bytes), MalformedInput);
 });
+
+/** A node with the peers a and b. `deliver` returns what it sends in response, as that arrives at the other end. */
+function alone() {
+  const gossip = new ChainGossip(fakeCrypto);
+  const sent: GossipMessage[] = [];
+  const ignore = (): void => {};
+  const sendEagerly = (_to: NodeId, message: GossipMessage) =>
+    sent.push(decode(gossipCodec, encode(gossipCodec, message)));
+  // The cast is safe because the tests cause no other effects.
+  const ctx = {
+    now: 0,
+    sendEagerly,
+    setTimer: ignore,
+    replyEagerly: ignore,
+    outputEagerly: ignore,
+  } as unknown as Context<GossipVocabulary>;
+  gossip.onRequest(ctx, 0, { type: "peers", peers: ["a", "b"] });
+  const flush = (): readonly GossipMessage[] => (gossip.onIdle(ctx), sent.splice(0));
+  const deliver = (from: NodeId, message: GossipMessage) => (gossip.onMessage(ctx, from, message), flush());
+  const spread = (transaction: Uint8Array) => gossip.onRequest(ctx, 0, { type: "spread", transaction });
+  return { deliver, spread, flush };
+}
+
+const ANNOUNCED: GossipMessage = { type: "announce", hashes: [fakeCrypto.hash(VALID)] };
+
+test("a node that announces endless transactions does not keep those of others out", () => {
+  const { deliver } = alone();
+  for (let i = 0; i < 17; i++)
+    deliver("a", { type: "announce", hashes: Array.from({ length: 4096 }, (_, j) => `${i} ${j}`) });
+  assert.deepEqual(deliver("b", ANNOUNCED), [{ ...ANNOUNCED, type: "want" }]);
+});
+
+test("a transaction that the pool has not taken from one node is still fetched from another", () => {
+  const { deliver } = alone();
+  deliver("a", { type: "transactions", transactions: [VALID] });
+  assert.equal(deliver("b", ANNOUNCED).length, 1);
+});
+
+test("a node that requests the same transaction again and again gets it only so often", () => {
+  const { deliver, spread } = alone();
+  const large = new Uint8Array(1 << 20);
+  spread(large);
+  deliver("a", { type: "want", hashes: [] });
+  const want = { type: "want", hashes: [fakeCrypto.hash(large)] } as const;
+  assert.equal(Array.from({ length: 100 }, () => deliver("a", want)).flat().length, 17);
+  assert.equal(deliver("b", want).length, 1);
+});
+
+test("many small transactions are sent in messages that the decoder accepts", () => {
+  const { spread, flush } = alone();
+  for (let i = 0; i < 5000; i++) spread(Uint8Array.of(i >> 8, i));
+  assert.equal(flush().length, 4);
+});

@@ -12,20 +12,23 @@
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 
+import { Allowances, STRANGERS } from "../allowances.ts";
 import type { Crypto, Hash } from "../crypto.ts";
-import type { GossipMessage, GossipRequest, GossipVocabulary } from "./messages.ts";
+import { type GossipMessage, type GossipRequest, type GossipVocabulary, MESSAGE_ITEMS } from "./messages.ts";
 import { Neighbours } from "./neighbours.ts";
 
 type Ctx = Context<GossipVocabulary>;
 
-/** A transaction that has arrived. */
+/** A transaction that this node's pool has accepted. */
 interface Known {
   readonly at: number;
-  /** The transaction's bytes. Undefined until this node's transaction pool has accepted it. */
-  readonly transaction: Uint8Array | undefined;
+  readonly transaction: Uint8Array;
 }
 
-/** A transaction that was announced and has not arrived. */
+/**
+ * A transaction that was announced, and that the pool has not accepted. Its arrival alone does not count, because the
+ * execution layer may ignore the sender, which could then keep the transaction from this node.
+ */
 interface Missing {
   readonly askedAt: number;
   /** The nodes that have announced the transaction. The first of them is the one currently asked for it. */
@@ -42,18 +45,21 @@ interface Batch {
 /** If a node does not deliver a transaction within this time, the next node that announced it is asked. */
 const WANT_MS = 500;
 /**
- * How long this node remembers a received transaction. During that time it serves the transaction to others, and does
+ * How long this node remembers an accepted transaction. During that time it serves the transaction to others, and does
  * not request it again. It must forget eventually, so that it can fetch the transaction again if its pool has dropped
  * it.
  */
 const KNOWN_MS = 10_000;
 /**
- * Maximum number of received transactions that this node remembers. The same limit applies to those that were announced
- * but have not arrived.
+ * Maximum number of accepted transactions that this node remembers. The same limit applies to the missing ones.
  */
 const TRANSACTIONS_MAX = 65_536;
 const KNOWN_BYTES = 32 << 20;
 const HOLDERS_MAX = 8;
+/** How many new transactions one node may announce in a second. One node thus cannot take all room for missing ones. */
+const ANNOUNCED_PER_SECOND = 8_192;
+/** How many bytes of transactions one node may request in a second. */
+const WANTED_PER_SECOND = 8 << 20;
 /** Size limit of a message with transactions. The transaction that crosses the limit is still included. */
 const MESSAGE_BYTES = 1 << 20;
 
@@ -68,11 +74,13 @@ export class ChainGossip implements Process<GossipVocabulary> {
   readonly neighbours: Neighbours = new Neighbours();
   private readonly crypto: Crypto;
   private peers: readonly NodeId[] = [];
-  /** Recently received transactions by hash, oldest first. */
+  /** Recently accepted transactions by hash, oldest first. */
   private readonly known: Map<Hash, Known> = new Map();
   private knownBytes = 0;
   private readonly missing: Map<Hash, Missing> = new Map();
   private readonly batches: Map<NodeId, Batch> = new Map();
+  private readonly announced: Allowances = new Allowances(ANNOUNCED_PER_SECOND);
+  private readonly wanted: Allowances = new Allowances(WANTED_PER_SECOND);
 
   constructor(crypto: Crypto) {
     this.crypto = crypto;
@@ -92,9 +100,9 @@ export class ChainGossip implements Process<GossipVocabulary> {
       case "announce":
         return this.onAnnounce(ctx, from, message.hashes);
       case "want":
-        return this.onWant(from, message.hashes);
+        return this.onWant(ctx, from, message.hashes);
       case "transactions":
-        return this.onTransactions(ctx, from, message.transactions);
+        return ctx.outputEagerly({ type: "transactions", from, transactions: message.transactions });
       default:
         return this.neighbours.onMessage(ctx, from, message);
     }
@@ -112,8 +120,8 @@ export class ChainGossip implements Process<GossipVocabulary> {
   /** Sends everything collected in this turn of the event loop, so that many transactions share one message. */
   onIdle(ctx: Ctx): void {
     for (const [to, { announce, want, transactions }] of this.batches) {
-      if (announce.length > 0) ctx.sendEagerly(to, { type: "announce", hashes: announce });
-      if (want.length > 0) ctx.sendEagerly(to, { type: "want", hashes: want });
+      for (const hashes of partsOf(announce)) ctx.sendEagerly(to, { type: "announce", hashes });
+      for (const hashes of partsOf(want)) ctx.sendEagerly(to, { type: "want", hashes });
       for (const part of partsOf(transactions)) {
         ctx.sendEagerly(to, { type: "transactions", transactions: part });
       }
@@ -136,12 +144,15 @@ export class ChainGossip implements Process<GossipVocabulary> {
 
   private onAnnounce(ctx: Ctx, from: NodeId, hashes: readonly Hash[]): void {
     this.forgetOld(ctx);
+    const account = this.accountOf(from);
     for (const hash of hashes) {
       if (this.known.has(hash)) continue;
       const missing = this.missing.get(hash);
       if (missing === undefined) {
+        if (this.missing.size >= TRANSACTIONS_MAX || this.announced.waitMs(ctx.now, account) > 0) continue;
         if (this.missing.size === 0) ctx.setTimer("want", WANT_MS);
-        if (this.missing.size < TRANSACTIONS_MAX) this.ask(ctx, hash, [from]);
+        this.announced.spend(ctx.now, account, 1);
+        this.ask(ctx, hash, [from]);
       } else if (missing.holders.length < HOLDERS_MAX && !missing.holders.includes(from)) {
         this.missing.set(hash, { ...missing, holders: [...missing.holders, from] });
       }
@@ -153,6 +164,10 @@ export class ChainGossip implements Process<GossipVocabulary> {
     this.batchFor(holders[0]!).want.push(hash);
   }
 
+  private accountOf(node: NodeId): NodeId {
+    return this.peers.includes(node) || this.neighbours.all.includes(node) ? node : STRANGERS;
+  }
+
   private askOthers(ctx: Ctx): void {
     for (const [hash, { askedAt, holders }] of this.missing) {
       if (ctx.now < askedAt + WANT_MS) continue;
@@ -162,26 +177,21 @@ export class ChainGossip implements Process<GossipVocabulary> {
     if (this.missing.size > 0) ctx.setTimer("want", WANT_MS / 2);
   }
 
-  private onWant(from: NodeId, hashes: readonly Hash[]): void {
+  private onWant(ctx: Ctx, from: NodeId, hashes: readonly Hash[]): void {
+    const account = this.accountOf(from);
     for (const hash of new Set(hashes)) {
       const transaction = this.known.get(hash)?.transaction;
-      if (transaction !== undefined) this.batchFor(from).transactions.push(transaction);
+      if (transaction === undefined || this.wanted.waitMs(ctx.now, account) > 0) continue;
+      this.wanted.spend(ctx.now, account, transaction.length);
+      this.batchFor(from).transactions.push(transaction);
     }
   }
 
-  private onTransactions(ctx: Ctx, from: NodeId, transactions: readonly Uint8Array[]): void {
-    for (const transaction of transactions) {
-      const hash = this.crypto.hash(transaction);
-      if (!this.known.has(hash)) this.remember(ctx, hash, undefined);
-    }
-    ctx.outputEagerly({ type: "transactions", from, transactions });
-  }
-
-  private remember(ctx: Ctx, hash: Hash, transaction: Uint8Array | undefined): void {
+  private remember(ctx: Ctx, hash: Hash, transaction: Uint8Array): void {
     this.missing.delete(hash);
     this.forget(hash);
     this.known.set(hash, { at: ctx.now, transaction });
-    this.knownBytes += transaction?.length ?? 0;
+    this.knownBytes += transaction.length;
     this.forgetOld(ctx);
   }
 
@@ -194,7 +204,7 @@ export class ChainGossip implements Process<GossipVocabulary> {
   }
 
   private forget(hash: Hash): void {
-    this.knownBytes -= this.known.get(hash)?.transaction?.length ?? 0;
+    this.knownBytes -= this.known.get(hash)?.transaction.length ?? 0;
     this.known.delete(hash);
   }
 
@@ -205,12 +215,13 @@ export class ChainGossip implements Process<GossipVocabulary> {
   }
 }
 
-function* partsOf(transactions: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
+/** Splits hashes or transactions into as many messages as the limits on one message demand. */
+function* partsOf<T extends Hash | Uint8Array>(items: readonly T[]): Generator<readonly T[]> {
   let [start, bytes] = [0, 0];
-  for (const [i, { length }] of transactions.entries()) {
+  for (const [i, { length }] of items.entries()) {
     bytes += length;
-    if (bytes <= MESSAGE_BYTES && i < transactions.length - 1) continue;
-    yield transactions.slice(start, i + 1);
+    if (bytes <= MESSAGE_BYTES && i + 1 - start < MESSAGE_ITEMS && i < items.length - 1) continue;
+    yield items.slice(start, i + 1);
     [start, bytes] = [i + 1, 0];
   }
 }

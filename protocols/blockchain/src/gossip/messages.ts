@@ -5,9 +5,9 @@ import {
   bool,
   bytes,
   type Codec,
-  demand,
   list,
   type NodeId,
+  strict,
   text,
   uint,
   union,
@@ -56,27 +56,23 @@ export type GossipVocabulary = VocabularyOf<{
   Output: GossipOutput;
 }>;
 
-/** Encodes a hash or a node's name. The length is limited because receivers keep many of them in memory. */
-const NAME: Codec<string> = {
-  write: (writer, name) => text.write(writer, name),
-  read(reader) {
-    const name = text.read(reader);
-    demand(name.length <= 300, "a hash or a node's name is too long");
-    return name;
-  },
-};
+/** The most hashes or transactions in one message. */
+export const MESSAGE_ITEMS = 4_096;
 
 /** The numeric tags are part of the wire format: add new ones, but never renumber them. */
-export const gossipCodec: Codec<GossipMessage> = union<GossipMessage>({
+const MESSAGE: Codec<GossipMessage> = union<GossipMessage>({
   transactions: [1, { transactions: list(bytes) }],
-  announce: [2, { hashes: list(NAME) }],
-  want: [3, { hashes: list(NAME) }],
+  announce: [2, { hashes: list(text) }],
+  want: [3, { hashes: list(text) }],
   join: [4, {}],
-  forwardJoin: [5, { node: NAME, ttl: uint }],
+  forwardJoin: [5, { node: text, ttl: uint }],
   neighbour: [6, { urgent: bool }],
   neighbourReply: [7, { accepted: bool }],
   disconnect: [8, {}],
-  shuffle: [9, { origin: NAME, nodes: list(NAME), ttl: uint }],
-  shuffleReply: [10, { nodes: list(NAME) }],
+  shuffle: [9, { origin: text, nodes: list(text), ttl: uint }],
+  shuffleReply: [10, { nodes: list(text) }],
   keepAlive: [11, {}],
 });
+
+/** The longest text is a node's name, which consists of a host name and a port. */
+export const gossipCodec: Codec<GossipMessage> = strict(MESSAGE, { items: MESSAGE_ITEMS, textBytes: 300 });

@@ -15,11 +15,6 @@ import { totalPower } from "./validators.ts";
  * each block, so a faulty validator must not be able to pile them up.
  */
 export const BALLOTS_EACH = 16;
-/**
- * The longest address that a vote may name, in characters. Every node hashes the ballots for each block, so their size
- * must be bounded.
- */
-export const LONGEST_CANDIDATE = 128;
 
 /** Whether a vote asks for a change that is possible in this state. */
 export function counts({ admitted, expelled, validators }: StakeState, vote: SignerVote): boolean {

@@ -30,6 +30,11 @@ export interface StakeConfig extends ChainConfig {
    * delay.
    */
   readonly growthMs: number;
+  /**
+   * The size of the largest block that may be proposed, with its header. It bounds the memory that a faulty proposer can
+   * take up. Must be the same on every node, and execution must build smaller payloads.
+   */
+  readonly proposalBytes: number;
   /** Interval at which votes are retransmitted. */
   readonly resendMs: number;
   /**
@@ -53,6 +58,7 @@ export const STAKE_DEFAULTS: Omit<StakeConfig, "crypto" | "signer" | "genesis" |
   proposeMs: 3_000,
   voteMs: 1_000,
   growthMs: 500,
+  proposalBytes: 10 << 20,
   resendMs: 1_000,
   evidenceBlocks: 100_000,
   downtimeBlocks: 1_000,

@@ -20,13 +20,15 @@ const MOST: { readonly [type in HeightMessage["type"]]: number } = { proposal: 1
 export class EarlyMessages {
   private all: readonly Early[] = [];
 
-  add(from: NodeId, message: HeightMessage): void {
-    const isOfKind = (each: Early): boolean => {
-      return each.from === from && each.message.type === message.type;
+  /** Keeps a message. The sender's oldest ones are dropped if they have more than `votesMax` votes together. */
+  add(from: NodeId, message: HeightMessage, votesMax: number): void {
+    let [messages, votes] = [0, 0];
+    const isKept = (each: Early): boolean => {
+      if (each.from !== from || each.message.type !== message.type) return true;
+      if (each.message.type === "votes") votes += each.message.votes.length;
+      return ++messages <= MOST[message.type] && votes <= votesMax;
     };
-    const same = this.all.filter(isOfKind);
-    const kept = new Set(same.slice(Math.max(0, same.length + 1 - MOST[message.type])));
-    this.all = [...this.all.filter((each) => !isOfKind(each) || kept.has(each)), { from, message }];
+    this.all = [{ from, message }, ...this.all.toReversed()].filter(isKept).toReversed();
   }
 
   /** Removes and returns all buffered messages. */

@@ -143,12 +143,12 @@ test("one clock that is ahead does not delay the other validators", () => {
   assert.ok(simulation.process("b")!.head.height > 45);
 });
 
-/** A faulty validator that sends hundreds of votes with invalid signatures instead of its own vote. */
+/** A faulty validator that sends a hundred votes with invalid signatures instead of its own vote. */
 class Forger extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "votes") return;
     const [vote] = message.votes;
-    const votes = Array.from({ length: 500 }, (_, i) => ({ ...vote!, hash: `${i}`, voter: "a" }));
+    const votes = Array.from({ length: 100 }, (_, i) => ({ ...vote!, hash: `${i}`, voter: "a" }));
     for (const peer of this.peers) ctx.send(peer, { ...message, votes });
   }
 }

@@ -16,18 +16,19 @@
  * `hasStakes: false`, nothing else changes the validator set, which suits a consortium.
  */
 
-import type { NodeId } from "@quorate/kernel";
+import { invariant, type NodeId } from "@quorate/kernel";
 
 import { nextVote, withOwnVote } from "../ballots.ts";
 import { ChainNode, type Ctx, type OwnRequest, type OwnTimer, type Verdict } from "../chain-node.ts";
 import { checkedSettings } from "../config.ts";
 import type { EngineResponse } from "../engine.ts";
-import type { Block, Header } from "../block.ts";
-import type { Address, Hash } from "../crypto.ts";
+import { type Block, hasEmptyProof, type Header } from "../block.ts";
+import { type Address, type Hash, LONGEST_TEXT } from "../crypto.ts";
 import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Message, Proposal, Record } from "../messages.ts";
 import type { SignerVote, StakeSeal, Vote, VoteKind } from "../seals.ts";
-import { BALLOTS_EACH, counts, decided, LONGEST_CANDIDATE } from "./admission.ts";
+import { sizeOf } from "../wire.ts";
+import { BALLOTS_EACH, counts, decided } from "./admission.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
 import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
@@ -36,7 +37,7 @@ import { EvidenceBook } from "./evidence-book.ts";
 import { ProposalBook } from "./proposal-book.ts";
 import { isQuorum, proposerOf, type Seat } from "./validators.ts";
 import { VoteBook } from "./vote-book.ts";
-import { isProposal, isSigned, signProposal, signVote } from "./votes.ts";
+import { isBounded, isProposal, isSigned, signProposal, signVote } from "./votes.ts";
 
 /** A block, and the round in which it had a quorum of prevotes. */
 interface Backed {
@@ -49,7 +50,7 @@ type Given = Pick<StakeConfig, "crypto" | "genesis" | "peers"> & Partial<StakeCo
 /** A proposal for a future round is kept only if it is at most this many rounds ahead. */
 const PROPOSALS_AHEAD = 3;
 /** A message may carry at most this many votes per validator. A correct node never holds that many. */
-const VOTES_EACH = 200;
+const VOTES_EACH = 32;
 
 /**
  * Validators decide on each block by two rounds of votes, weighted by stake (Tendermint).
@@ -168,15 +169,27 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private onHeightMessage(ctx: Ctx, from: NodeId, message: HeightMessage): void {
     const height = message.type === "votes" ? message.height : message.proposal.height;
     const next = this.tree.head.block.height + 1;
-    if (height === next && this.isReady(ctx)) {
-      // A peer has begun this height, so the chain is not idle.
-      if (this.peers.includes(from)) this.wake(ctx, height);
-      if (message.type === "proposal") this.consider(ctx, message.proposal);
-      else if (!this.countAll(ctx, message.votes)) this.blame(ctx, from);
-      this.progress(ctx);
-    } else if (height === next || height === next + 1) {
-      this.early.add(from, message);
-    }
+    if (height !== next && height !== next + 1) return;
+    if (!this.isSmall(message)) return this.blame(ctx, from);
+    const isPeer = this.peers.includes(from);
+    const votesMax = VOTES_EACH * this.seats.length;
+    if (height > next || !this.isReady(ctx)) return isPeer ? this.early.add(from, message, votesMax) : undefined;
+    // A peer has begun this height, so the chain is not idle.
+    if (isPeer) this.wake(ctx, height);
+    // A correct node verifies votes before it relays them, so a forged vote is the sender's fault.
+    const isCorrect =
+      message.type === "proposal"
+        ? this.consider(ctx, message.proposal)
+        : message.votes.length <= votesMax && message.votes.every((vote) => this.count(ctx, vote));
+    if (!isCorrect) this.blame(ctx, from);
+    this.progress(ctx);
+  }
+
+  /** Whether a message may be verified or kept, because none of its parts is too large (blockchain-B1). */
+  protected isSmall(message: HeightMessage): boolean {
+    if (message.type === "votes") return message.votes.every(isBounded);
+    const { block, signature } = message.proposal;
+    return hasEmptyProof(block) && signature.length <= LONGEST_TEXT && sizeOf(block) <= this.config.proposalBytes;
   }
 
   // Rounds.
@@ -402,7 +415,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private onVote(ctx: Ctx, vote: SignerVote): EngineResponse {
     const isBarred = vote.authorize && this.tree.head.state.expelled.includes(vote.candidate);
     const isValidator = this.seats.some(({ address }) => address === this.config.signer?.address);
-    if (!isValidator || isBarred || vote.candidate.length > LONGEST_CANDIDATE) return "refused";
+    if (!isValidator || isBarred || vote.candidate.length > LONGEST_TEXT) return "refused";
     this.ownVotes = withOwnVote(this.ownVotes, vote).slice(-BALLOTS_EACH);
     if (this.hasNews()) this.wake(ctx, this.head.height + 1);
     return "done";
@@ -428,6 +441,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private propose(ctx: Ctx, block: Block, validRound: number): void {
     const { height, round } = this;
     const hash = hashOf(this.config.crypto, block);
+    invariant(sizeOf(block) <= this.config.proposalBytes, "execution builds blocks of at most proposalBytes");
     const proposal = this.signedProposal({ height, round, block, validRound });
     // Add the proposal before writing its record, because the write may trigger a checkpoint, which must include the
     // proposal.
@@ -443,29 +457,32 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Checks another validator's proposal, and passes its block on for validation. A proposal that breaks a rule is
-   * ignored, so the round ends without a block.
+   * Checks another validator's proposal, and passes its block on for validation. Returns false if no correct node sends
+   * such a proposal. The round then ends without a block.
    */
-  private consider(ctx: Ctx, proposal: Proposal): void {
+  private consider(ctx: Ctx, proposal: Proposal): boolean {
     const { round, block, validRound } = proposal;
-    const isLate = round < this.round || round > this.round + PROPOSALS_AHEAD;
-    if (isLate || this.proposals.of(round) !== undefined || validRound >= round) return;
+    const { head } = this.tree;
+    if (round < this.round || round > this.round + PROPOSALS_AHEAD || this.proposals.of(round)) return true;
+    if (block.seal.type !== "stake" || validRound < -1 || validRound >= round) return false;
+    // These two may not be the proposer's fault. This node's clock may be wrong, or it may have started at a checkpoint
+    // that does not list the changes of power.
+    if (this.isEarly(ctx, block) || !isSameUpdates(block.seal.updates, head.updates)) return true;
     const proposer = proposerOf(this.seats, round);
-    if (!isProposal(this.config.crypto, this.chain, proposal, proposer)) return;
-    if ((validRound < 0 && block.proposer !== proposer) || !this.isAcceptable(ctx, block)) return;
+    if (!isProposal(this.config.crypto, this.chain, proposal, proposer)) return false;
+    if ((validRound < 0 && block.proposer !== proposer) || typeof this.stateAfter(head, block) === "string")
+      return false;
     this.proposals.add(proposal, hashOf(this.config.crypto, block), false);
     this.validateCandidates(ctx);
+    return true;
   }
 
-  private isAcceptable(ctx: Ctx, block: Block): boolean {
-    const { head } = this.tree;
-    if (block.parent !== head.hash || this.isEarly(ctx, block)) return false;
-    if (typeof this.stateAfter(head, block) === "string") return false;
-    return block.seal.type === "stake" && isSameUpdates(block.seal.updates, head.updates);
-  }
-
+  /**
+   * Has the blocks validated that matter in this round. A later round's block must wait. Otherwise a faulty validator
+   * could delay every height with a slow block for a round that never comes (stake-L2).
+   */
   private validateCandidates(ctx: Ctx): void {
-    for (const [hash, block] of this.proposals.takeUnasked()) {
+    for (const [hash, block] of this.proposals.takeUnasked([this.proposals.of(this.round)?.hash, this.valid?.hash])) {
       // Output eagerly, without waiting for the disk, because this request depends on no log record.
       ctx.outputEagerly({ type: "validate", hash, block, offenders: this.offendersOf(block) });
     }
@@ -504,24 +521,11 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return signVote(this.config.crypto, this.chain, this.config.signer!, vote);
   }
 
-  /**
-   * Records the votes of one message. Returns false if the message has too many votes or a forged one. The sender must
-   * then be faulty, because a correct node verifies votes before it relays them.
-   */
-  private countAll(ctx: Ctx, votes: readonly Vote[]): boolean {
-    if (votes.length > VOTES_EACH * this.seats.length) return false;
-    return votes.every((vote) => this.count(ctx, vote));
-  }
-
-  /**
-   * Records one vote, and keeps evidence if it contradicts an earlier one. Returns false only if the signature is
-   * invalid.
-   */
+  /** Records one vote, and keeps evidence if it contradicts an earlier one. Returns false if no correct node sends it. */
   private count(ctx: Ctx, vote: Vote): boolean {
     const { round, kind, voter, hash } = vote;
-    if (vote.height !== this.height) return true;
+    if (vote.height !== this.height || !this.seats.some(({ address }) => address === voter)) return false;
     if (round > this.round && this.votes.hasManyAfter(this.round, voter)) return true;
-    if (!this.seats.some(({ address }) => address === voter)) return true;
     const known = this.votes.of(round, kind, voter);
     if (known.some((each) => each.hash === hash)) return true;
     const [first] = known;
@@ -543,7 +547,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    */
   private resend(ctx: Ctx): void {
     const { valid, round, height } = this;
-    const recent = this.votes.since(round - 1);
+    const recent = this.votes.around(round);
     const quorum = valid === undefined ? [] : this.votes.for(valid.round, "prevote", valid.hash);
     const votes = [...recent, ...quorum];
     const known = this.proposals.of(round);

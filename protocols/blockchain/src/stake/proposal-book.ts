@@ -54,9 +54,11 @@ export class ProposalBook {
     if (candidate !== undefined) candidate.isValid ??= isValid;
   }
 
-  /** Returns the blocks that the execution layer has not been asked to validate yet, and marks them as asked. */
-  takeUnasked(): readonly (readonly [Hash, Block])[] {
-    const unasked = [...this.candidates].filter(([, { isAsked }]) => !isAsked);
+  /**
+   * Returns those of these blocks that the execution layer has not been asked to validate yet, and marks them as asked.
+   */
+  takeUnasked(hashes: readonly (Hash | undefined)[]): readonly (readonly [Hash, Block])[] {
+    const unasked = [...this.candidates].filter(([hash, { isAsked }]) => !isAsked && hashes.includes(hash));
     for (const [, candidate] of unasked) candidate.isAsked = true;
     return unasked.map(([hash, { block }]) => [hash, block]);
   }

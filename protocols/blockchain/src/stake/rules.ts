@@ -13,9 +13,9 @@ import { type Ballot, endsEpoch } from "../ballots.ts";
 import type { Entry } from "../block-tree.ts";
 import type { Header } from "../block.ts";
 import type { SignerVote, StakeSeal, Validator } from "../seals.ts";
-import type { Address, Hash } from "../crypto.ts";
+import { type Address, type Hash, LONGEST_TEXT } from "../crypto.ts";
 import { equalPower, type Rules } from "../rules.ts";
-import { decided, granted, LONGEST_CANDIDATE, withVote } from "./admission.ts";
+import { decided, granted, withVote } from "./admission.ts";
 import type { StakeConfig } from "./config.ts";
 import { isQuorum, rotate, updated } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
@@ -104,11 +104,14 @@ export class StakeRules implements Rules<StakeState> {
 
   private faultOf(before: StakeState, height: number, { absent, evidence, vote }: StakeSeal): string | undefined {
     const { crypto, chain, evidenceBlocks, hasStakes } = this.config;
-    if ((vote?.candidate.length ?? 0) > LONGEST_CANDIDATE) {
+    if ((vote?.candidate.length ?? 0) > LONGEST_TEXT) {
       return "stake-R5: the candidate's address is too long";
     }
     if (!hasStakes && absent.length + evidence.length > 0) {
       return "stake-R7: without stakes, nobody is jailed or slashed";
+    }
+    if (absent.length !== before.validators.filter(({ address }) => absent.includes(address)).length) {
+      return "stake-R3: only validators are absent, and each is named once";
     }
     if (!isQuorum(before.validators, ({ address }) => !absent.includes(address))) {
       return "stake-R3: more than two thirds have committed the parent";

@@ -7,8 +7,11 @@ import type { Validator, Vote, VoteKind } from "../seals.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hasCorrect } from "./validators.ts";
 
-/** For each validator, at most this many votes are kept for rounds that this node has not reached yet. */
-const VOTES_AHEAD = 100;
+/**
+ * For each validator, at most this many votes are kept for rounds that this node has not reached yet. A few are enough
+ * to show that it is ahead, and it retransmits those that matter.
+ */
+const VOTES_AHEAD = 8;
 
 export class VoteBook {
   private readonly rounds: Map<number, Vote[]> = new Map();
@@ -35,9 +38,9 @@ export class VoteBook {
     return this.where((vote) => vote.voter === voter);
   }
 
-  /** The votes of this round and of later ones. */
-  since(round: number): readonly Vote[] {
-    return this.where((vote) => vote.round >= round);
+  /** The votes of this round, of the one before and of the one after. */
+  around(round: number): readonly Vote[] {
+    return this.where((vote) => Math.abs(vote.round - round) <= 1);
   }
 
   /** Whether a validator has reached the limit of votes kept for rounds after `round`. */

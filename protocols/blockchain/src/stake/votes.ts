@@ -2,7 +2,7 @@
 
 import { utf8 } from "@quorate/kernel";
 
-import type { Address, Crypto, Hash, Signer } from "../crypto.ts";
+import { type Address, type Crypto, type Hash, LONGEST_TEXT, type Signer } from "../crypto.ts";
 import { hashOf } from "../hashing.ts";
 import type { Proposal } from "../messages.ts";
 import type { Vote, Equivocation } from "../seals.ts";
@@ -53,6 +53,11 @@ export function isProposal(crypto: Crypto, chain: Hash, proposal: Proposal, prop
   return crypto.verify(proposer, proposedHash(crypto, chain, proposal), proposal.signature);
 }
 
+/** Whether a vote is small enough to be kept. Its signature does not show that, since a voter can sign anything. */
+export function isBounded({ hash, voter, signature }: Vote): boolean {
+  return Math.max(hash.length, voter.length, signature.length) <= LONGEST_TEXT;
+}
+
 export function isSigned(crypto: Crypto, chain: Hash, vote: Vote): boolean {
   return crypto.verify(vote.voter, votedHash(crypto, chain, vote), vote.signature);
 }
@@ -68,7 +73,6 @@ export function isEquivocation(crypto: Crypto, chain: Hash, { first, second }: E
     first.height === second.height &&
     first.round === second.round &&
     first.hash !== second.hash &&
-    isSigned(crypto, chain, first) &&
-    isSigned(crypto, chain, second)
+    [first, second].every((vote) => isBounded(vote) && isSigned(crypto, chain, vote))
   );
 }

@@ -1,6 +1,6 @@
 /** The rules of Nakamoto's proof of work, for this package's headers and for those of Bitcoin. */
 
-import type { Header } from "../block.ts";
+import { hasEmptyProof, type Header } from "../block.ts";
 import type { Validator } from "../seals.ts";
 import type { Hash } from "../crypto.ts";
 import type { Rules } from "../rules.ts";
@@ -83,7 +83,7 @@ export class WorkRules implements Rules<WorkState> {
 
   isProven(_before: WorkState, header: Header): boolean {
     const { seal } = header;
-    if (seal.type !== "work") return false;
+    if (seal.type !== "work" || !hasEmptyProof(header)) return false;
     const unsolved = this.config.hashOf({ ...header, seal: { ...seal, nonce: 0 } });
     return this.config.work(unsolved, seal.nonce) <= targetOf(seal.bits)!;
   }
