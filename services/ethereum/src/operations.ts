@@ -17,7 +17,7 @@ const stakeChange = v.strictObject({
 
 /**
  * Returns the operations that the node serves under `/ethereum`.
- * @param opened - Returns the chain, or undefined while it is still being opened.
+ * @param opened - Returns the chain, or undefined while it is still being opened or downloaded.
  */
 export function ethereumOperations(opened: () => ChainInspection | undefined): readonly Operation[] {
   const onChain = <T>(
@@ -28,7 +28,7 @@ export function ethereumOperations(opened: () => ChainInspection | undefined): r
     operation(path, schema, async (body) => {
       const chain = opened();
       if (chain === undefined) {
-        return refused(503, "starting", "this node is opening its chain; try again later");
+        return refused(503, "starting", "this node is opening or downloading its chain; try again later");
       }
       return run(chain, body).catch((error: unknown) => {
         if (error instanceof SkippedBlock) return refused(404, "unknown", error.message);

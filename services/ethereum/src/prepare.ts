@@ -20,7 +20,7 @@ import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
-import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
+import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 import { chainDirectory, type Founding } from "./sync/backup.ts";
 
@@ -38,6 +38,9 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
   const settings = { ...given, validators };
   const reason = followingFault(settings, kind);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
+  if (kind === "dev" && settings.trustedBlock !== "") {
+    throw new ServerError({ code: "settings", reason: "a development chain has no use for --trusted-block" });
+  }
   if (!hasNativeRecovery()) {
     const fault = packageFault(["secp256k1"]) ?? "secp256k1 has no native code for this platform";
     host.logger.warn(`Ethereum checks signatures in slow JavaScript, because ${fault}`);
@@ -113,6 +116,7 @@ async function prepareNetwork(
     chain: networkChain(plan),
     timing: plan.timing,
     stateHistory: historyOf(settings),
+    trusted: trustedOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
     following: hasNeighbours ? { host: own.host, contacts } : undefined,
@@ -154,6 +158,7 @@ function networkService(
     close: (graceMs: number) => chain.close(graceMs),
     stats: () => chain.stats(),
     stall: () => {
+      if (chain.fault !== "") return chain.fault;
       const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
       return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
     },
@@ -162,7 +167,7 @@ function networkService(
   return {
     ...service,
     openBackup: async (mayBeStale) => {
-      const stall = mayBeStale ? "" : service.stall();
+      const stall = mayBeStale || chain.fault !== "" ? "" : service.stall();
       if (stall === "") return chain.openBackup(founding, mayBeStale);
       return `${stall}, so this node may be behind the others: use another node, or --serializable`;
     },
@@ -178,6 +183,11 @@ function foundingOf(settings: EthereumSettings, founderCount: number): Founding 
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
   return { flags: flags.join(" "), genesisFile };
+}
+
+function trustedOf({ trustedBlock }: EthereumSettings): TrustedBlock | undefined {
+  const [height, hash] = trustedBlock.split(":");
+  return hash === undefined ? undefined : { height: Number(height), hash };
 }
 
 /**

@@ -5,6 +5,12 @@ import { RANGES } from "./genesis/parameters.ts";
 /** The protocols that produce the blocks of an Ethereum chain. `dev`: a single node without consensus. */
 const CHAINS = ["dev", "bft", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
 
+/** A block that the operator knows to be in the true chain, with its hash as JSON-RPC shows it. */
+export interface TrustedBlock {
+  readonly height: number;
+  readonly hash: string;
+}
+
 export interface EthereumSettings {
   /** The kind of chain. If it is empty, {@link chainKindOf} picks a default. */
   readonly chain: "" | (typeof CHAINS)[number];
@@ -28,6 +34,8 @@ export interface EthereumSettings {
   /** The Ethereum ports of the nodes to follow, each as `host:port`. */
   readonly follow: readonly string[];
   readonly acceptFollowers: boolean;
+  /** A recent block as `HEIGHT:HASH`, or "". */
+  readonly trustedBlock: string;
   readonly genesisFile: string;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
@@ -114,6 +122,15 @@ export const settings: SettingTable<EthereumSettings> = {
     isPerNode: true,
   },
   acceptFollowers: toggle("exchange blocks and transactions with followers at the Ethereum port"),
+  trustedBlock: {
+    argument: "<block>",
+    description: "a recent block of the Ethereum chain as HEIGHT:HASH; the node serves no history that lacks it",
+    ...parsedText("HEIGHT:HASH, with a height above 0 and a hash of 0x and 64 digits", (block) => {
+      return /^[1-9]\d{0,13}:0x[0-9a-f]{64}$/i.test(block) ? block.toLowerCase() : undefined;
+    }),
+    fallback: "",
+    isPerNode: true,
+  },
   genesisFile: file(
     "genesis file in the format of go-ethereum or Besu, with the Ethereum chain's parameters and initial accounts",
   ),

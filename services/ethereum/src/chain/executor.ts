@@ -3,12 +3,11 @@
 import { type BlockHeader, createBlockHeader, createBlockHeaderFromBytesArray } from "@ethereumjs/block";
 import { RLP } from "@ethereumjs/rlp";
 import type { TypedTransaction } from "@ethereumjs/tx";
-import { type Address, bytesToHex } from "@ethereumjs/util";
+import { type Address, bigIntMin, bytesToHex } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import { BlockExecution, type BlockStart } from "../execution/block-execution.ts";
-import { decodable } from "../execution/decoding.ts";
-import { listRoot } from "../execution/tries.ts";
+import { decodable, itemCount } from "../execution/decoding.ts";
 import { ExecutionTimeout, type Machine } from "../execution/machine.ts";
 import { asAnySender } from "../execution/message.ts";
 import type { Rules } from "../execution/rules.ts";
@@ -81,8 +80,15 @@ export type Verdict =
  */
 const BLOCK_BYTES = 8 << 20;
 /** The space that is reserved in a block for its header and its length prefixes. */
-const HEADER_BYTES = 2048;
+export const HEADER_BYTES = 2048;
 const EXTRA_BYTES = 32;
+/**
+ * Each string or list in a valid block's transactions costs more gas than this. The cheapest are the three of an entry
+ * in an access list, which costs 2,400 gas, of which a fifth can be refunded.
+ */
+const GAS_PER_ITEM = 500n;
+/** The RLP items that every payload may have, for its header. */
+const HEADER_ITEMS = 100;
 /** The most gas that a transaction may have on Ethereum (EIP-7825). It bounds the execution to some seconds. */
 const USUAL_GAS = 2n ** 24n;
 
@@ -177,10 +183,10 @@ export class Executor {
    * @throws ReadFailure if the disk cannot be read. That is no verdict, because the block may be valid.
    */
   async execute(bytes: Uint8Array, parent: ExecutedBlock, proposal: Proposal): Promise<Verdict> {
-    const { rules, machine, get } = this.options;
-    const decoded = this.decode(bytes);
+    const { rules, machine, get, waiting } = this.options;
+    const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? parent.block.header.gasLimit);
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
-    const { header, transactions } = decoded;
+    const { header, items } = decoded;
     const hash = bytesToHex(header.hash());
     if (header.timestamp <= parent.block.header.timestamp) {
       return { type: "invalid", reason: "the timestamp is not later than that of the parent" };
@@ -193,49 +199,62 @@ export class Executor {
     const known = this.built?.hash === hash ? this.built : await get(hash);
     // A block with the same header may have been executed before. Reuse that result only if the same validators were
     // slashed. The header does not list them, but slashing changes the state.
-    if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join()) {
-      // Still check the transactions against the header, because a faulty proposer may send different ones with the
-      // same header.
-      const root = listRoot(transactions.map((tx) => tx.serialize()));
-      return Buffer.compare(root, header.transactionsTrie) === 0
-        ? { type: "valid", block: known }
-        : { type: "invalid", reason: "the transactions are not those of the header" };
-    }
+    if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join())
+      return verdictOn(bytes, known);
     try {
       const block = await machine.run(parent, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
-        for (const tx of transactions) {
+        for (const item of items) {
+          // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.
+          const tx = waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
           if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
           await execution.include(tx);
         }
         return execution.seal();
       });
-      if (block.hash === hash) return { type: "valid", block };
+      if (block.hash === hash) return verdictOn(bytes, block);
       return { type: "invalid", reason: `the header differs from the result ${block.hash}` };
     } catch (error) {
       if (error instanceof ReadFailure) throw error;
       return { type: "invalid", reason: textOf(error) };
     }
   }
+}
 
-  /** Decodes a payload into its header and transactions. Returns the reason as a string if it is malformed. */
-  private decode(bytes: Uint8Array) {
-    const { rules, waiting } = this.options;
-    if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
-    try {
-      const values = RLP.decode(decodable(bytes));
-      if (!Array.isArray(values) || values.length !== 2) return "a block must have a header and a list";
-      const [fields, items] = values as [Uint8Array[], BlockItem[]];
-      const header = createBlockHeaderFromBytesArray(fields, { common: rules });
-      if (header.extraData.length > EXTRA_BYTES) return "the extra data is too long";
-      const transactions = items.map((item) => {
-        return waiting(hashInBlock(item)) ?? decodeInBlock(item, rules);
-      });
-      return { header, transactions };
-    } catch (error) {
-      return textOf(error);
+/** Decodes a payload into its header and its encoded transactions. Returns the reason as a string if it is malformed. */
+function decodePayload(bytes: Uint8Array, rules: Rules, gasLimit: bigint) {
+  if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
+  let itemsLeft = HEADER_ITEMS + Number(bigIntMin(gasLimit, rules.usableGas) / GAS_PER_ITEM);
+  const tooMany = "the block has more fields than its gas can pay for";
+  if ((itemsLeft -= itemCount(bytes)) < 0) return tooMany;
+  try {
+    const values = RLP.decode(decodable(bytes));
+    if (!Array.isArray(values) || values.length !== 2 || !Array.isArray(values[1])) {
+      return "a block must have a header and a list";
     }
+    // The cast is safe because the header's and the transactions' decoders check their fields.
+    const [fields, items] = values as [Uint8Array[], BlockItem[]];
+    // A typed transaction is a string, whose content is RLP again.
+    for (const item of items) if (item instanceof Uint8Array) itemsLeft -= itemCount(item);
+    if (itemsLeft < 0) return tooMany;
+    const header = createBlockHeaderFromBytesArray(fields, { common: rules });
+    return header.extraData.length > EXTRA_BYTES ? "the extra data is too long" : { header, items };
+  } catch (error) {
+    return textOf(error);
   }
+}
+
+/**
+ * Accepts a payload only if it is, byte for byte, the encoding of the block that execution has yielded. The decoders
+ * tolerate other spellings, such as a number with a leading zero. But new nodes hash the bytes without decoding them, and
+ * whether a transaction gets decoded at all depends on a node's pool.
+ */
+function verdictOn(bytes: Uint8Array, block: ExecutedBlock): Verdict {
+  if (Buffer.compare(bytes, encodePayload(block)) === 0) return { type: "valid", block };
+  return {
+    type: "invalid",
+    reason: "the payload is not the canonical encoding of its header and that header's transactions",
+  };
 }
 
 function textOf(error: unknown): string {

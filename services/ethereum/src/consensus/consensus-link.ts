@@ -267,5 +267,10 @@ function addressOf(proposer: string): Address | undefined {
  * all nodes agree on it, but it is predictable.
  */
 export function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
-  return { timestamp, coinbase, random: createHash("sha256").update(parent).digest() };
+  return { timestamp, coinbase, random: randomAfter(parent) };
+}
+
+/** Returns the `mixHash` of the block after the one with this hash in the engine. */
+export function randomAfter(parent: Hash): Uint8Array {
+  return createHash("sha256").update(parent).digest();
 }

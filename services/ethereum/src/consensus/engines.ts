@@ -43,6 +43,7 @@ export interface EngineOptions {
 
 export interface CreatedEngine {
   readonly engine: ProofOfAuthority | ProofOfStake | ProofOfWork;
+  readonly genesis: Block;
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;
@@ -79,7 +80,7 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const hasStakes = kind === "proof-of-stake" && engine instanceof ProofOfStake;
   const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, headMs };
+  return { engine, genesis, genesisHash: hashOf(crypto, genesis), stakeState, headMs };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {

@@ -49,4 +49,12 @@ test("a node is told why it is not accepted as a neighbour", async (t) => {
   const follower = await network.follow("f1", closed);
   assert.match(await refusalOf(follower), /different chain.*--chain proof-of-authority .*--validators 0x/);
   assert.equal(follower.chain.stats()["height"], 0);
+  // It has no state, so it must not answer from the genesis block.
+  const response = await fetch(follower.url, {
+    method: "POST",
+    body: '{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}',
+  });
+  assert.deepEqual([response.status, await response.text()], [503, `${follower.chain.fault}\n`]);
+  assert.equal(await follower.chain.openBackup({ flags: "", genesisFile: "" }, true), follower.chain.fault);
+  assert.equal(follower.chain.inspection, undefined);
 });

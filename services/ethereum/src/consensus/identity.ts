@@ -10,12 +10,15 @@ import { fastestRecovery } from "../execution/signatures.ts";
 import type { Hex } from "../execution/transactions.ts";
 
 const recover = fastestRecovery();
-const SIGNATURE = /^0x[0-9a-f]{130}$/;
+/** The numbers r and s, and the recovery bit. */
+const SIGNATURE = /^0x[0-9a-f]{128}0[01]$/;
+/** Anybody can turn a signature into a second one with the negated s. As in EIP-2, only the lower s is valid. */
+const HIGHEST_S = secp256k1.Point.Fn.ORDER / 2n;
 
 export const crypto: Crypto = Object.freeze({
   hash: (bytes: Uint8Array) => `0x${createHash("sha256").update(bytes).digest("hex")}`,
   verify: (signer: string, hash: string, signature: string) => {
-    if (!SIGNATURE.test(signature)) return false;
+    if (!SIGNATURE.test(signature) || BigInt(`0x${signature.slice(66, 130)}`) > HIGHEST_S) return false;
     const bytes = hexToBytes(signature as Hex);
     try {
       const v = BigInt(bytes[64]!);

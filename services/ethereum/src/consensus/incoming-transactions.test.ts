@@ -24,6 +24,22 @@ test("transactions that wait for their verification have a limit", async () => {
   const client = await open();
   const incoming = new IncomingTransactions(() => {});
   const bytes = transfer(0, 0, addresses[1]!).serialize();
-  await incoming.receive(client, "a", [bytes, new Uint8Array(16 << 20)]);
+  await incoming.receive(client, "a", [bytes, new Uint8Array(4 << 20)]);
   assert.equal(client.pool.size, 0);
+});
+
+test("a node whose transactions the pool keeps refusing is not listened to for a while, but duplicates are free", async (t) => {
+  t.mock.method(performance, "now", () => 0);
+  const client = await open();
+  const incoming = new IncomingTransactions(() => {});
+  const offered = t.mock.method(client.pool, "add");
+  const [valid, tooHigh] = [transfer(0, 0, addresses[1]!).serialize(), transfer(0, 5000, addresses[1]!).serialize()];
+  await incoming.receive(client, "a", [...Array.from({ length: 600 }, () => tooHigh), valid]);
+  assert.deepEqual([offered.mock.callCount(), client.pool.size], [501, 0]);
+  await incoming.receive(
+    client,
+    "b",
+    Array.from({ length: 600 }, () => valid),
+  );
+  assert.deepEqual([offered.mock.callCount(), client.pool.size], [502, 1]);
 });

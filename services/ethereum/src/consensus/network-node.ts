@@ -6,8 +6,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import {
+  type Block,
   CHAIN_DEFAULTS,
-  type Engine,
   type EngineVocabulary,
   type Hash,
   messageCodec,
@@ -27,6 +27,7 @@ import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
 import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
+import type { TrustedBlock } from "../settings.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
@@ -60,6 +61,8 @@ export interface NetworkOptions {
   readonly timing?: BlockTiming;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
+  /** A block that the operator knows to be in the true chain. The node serves no history that lacks it. */
+  readonly trusted?: TrustedBlock | undefined;
   /** The addresses of the initial validators. They must be the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
@@ -152,7 +155,7 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, stakeState, headMs } = createEngine({
+    const { engine, genesis, genesisHash, stakeState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
@@ -211,14 +214,17 @@ export class NetworkNode {
       onDownload: (from, message) => this.sync.downloads.onMessage(from, message),
       onError,
     });
-    this.sync = this.createSync();
+    this.sync = this.createSync(genesis);
   }
 
-  private createSync(): NodeSync {
+  private createSync(genesis: Block): NodeSync {
     const { node, kind, stateHistory, isNewcomer = () => false, onFatal } = this.options;
     return new NodeSync({
       node,
       engine: this.engine,
+      genesis,
+      finalityDepth: isByzantine(kind) ? 0 : CHAIN_DEFAULTS.finalityDepth,
+      trusted: this.options.trusted,
       ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
       link: this.link,
       address: this.address,
@@ -230,6 +236,7 @@ export class NetworkNode {
       sources: () => this.overlay.sources,
       send: (to, message) => this.overlay.sendDownload(to, message),
       onReady: () => this.sendTime(),
+      onChange: () => this.showFault(),
       onFatal,
     });
   }
@@ -256,7 +263,7 @@ export class NetworkNode {
       version,
       send: (tx) => own.add(tx),
       peers: () => [...host.peers.values()].filter(Boolean).length + this.overlay.neighbours.length,
-      catchUp: () => this.catchUp,
+      catchUp: () => this.engine.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
@@ -270,18 +277,15 @@ export class NetworkNode {
       onBug: (method, error) => host.logger.error({ err: error, method }, "a call has failed"),
     });
     this.inform();
-    this.repeating = setInterval(() => {
-      this.inform();
-      this.endpoint?.setFault(this.consensus.fault);
-    }, ENVIRONMENT_MS);
+    this.repeating = setInterval(() => this.inform(), ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
     // A follower needs its own port number to connect to other nodes, because they identify it by that port. With port
-    // 0, the number is known only after `listen`. In that case a follower starts serving clients without catching up
-    // first.
+    // 0, the number is known only after `listen`. In that case a follower opens its port before it has a state.
     if (address.port > 0) this.join(address);
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
     if (address.port === 0) this.join(bound);
+    if (address.port === 0 && this.isFollower) await this.caughtUp(client);
     this.isServing = true;
     return bound;
   }
@@ -298,18 +302,20 @@ export class NetworkNode {
     });
   }
 
-  /** The heights between which this node is catching up, or was when it last did. */
-  private get catchUp(): Engine["catchUp"] {
-    const { downloaded } = this.sync;
-    return downloaded === undefined ? this.engine.catchUp : { from: 0, to: downloaded + 1 };
+  /** Why this node answers no clients, or "" if it has a state that it can vouch for. */
+  get fault(): string {
+    return this.sync.fault;
+  }
+
+  private showFault(): void {
+    this.endpoint?.setFault(this.fault || this.consensus.fault);
   }
 
   /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */
   async openBackup(founding: Founding, mayBeStale: boolean): Promise<OwnBackup | string> {
-    const { open, engine } = this;
-    if (open === undefined || !this.isServing || !this.sync.isReady) {
-      return "this node is still opening or downloading the chain: use another node";
-    }
+    const { open, engine, fault } = this;
+    if (fault !== "") return fault;
+    if (open === undefined || !this.isServing) return "this node is still opening the chain: use another node";
     if (!mayBeStale && engine.head.height < (engine.catchUp?.to ?? 0)) {
       return "this node is catching up with the chain: use another node, or --serializable";
     }
@@ -331,9 +337,9 @@ export class NetworkNode {
     this.overlay.join(formatAddress({ host: following.host, port }), following.contacts);
   }
 
-  /** The operators' interface to the chain. It is undefined until the chain is open. */
+  /** The operators' interface to the chain. It is undefined until this node has a state. */
   get inspection(): ChainInspection | undefined {
-    if (this.open === undefined) return undefined;
+    if (this.open === undefined || !this.sync.isReady) return undefined;
     const vote = (candidate: string, authorize: boolean): Promise<boolean> => {
       return new Promise((resolve) => {
         const request = { type: "vote", candidate: candidate.toLowerCase(), authorize } as const;
@@ -435,12 +441,13 @@ export class NetworkNode {
 
   /**
    * Waits until the head block is recent. A client that switched to this node could otherwise read an outdated nonce,
-   * and use it a second time. If the chain does not advance, the wait times out and the node serves what it has.
+   * and use it a second time. If the chain does not advance, the wait times out. The node then serves the state
+   * that it has, or turns clients away until it has one.
    * The head of an idle chain is old, so the node asks the validators for a block.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !this.isRecent(chain.head)) {
+    while (performance.now() < deadline && !(this.sync.isReady && this.isRecent(chain.head))) {
       if (!this.isFollower) this.demand?.want();
       await pause(POLL_MS);
     }
@@ -456,6 +463,7 @@ export class NetworkNode {
    */
   private inform(): void {
     this.sendTime();
+    this.showFault();
     this.overlay.setPeers([...this.options.node.peers.keys()]);
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.

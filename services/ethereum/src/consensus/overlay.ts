@@ -119,10 +119,9 @@ export class Overlay {
     });
   }
 
-  /** The nodes from which this node can download the chain: its contacts, its neighbours and the connected members. */
+  /** The nodes from which this node downloads the chain: the other members and its contacts. */
   get sources(): readonly NodeId[] {
-    const members = [...this.options.node.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
-    return [...new Set([...members, ...this.contacts, ...this.neighbours])];
+    return [...this.options.node.peers.keys(), ...this.contacts];
   }
 
   /** Sends a request or an answer of a download, to a member or to a node outside the cluster. */

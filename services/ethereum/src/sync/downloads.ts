@@ -3,29 +3,36 @@
  * travel over the links that the nodes already have. Nothing here trusts an answer: the callers verify every byte.
  */
 
-import { blockCodec } from "@quorate/blockchain";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { Allowances, blockCodec, withoutPayload } from "@quorate/blockchain";
 import {
   bytes,
   type Codec,
   type Context,
-  demand,
   encode,
   list,
   type NodeId,
   type Process,
   type RequestId,
+  strict,
   text,
   uint,
+  uintBelow,
   union,
   type VocabularyOf,
 } from "@quorate/kernel";
 
 import type { OpenExecution } from "../consensus/consensus-link.ts";
-import { storedBlocks } from "../consensus/engine-blocks.ts";
+import { storedBlock } from "../consensus/engine-blocks.ts";
 
-/** What a node can ask for: the canonical blocks from a height on, or trie nodes and contract code by their keys. */
+/**
+ * What a node can ask for: the canonical blocks from a height on, the same without their payloads, or trie nodes and
+ * contract code by their keys.
+ */
 export type Wanted =
-  | { readonly type: "blocks"; readonly from: number }
+  | { readonly type: "blocks"; readonly from: number; readonly count: number }
+  | { readonly type: "headers"; readonly from: number; readonly count: number }
   | { readonly type: "nodes"; readonly keys: readonly string[] };
 
 export type DownloadMessage =
@@ -35,23 +42,31 @@ export type DownloadMessage =
   /** The asked node has no chain to offer yet, because it is starting or is downloading the chain itself. */
   | { readonly type: "unready"; readonly id: number };
 
-export const downloadCodec: Codec<DownloadMessage> = union<DownloadMessage>({
-  blocks: [1, { id: uint, from: uint }],
+/** An answer has at most this many items, and ends early only if it has exceeded {@link ANSWER_BYTES}. */
+export const ANSWER_ITEMS = 256;
+export const ANSWER_BYTES: number = 1 << 20;
+
+const RANGE = { id: uint, from: uintBelow(2 ** 48), count: uintBelow(ANSWER_ITEMS + 1) };
+const MESSAGE = union<DownloadMessage>({
+  blocks: [1, RANGE],
   nodes: [2, { id: uint, keys: list(text) }],
   items: [3, { id: uint, items: list(bytes) }],
   unready: [4, { id: uint }],
+  headers: [5, RANGE],
 });
+/** The longest text is the key of contract code: a prefix and a hash in hex digits. */
+export const downloadCodec: Codec<DownloadMessage> = strict(MESSAGE, { items: ANSWER_ITEMS, textBytes: 66 });
 
-/** An answer has at most this many items, and ends early only if it has exceeded {@link ANSWER_BYTES}. */
-export const ANSWER_ITEMS = 256;
-const ANSWER_BYTES = 1 << 20;
 /**
  * The timeout for each attempt of a request, which is repeated because messages can be lost. After the last timeout, we
  * give up on the node. The timeouts grow, so that a slow link is not filled with repeated answers.
  */
 const WAITS_MS = [500, 2000, 8000];
+/** How many bytes one node may have read from the disk in a second. Each item counts as `ITEM_BYTES` more. */
+const READ_PER_SECOND = 8 << 20;
+const ITEM_BYTES = 512;
 
-/** Thrown when a node does not answer, or answers with something that is incomplete or false. */
+/** Thrown when a node does not answer, or answers with a state that is incomplete or false. */
 export class SourceFailure extends Error {}
 
 /** Whether an answer is as long as an answer can be. A shorter one shows that its sender has nothing more. */
@@ -72,12 +87,14 @@ export class Downloads {
   private readonly options: DownloadOptions;
   /** The nodes whose request is being read from disk. Each gets one answer at a time, which bounds the memory. */
   private readonly serving = new Set<NodeId>();
+  private readonly allowances = new Allowances(READ_PER_SECOND);
   /**
    * The id of this node's latest request. It starts at the current time, so that a late answer to a request from before
    * a restart cannot match.
    */
   private id = Date.now();
-  private awaited: { readonly source: NodeId; readonly end: (answer?: Answer) => void } | undefined;
+  /** The requests that wait for their answer, by id. */
+  private readonly awaited = new Map<number, { readonly source: NodeId; readonly end: (answer?: Answer) => void }>();
   private isClosed = false;
 
   constructor(options: DownloadOptions) {
@@ -85,36 +102,41 @@ export class Downloads {
   }
 
   /**
-   * Sends a request and waits for its answer. Only one request may be open at a time.
-   * @throws SourceFailure
+   * Sends a request and waits for its answer. Resolves to undefined if there is none.
+   * @param isPatient - Whether to wait long enough for a slow link. Otherwise a source that stalls costs little time.
    */
-  async ask(source: NodeId, wanted: Wanted): Promise<readonly Uint8Array[]> {
+  async ask(
+    source: NodeId,
+    wanted: Wanted,
+    isPatient: boolean,
+  ): Promise<readonly Uint8Array[] | "unready" | undefined> {
     const id = ++this.id;
-    for (const waitMs of WAITS_MS) {
+    for (const waitMs of isPatient ? WAITS_MS : WAITS_MS.slice(0, -1)) {
       if (this.isClosed) break;
       const answer = await new Promise<Answer | undefined>((end) => {
         const timer = setTimeout(() => end(undefined), waitMs);
-        this.awaited = { source, end: (given) => (clearTimeout(timer), end(given)) };
+        this.awaited.set(id, { source, end: (given) => (clearTimeout(timer), end(given)) });
         this.options.send(source, { ...wanted, id });
       });
-      if (answer?.type === "items") return answer.items;
-      if (answer !== undefined) throw new SourceFailure("it has no chain to offer yet");
+      this.awaited.delete(id);
+      if (answer !== undefined) return answer.type === "items" ? answer.items : "unready";
     }
-    throw new SourceFailure("it does not answer");
+    return undefined;
   }
 
   onMessage(from: NodeId, message: DownloadMessage): void {
+    const { id } = message;
     if (message.type === "items" || message.type === "unready") {
-      if (message.id === this.id && from === this.awaited?.source) this.awaited.end(message);
+      const awaited = this.awaited.get(id);
+      if (from === awaited?.source) awaited.end(message);
       return;
     }
     const { send, offered, onError } = this.options;
-    const { id } = message;
     const execution = offered();
     if (execution === undefined) return send(from, { type: "unready", id });
     if (this.serving.has(from)) return;
     this.serving.add(from);
-    read(execution, message)
+    this.serve(from, execution, message)
       .finally(() => this.serving.delete(from))
       .then((items) => send(from, { type: "items", id, items }))
       .catch(onError);
@@ -122,20 +144,34 @@ export class Downloads {
 
   close(): void {
     this.isClosed = true;
-    this.awaited?.end();
+    for (const { end } of this.awaited.values()) end();
+  }
+
+  private async serve(to: NodeId, execution: OpenExecution, wanted: Wanted): Promise<readonly Uint8Array[]> {
+    const waitMs = this.allowances.waitMs(performance.now(), to);
+    if (waitMs > 0) await pause(waitMs, undefined, { ref: false });
+    const spend = ({ length }: Uint8Array) => this.allowances.spend(performance.now(), to, ITEM_BYTES + length);
+    return read(execution, wanted, spend);
   }
 }
 
-async function read({ client, store }: OpenExecution, wanted: Wanted): Promise<readonly Uint8Array[]> {
-  if (wanted.type === "blocks") {
-    const limits = { from: wanted.from, count: ANSWER_ITEMS, bytes: ANSWER_BYTES };
-    return (await storedBlocks(store, limits)).map((block) => encode(blockCodec, block));
-  }
+/** @param spend - Called with each block's payload and each trie node that is read. */
+async function read(
+  { client, store }: OpenExecution,
+  wanted: Wanted,
+  spend: (bytes: Uint8Array) => void,
+): Promise<readonly Uint8Array[]> {
   const items: Uint8Array[] = [];
-  for (const key of wanted.keys) {
-    const value = isFull(items) ? undefined : await client.nodes.peek(key);
-    if (value === undefined) break;
-    items.push(value);
+  const count = wanted.type === "nodes" ? wanted.keys.length : wanted.count;
+  for (let size = 0; items.length < count && size <= ANSWER_BYTES; size += items.at(-1)!.length) {
+    const at = items.length;
+    const found = await (wanted.type === "nodes"
+      ? client.nodes.peek(wanted.keys[at]!)
+      : storedBlock(store, wanted.from + at));
+    if (found === undefined) break;
+    spend(found instanceof Uint8Array ? found : found.payload);
+    if (found instanceof Uint8Array) items.push(found);
+    else items.push(encode(blockCodec, wanted.type === "headers" ? withoutPayload(found) : found));
   }
   return items;
 }
@@ -165,7 +201,6 @@ export class Relay implements Process<RelayVocabulary> {
   }
 
   onMessage(ctx: Context<RelayVocabulary>, node: NodeId, message: DownloadMessage): void {
-    demand(message.type !== "nodes" || message.keys.length <= ANSWER_ITEMS, "too many keys");
     ctx.output({ node, message });
   }
 }

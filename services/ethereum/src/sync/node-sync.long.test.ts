@@ -69,7 +69,7 @@ for (const kind of KINDS) {
     const executed = t.mock.method(Executor.prototype, "execute");
     const node = await start(t, { kind, signer: "other", sources: [source], prunes: true });
     await until("it has the state", () => node.sync.isReady);
-    await node.follow(source);
+    assert.equal(node.height, BLOCKS, "it is not ready before it has executed the last blocks");
     assert.equal(executed.mock.callCount(), DEPTH);
     await assertSame(node, source, START + 1, contract);
     const { chain } = node.client;
@@ -135,7 +135,7 @@ const LIES: readonly (readonly [string, Lie, RegExp])[] = [
     /block 7 breaks a rule: the proof/,
   ],
   ["signs a block itself", withBlock(signedByOutsider), /block 7 breaks a rule: the proof/],
-  ["sends bytes that are no block", (items) => [...items, Uint8Array.of(1)], /breaks a rule/],
+  ["sends bytes that are no block", (items) => [...items, Uint8Array.of(1)], /blocks are malformed/],
   [
     "changes a trie node",
     (items, isBlocks) => (isBlocks || items.length < 2 ? items : items.with(1, flipped(items[1]!))),
@@ -157,9 +157,9 @@ for (const [what, lie, complaint] of LIES) {
   test(`a new node takes no state from a source that ${what}, and finishes with an honest one`, async (t) => {
     const kind = "bft";
     const { node: source, contract } = await found(t, { kind });
-    let answers = 0;
     source.falsify = (message): DownloadMessage => {
-      return message.type === "items" ? { ...message, items: lie(message.items, answers++ === 0) } : message;
+      if (message.type !== "items" || source.asked === "headers") return message;
+      return { ...message, items: lie(message.items, source.asked === "blocks") };
     };
     const honest = await start(t, { kind, signer: "honest" });
     await honest.follow(source);

@@ -6,11 +6,14 @@
  * - A newcomer (a new member, a member with a new disk, or a follower) downloads a recent state, and its engine skips to
  *   that. It then executes the earlier blocks in the background, unless it prunes. If it has a validator's key, it
  *   abstains until it cannot contradict what that key has signed on another disk.
+ *
+ * It also says whether the node may answer clients: only from a state that it has, and that no source has proven doubtful.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
 
 import type {
+  Block,
   BlockId,
   ChainCheckpoint,
   ConsensusState,
@@ -25,18 +28,21 @@ import type { ServiceNode } from "@quorate/host";
 
 import { numberOf } from "../chain/executed-block.ts";
 import type { ConsensusLink, OpenExecution } from "../consensus/consensus-link.ts";
-import { storedCheckpoint } from "../consensus/engine-blocks.ts";
-import { type DownloadMessage, Downloads, SourceFailure } from "./downloads.ts";
+import { storedBlock, storedCheckpoint } from "../consensus/engine-blocks.ts";
+import type { TrustedBlock } from "../settings.ts";
+import { type DownloadMessage, Downloads } from "./downloads.ts";
 import { executeHistory } from "./history.ts";
+import { Newcomer } from "./newcomer.ts";
 import { SigningGuard } from "./signing-guard.ts";
-import { syncState } from "./state-sync.ts";
+import { executedHash } from "./state-sync.ts";
 
 /** The parts of an engine that are read here, whatever its kind. */
 interface SyncedEngine {
   readonly rules: Rules<ConsensusState>;
+  readonly head: BlockId;
   readonly tree: {
     readonly isEmpty: boolean;
-    readonly root: ChainCheckpoint;
+    readonly isWaiting: boolean;
     get(hash: Hash): ChainCheckpoint | undefined;
   };
   offendersOf(header: Header): readonly string[];
@@ -45,16 +51,27 @@ interface SyncedEngine {
 export interface NodeSyncOptions {
   readonly node: Pick<ServiceNode, "logger" | "warnings" | "clock">;
   readonly engine: SyncedEngine;
+  readonly genesis: Block;
+  /** A block is final once this many blocks follow it. */
+  readonly finalityDepth: number;
+  /** A block that the operator knows to be in the true chain. */
+  readonly trusted: TrustedBlock | undefined;
   readonly ask: (request: EngineRequest) => Promise<EngineResponse>;
   readonly link: ConsensusLink;
   /** The address of this node's validator key, if its blocks are signed with one. */
   readonly address: string | undefined;
   /** Whether the chain may have run before this node had its disk. It returns undefined while that is not known. */
   readonly isNewcomer: () => boolean | undefined;
-  /** A newcomer starts this many blocks behind its source. On a shorter chain it executes every block. */
+  /**
+   * A newcomer starts this many blocks behind its sources. That must be enough to make a block final. It also leaves some
+   * recent blocks for the node to execute, whose receipts clients need to estimate fees.
+   */
   readonly depth: number;
   readonly prunes: boolean;
-  /** The nodes from which this node can download now. */
+  /**
+   * The nodes from which this node downloads, whether or not they are up. The operator must have chosen them, because any
+   * of them that has an early validator set's keys can put a new node in doubt.
+   */
   readonly sources: () => readonly NodeId[];
   readonly send: (to: NodeId, message: DownloadMessage) => void;
   /**
@@ -62,19 +79,21 @@ export interface NodeSyncOptions {
    * it accepts no blocks.
    */
   readonly onReady: () => void;
+  /** Called when {@link NodeSync.fault} may have changed. */
+  readonly onChange: () => void;
   readonly onFatal: (error: unknown) => void;
 }
 
 const POLL_MS = 50;
-/** The pause before a download continues with the next source. */
-const RETRY_MS = 250;
 
 export class NodeSync {
   readonly downloads: Downloads;
-  /** Whether the engine may take part in the chain. */
+  /** Whether this node has a state, so that the engine may take part in the chain. */
   isReady = false;
-  /** While this node downloads the chain, the number of blocks that it has verified. */
-  downloaded: number | undefined;
+  /** The hash that this node's chain has at the trusted block's height, if it is that long. */
+  private hashAtTrusted: string | undefined;
+  private newcomer: Newcomer | undefined;
+  private isDownloading = false;
   private readonly options: NodeSyncOptions;
   private readonly stopping = new AbortController();
   private execution: OpenExecution | undefined;
@@ -95,6 +114,30 @@ export class NodeSync {
     return this.guard?.isAbstaining === true;
   }
 
+  /** While this node downloads the chain, the number of blocks that it has verified. */
+  get downloaded(): number | undefined {
+    return this.isDownloading ? this.newcomer!.height : undefined;
+  }
+
+  /** Why this node must not answer clients or give backups, or "" if it may. */
+  get fault(): string {
+    const { trusted } = this.options;
+    const conflict = this.newcomer?.conflict;
+    if (this.isMisled) {
+      return `this node's Ethereum block ${trusted!.height} is not that of --trusted-block: check the hash, and if it is right, start with an empty data directory`;
+    }
+    if (conflict !== undefined) {
+      return `${conflict.source} has proven another Ethereum block ${conflict.height} than this node has, so one of two histories is forged: restart with a later block as --trusted-block`;
+    }
+    if (!this.isReady) return "this node is still opening or downloading the Ethereum chain";
+    if (trusted === undefined || this.hashAtTrusted !== undefined) return "";
+    return `this node's Ethereum chain has not yet reached --trusted-block ${trusted.height}`;
+  }
+
+  private get isMisled(): boolean {
+    return this.hashAtTrusted !== undefined && this.hashAtTrusted !== this.options.trusted?.hash;
+  }
+
   /** Must resolve before the link handles the engine's outputs. The slow parts of the work continue in the background. */
   async start(execution: OpenExecution): Promise<void> {
     const { address, node } = this.options;
@@ -103,6 +146,11 @@ export class NodeSync {
     // A checkpoint beside an empty chain only marks how far an interrupted download has come.
     const checkpoint = numberOf(client.chain.head) > 0 ? await storedCheckpoint(store) : undefined;
     if (checkpoint !== undefined) await this.skipTo(checkpoint);
+    const { engine, genesis, finalityDepth, depth, trusted, sources } = this.options;
+    const { downloads, stopping } = this;
+    const chain = { rules: engine.rules, genesis, finalityDepth, depth, trusted };
+    this.newcomer = await Newcomer.open({ ...chain, node, execution, downloads, sources, signal: stopping.signal });
+    if (trusted !== undefined) await this.watchTrusted(execution, trusted);
     if (address !== undefined) {
       this.guard = await SigningGuard.open(store, address, node.clock.wallMs());
     }
@@ -134,61 +182,70 @@ export class NodeSync {
   }
 
   private async run(execution: OpenExecution): Promise<void> {
-    const { engine, ask, isNewcomer, prunes, onReady, node } = this.options;
+    const { engine, ask, isNewcomer, onReady, node } = this.options;
     const { signal } = this.stopping;
     const isEmpty = engine.tree.isEmpty;
     if (isEmpty || this.isAbstaining) {
       while (isNewcomer() === undefined && !signal.aborted) await pause(POLL_MS);
     }
     if (isNewcomer() === false) await this.resumeSigning();
-    if (isNewcomer() === true && isEmpty) await this.download(execution);
-    if (signal.aborted) return;
-    if (this.isAbstaining) {
+    if (this.isAbstaining && !signal.aborted) {
       node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
+    if (isNewcomer() === true && isEmpty && !(await this.download(execution))) return this.options.onChange();
+    if (signal.aborted) return;
     this.isReady = true;
     onReady();
+    this.options.onChange();
+    const work = [this.newcomer!.witness().then(this.options.onChange), this.fillHistory(execution)];
+    await Promise.all(work.map((each) => each.catch((error: unknown) => this.fail(error))));
+  }
+
+  private async fillHistory(execution: OpenExecution): Promise<void> {
+    const { engine, prunes } = this.options;
     // The skipped blocks cannot be executed if this node prunes old states or did so before a restart, because
     // execution needs the state before the first skipped block.
     if (prunes || execution.client.chain.oldestState > 0) return;
-    await executeHistory(execution, (header) => engine.offendersOf(header), signal);
+    await executeHistory(execution, (header) => engine.offendersOf(header), this.stopping.signal);
   }
 
-  /** Tries one source after another, until one has given this node a verified state or has shown that none is needed. */
-  private async download(execution: OpenExecution): Promise<void> {
-    const { engine, depth, sources, node } = this.options;
+  /** Downloads a state, and has the blocks after it executed. Returns false if the node cannot go on. */
+  private async download({ client }: OpenExecution): Promise<boolean> {
+    const { engine, node } = this.options;
     const { signal } = this.stopping;
-    const known = { ...execution, rules: engine.rules, genesis: engine.tree.root, depth };
-    for (let turn = 0; !signal.aborted; turn++, await pause(RETRY_MS)) {
-      const all = sources();
-      const source = all[turn % all.length];
-      if (source === undefined) continue;
-      try {
-        const checkpoint = await syncState({
-          ...known,
-          ask: (wanted) => {
-            if (wanted.type === "blocks") this.downloaded = wanted.from - 1;
-            return this.downloads.ask(source, wanted);
-          },
-        });
-        this.downloaded = undefined;
-        if (checkpoint === undefined) return;
-        node.logger.info(`starts from the verified state of block ${checkpoint.block.height}`);
-        return await this.skipTo(checkpoint);
-      } catch (error) {
-        if (!(error instanceof SourceFailure)) throw error;
-        if (this.stopping.signal.aborted) return;
-        node.warnings.warn(source, `cannot download its chain: ${error.message}`);
-      }
-    }
+    if (this.isMisled) return false;
+    this.isDownloading = true;
+    const found = await this.newcomer!.download();
+    this.isDownloading = false;
+    if (found === undefined) return false;
+    const { checkpoint, blocks } = found;
+    if (checkpoint.block.height > 0)
+      node.logger.info(`starts from the verified state of block ${checkpoint.block.height}`);
+    await this.skipTo(checkpoint, blocks);
+    const isExecuting = () => engine.tree.isWaiting || numberOf(client.chain.head) < engine.head.height;
+    while (isExecuting() && !signal.aborted) await pause(POLL_MS);
+    return true;
   }
 
-  private async skipTo(checkpoint: ChainCheckpoint): Promise<void> {
+  /** Keeps track of the block that this node has at the trusted block's height. */
+  private async watchTrusted({ client: { chain }, store }: OpenExecution, { height }: TrustedBlock): Promise<void> {
+    // An interrupted download may have stored the block, although the chain is still empty.
+    const stored = height <= this.newcomer!.height ? await storedBlock(store, height) : undefined;
+    const downloaded = stored && executedHash(stored);
+    const look = async (): Promise<void> => {
+      this.hashAtTrusted = (await chain.hashAt(height)) ?? downloaded;
+      this.options.onChange();
+    };
+    chain.onHead(look);
+    await look();
+  }
+
+  private async skipTo(checkpoint: ChainCheckpoint, blocks: readonly Block[] = []): Promise<void> {
     const { engine, link, ask } = this.options;
     if (!engine.tree.isEmpty) return;
     link.firstHeight = checkpoint.block.height;
-    await ask({ type: "skip", checkpoint });
+    await ask({ type: "skip", checkpoint, blocks });
   }
 
   private fail(error: unknown): void {

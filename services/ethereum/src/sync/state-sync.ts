@@ -1,11 +1,9 @@
 /**
  * Gives a new node a recent state without executing the blocks that led to it (state sync, or snap sync).
  *
- * The node trusts nothing but its own genesis block. It first downloads the blocks, and checks each header and its
- * signatures with the validators that the headers before it have established. That proves a final header, and with it
- * the root of the state. It then downloads the state's trie from that root downwards. Each trie node is requested by its
- * hash, which its parent contains, so a false node is noticed at once. A lying source can therefore waste time, but it
- * cannot make this node store anything false.
+ * The node first downloads the blocks, as `ChainDownload` decides. That proves a final header, and with it the root of the
+ * state. It then downloads the state's trie from that root downwards. Each trie node is requested by its hash, which its
+ * parent contains, so a false node is noticed at once.
  *
  * Everything that has been verified stays in the store, so another source, or the next start, continues from there.
  */
@@ -13,122 +11,65 @@
 import { Block as EthereumBlock, createBlockHeaderFromBytesArray } from "@ethereumjs/block";
 import { RLP } from "@ethereumjs/rlp";
 import { bytesToHex, bytesToUnprefixedHex, KECCAK256_NULL, KECCAK256_RLP } from "@ethereumjs/util";
-import {
-  type Block,
-  blockCodec,
-  type ChainCheckpoint,
-  type ConsensusState,
-  hashOf,
-  type Rules,
-  type Verified,
-  verifyNext,
-} from "@quorate/blockchain";
-import { decode, MalformedInput } from "@quorate/kernel";
+import type { Block, Proven } from "@quorate/blockchain";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import type { OpenExecution } from "../consensus/consensus-link.ts";
-import { checkpointing, placing, storedBlock, storedCheckpoint, storing } from "../consensus/engine-blocks.ts";
-import { crypto } from "../consensus/identity.ts";
+import { HEADER_BYTES } from "../chain/executor.ts";
+import { type OpenExecution, randomAfter } from "../consensus/consensus-link.ts";
+import { checkpointing, placing, storing } from "../consensus/engine-blocks.ts";
+import { prefixLength } from "../execution/decoding.ts";
 import { keccak256 } from "../execution/hashing.ts";
+import type { Hex } from "../execution/transactions.ts";
+import type { TrustedBlock } from "../settings.ts";
 import { type Reference, referencesIn } from "../storage/state-pruning.ts";
-import type { Change } from "../storage/store.ts";
-import { ANSWER_ITEMS, isFull, SourceFailure, type Wanted } from "./downloads.ts";
-
-export interface StateSyncOptions extends OpenExecution {
-  readonly rules: Rules<ConsensusState>;
-  /** The engine's genesis block, which is the only block that this node trusts. */
-  readonly genesis: ChainCheckpoint;
-  /**
-   * How many blocks behind the source's head the node starts. That must be enough to make a block final. It also leaves
-   * some recent blocks for the node to execute, whose receipts clients need to estimate fees.
-   */
-  readonly depth: number;
-  /**
-   * Sends a request to the source.
-   * @throws SourceFailure
-   */
-  readonly ask: (wanted: Wanted) => Promise<readonly Uint8Array[]>;
-}
-
-interface Proven extends Verified<ConsensusState> {
-  readonly header: Block;
-}
+import { ANSWER_ITEMS, isFull, SourceFailure } from "./downloads.ts";
 
 /** The hashes of the empty trie and of empty code. Accounts refer to them, but no node stores them. */
 const EMPTY = new Set([KECCAK256_RLP, KECCAK256_NULL].map((hash) => bytesToUnprefixedHex(hash)));
 /** The length of a hash in hex digits. The key of a trie node or of contract code ends with its hash. */
 const HASH_DIGITS = 64;
+/** The position of `mixHash` among the fields of an Ethereum header. */
+const MIX_HASH = 13;
 
 /**
- * Downloads the blocks and a recent state from one source, and makes that state's block the head of the empty chain.
- * @returns The checkpoint at which the engine must continue, or undefined if the chain is too short to skip any block.
+ * Says what is wrong with the payload of a downloaded block, if anything. The block may come from a forged history, which
+ * no correct validator has executed.
+ */
+export function payloadFault(block: Block, trusted: TrustedBlock | undefined): string | undefined {
+  const mixHash = headerFieldsOf(block)[MIX_HASH];
+  // This ties the Ethereum block's hash, which operators know, to all blocks of the engine before it. Without the check,
+  // a forger could put the trusted payload into a block of its own history.
+  if (!(mixHash instanceof Uint8Array) || Buffer.compare(mixHash, randomAfter(block.parent)) !== 0) {
+    return "has a payload that does not belong to it";
+  }
+  if (block.height !== trusted?.height || executedHash(block) === trusted.hash) return undefined;
+  return `is ${executedHash(block)}, and not that of --trusted-block`;
+}
+
+/** Stores verified blocks that this node will not execute, and records that a download continues after the last. */
+export async function storeSkipped({ client, store }: OpenExecution, blocks: readonly Proven[]): Promise<void> {
+  const changes = blocks.flatMap(({ hash, header: block }) => {
+    const executed = executedHash(block);
+    return [storing(hash, block, executed), placing(block.height, hash), client.chain.skipping(block.height, executed)];
+  });
+  const { header: block, state } = blocks.at(-1)!;
+  await store.write([...changes, checkpointing({ block, state, updates: [] })]);
+}
+
+/**
+ * Downloads the state after a final block, and makes that block the head of the empty chain.
+ * @param ask - Asks a source for trie nodes and code.
  * @throws SourceFailure if the source does not answer, lacks the state, or lies.
  */
-export async function syncState(options: StateSyncOptions): Promise<ChainCheckpoint | undefined> {
-  const { client, store } = options;
-  const checkpoint = await downloadBlocks(options);
-  const { height } = checkpoint.block;
-  if (height === 0) return undefined;
-  const start = withoutResults((await storedBlock(store, height))!, options);
-  await downloadState(start.stateRoot, options);
-  await client.chain.startAt(start);
-  return checkpoint;
-}
-
-/** Verifies and stores all of the source's blocks except the last `depth`. Returns the last stored one. */
-async function downloadBlocks(options: StateSyncOptions): Promise<ChainCheckpoint> {
-  const { client, store, rules, genesis, depth, ask } = options;
-  let final = (await storedCheckpoint(store)) ?? genesis;
-  let last: Proven = { hash: hashOf(crypto, final.block), header: final.block, state: final.state };
-  const waiting: Proven[] = [];
-  for (let hasMore = true; hasMore;) {
-    const items = await ask({ type: "blocks", from: last.header.height + 1 });
-    hasMore = isFull(items);
-    for (const item of items) {
-      last = proven(rules, last, item);
-      waiting.push(last);
-    }
-    const changes: Change[] = [];
-    for (const { hash, header: block, state } of waiting.splice(0, waiting.length - depth)) {
-      const executed = bytesToHex(keccak256(RLP.encode(headerFieldsOf(block))));
-      changes.push(storing(hash, block, executed), placing(block.height, hash));
-      changes.push(client.chain.skipping(block.height, executed));
-      // `updates` (the block's changes to the validator set) can stay empty. The engine needs them only to vote on the
-      // next block, which is already decided.
-      final = { block, state, updates: [] };
-    }
-    if (changes.length > 0) await store.write([...changes, checkpointing(final)]);
-  }
-  return final;
-}
-
-/**
- * Decodes the block after `last`, and checks its header, its signatures and its payload's hash.
- * @throws SourceFailure
- */
-function proven(rules: Rules<ConsensusState>, last: Proven, item: Uint8Array): Proven {
-  const failure = (rule: string) => {
-    return new SourceFailure(`its block ${last.header.height + 1} breaks a rule: ${rule}`);
-  };
-  try {
-    const block = decode(blockCodec, item);
-    const verified = verifyNext(rules, crypto, last, block);
-    if (typeof verified === "string") throw failure(verified);
-    if (crypto.hash(block.payload) === block.payloadHash) return { ...verified, header: block };
-    throw failure("a header has the payload's hash");
-  } catch (error) {
-    throw error instanceof MalformedInput ? failure(error.message) : error;
-  }
-}
-
-/**
- * Downloads the trie nodes and the code that a state consists of.
- * @throws SourceFailure
- */
-async function downloadState(root: Uint8Array, options: StateSyncOptions): Promise<void> {
-  const { nodes } = options.client;
+export async function syncState(
+  execution: OpenExecution,
+  block: Block,
+  ask: (keys: readonly string[]) => Promise<readonly Uint8Array[]>,
+): Promise<void> {
+  const start = forgeable(() => withoutResults(block, execution));
+  const { nodes, chain } = execution.client;
   const seen = new Set<string>();
-  const open: Reference[] = [{ key: bytesToUnprefixedHex(root), kind: "accounts" }];
+  const open: Reference[] = [{ key: bytesToUnprefixedHex(start.stateRoot), kind: "accounts" }];
   const missing: Reference[] = [];
   while (open.length + missing.length > 0) {
     while (open.length > 0 && missing.length < ANSWER_ITEMS) {
@@ -138,10 +79,10 @@ async function downloadState(root: Uint8Array, options: StateSyncOptions): Promi
       // A stored node may come from an interrupted download, so its children must be visited too.
       const value = await nodes.peek(next.key);
       if (value === undefined) missing.push(next);
-      else open.push(...referencesIn(value, next.kind));
+      else open.push(...forgeable(() => referencesIn(value, next.kind)));
     }
     if (missing.length === 0) continue;
-    const values = await options.ask({ type: "nodes", keys: missing.map(({ key }) => key) });
+    const values = await ask(missing.map(({ key }) => key));
     if (values.length < missing.length && !isFull(values)) {
       throw new SourceFailure("it lacks a part of the state, which it may have pruned");
     }
@@ -150,10 +91,24 @@ async function downloadState(root: Uint8Array, options: StateSyncOptions): Promi
       if (bytesToUnprefixedHex(keccak256(value)) !== key.slice(-HASH_DIGITS)) {
         throw new SourceFailure("it has sent a part of the state that does not match its hash");
       }
-      await nodes.put(key, value);
-      open.push(...referencesIn(value, kind));
+      open.push(...forgeable(() => referencesIn(value, kind)));
+      // Copy the value, because a view would keep the whole answer in the cache, with whatever the source has added.
+      await nodes.put(key, new Uint8Array(value));
     }
     await nodes.write([]);
+  }
+  await chain.startAt(start);
+}
+
+/**
+ * Decodes something that matches its hash, but that the signers of a forged history may have made up.
+ * @throws SourceFailure if it is malformed.
+ */
+function forgeable<T>(decode: () => T): T {
+  try {
+    return decode();
+  } catch (cause) {
+    throw new SourceFailure("its chain has a malformed header or state", { cause });
   }
 }
 
@@ -170,7 +125,18 @@ function withoutResults(block: Block, { client }: OpenExecution): ExecutedBlock 
   };
 }
 
+/** Returns the hash by which Ethereum's clients know a block, without executing it. */
+export function executedHash(block: Block): Hex {
+  return bytesToHex(keccak256(RLP.encode(headerFieldsOf(block))));
+}
+
+/** Decodes only the header at the start of a payload. Returns no fields if it is malformed. */
 function headerFieldsOf({ payload }: Block): Uint8Array[] {
-  // The cast is safe because correct validators have executed this final block, so its payload is well-formed.
-  return RLP.decode(payload)[0] as Uint8Array[];
+  try {
+    const { data } = RLP.decode(payload.subarray(prefixLength(payload[0] ?? 0), HEADER_BYTES), true);
+    // The cast is safe because the callers check the fields that they use.
+    return Array.isArray(data) ? (data as Uint8Array[]) : [];
+  } catch {
+    return [];
+  }
 }

@@ -19,6 +19,7 @@ import { type CreatedEngine, createEngine, type EngineKind } from "../consensus/
 import { addressOf, derivedKey, signerOf } from "../consensus/identity.ts";
 import { genesis, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
+import type { TrustedBlock } from "../settings.ts";
 import { MemoryStore, type Store } from "../storage/store.ts";
 import type { DownloadMessage } from "./downloads.ts";
 import { NodeSync } from "./node-sync.ts";
@@ -34,6 +35,7 @@ export interface SteppedOptions {
   readonly sources?: readonly SteppedNode[];
   readonly store?: Store;
   readonly prunes?: boolean;
+  readonly trusted?: TrustedBlock;
 }
 
 export class SteppedNode {
@@ -45,6 +47,8 @@ export class SteppedNode {
   readonly warnings: string[] = [];
   /** Changes this node's answers to downloads. */
   falsify: (message: DownloadMessage) => DownloadMessage = (message) => message;
+  /** The type of the request that this node is answering. */
+  asked: DownloadMessage["type"] | undefined;
   private readonly ctx: Context<EngineVocabulary>;
   /** The nodes that this node can send to. A node's position in this list is its name. */
   private readonly known: SteppedNode[];
@@ -56,7 +60,7 @@ export class SteppedNode {
     const signer = signerOf(keyOf(options.signer ?? "founder"));
     const first = { timestamp: genesis.timestamp, payload: new Uint8Array() };
     const validators = [addressOf(keyOf("founder"))];
-    const { engine, genesisHash } = createEngine({ kind, validators, signer, first });
+    const { engine, genesis: block, genesisHash } = createEngine({ kind, validators, signer, first });
     const onFatal = (error: unknown): never => assert.fail(error as Error);
     [this.client, this.store, this.engine, this.known] = [client, store, engine, [...sources]];
     this.ctx = this.context();
@@ -73,6 +77,9 @@ export class SteppedNode {
     this.sync = new NodeSync({
       node: { logger: createLogger("test", "silent"), warnings, clock },
       engine,
+      genesis: block,
+      finalityDepth: kind === "proof-of-authority" ? DEPTH : 0,
+      trusted: options.trusted,
       ask: (request) => Promise.resolve(this.ask(request)),
       link: this.link,
       address: signer.address,
@@ -82,6 +89,7 @@ export class SteppedNode {
       sources: () => sources.map((_source, at) => String(at)),
       send: (to, message) => this.known[Number(to)]!.receive(this, this.falsify(message)),
       onReady: () => {},
+      onChange: () => {},
       onFatal,
     });
   }
@@ -143,6 +151,7 @@ export class SteppedNode {
 
   private receive(from: SteppedNode, message: DownloadMessage): void {
     if (!this.known.includes(from)) this.known.push(from);
+    this.asked = message.type;
     this.sync.downloads.onMessage(String(this.known.indexOf(from)), message);
   }
 

@@ -1,0 +1,65 @@
+/** Offers a validator the payloads that a faulty proposer would. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type Input, RLP } from "@ethereumjs/rlp";
+import { createLegacyTx } from "@ethereumjs/tx";
+
+import { addresses, keys, open, proposal, rules, transfer } from "../execution-client.fixture.ts";
+import { itemCount } from "../execution/decoding.ts";
+import { encodePayload } from "./executor.ts";
+
+const legacy = () => {
+  return createLegacyTx({ gasLimit: 21_000, gasPrice: 3_000_000_000n, to: addresses[2]! }, { common: rules }).sign(
+    keys[1]!,
+  );
+};
+
+/** Returns the parts of a valid payload, and the verdicts of its proposer and of two other nodes on any payload. */
+async function validators() {
+  const [proposer, withPool, other] = [await open(), await open(), await open()];
+  for (const { pool } of [proposer, withPool])
+    for (const tx of [transfer(0, 0, addresses[1]!), legacy()]) await pool.add(tx);
+  const { head } = proposer.chain;
+  const block = await proposer.executor.build(head, proposal(head), proposer.candidates());
+  const [header, items] = RLP.decode(encodePayload(block)) as [Uint8Array[], Input[]];
+  const verdicts = (payload: Input) => {
+    const all = [proposer, withPool, other].map(({ executor }) =>
+      executor.execute(RLP.encode(payload), head, proposal(head)),
+    );
+    return Promise.all(
+      all.map(async (each) => ((verdict) => (verdict.type === "valid" ? "valid" : verdict.reason))(await each)),
+    );
+  };
+  assert.deepEqual([items.length, await verdicts([header, items])], [2, ["valid", "valid", "valid"]]);
+  return { header, items, verdicts };
+}
+
+test("no field of a header may be padded with a zero, and no field may be added", async () => {
+  const { header, items, verdicts } = await validators();
+  // Field 12 is the extra data, which the proposer may choose.
+  const padded = header.map((field, i) => header.with(i, Uint8Array.of(0, ...field))).toSpliced(12, 1);
+  for (const fields of [...padded, [...header, new Uint8Array()]]) {
+    assert.ok(!(await verdicts([fields, items])).includes("valid"), `field ${padded.indexOf(fields)}`);
+  }
+});
+
+test("a legacy transaction that is wrapped in a string is refused also by the nodes that have it in their pool", async () => {
+  const { header, items, verdicts } = await validators();
+  const wrapped = items.map((item) => (Array.isArray(item) ? RLP.encode(item) : item));
+  assert.ok(!(await verdicts([header, wrapped])).includes("valid"));
+});
+
+test("a payload with more fields than its gas can pay for is not decoded", async () => {
+  const { header, verdicts } = await validators();
+  const many = Array.from({ length: 70_000 }, () => Uint8Array.of(1));
+  for (const items of [many, [Buffer.concat([Uint8Array.of(2), RLP.encode(many)])]]) {
+    for (const verdict of await verdicts([header, items])) assert.match(verdict, /more fields than its gas/);
+  }
+});
+
+test("strings and lists of every length count as one item each", () => {
+  const strings = [0, 1, 2, 55, 56, 300, 70_000].map((length) => new Uint8Array(length).fill(0xc1));
+  assert.equal(itemCount(RLP.encode([1, [], [[1, 1]], strings])), 8 + strings.length);
+});

@@ -1,0 +1,220 @@
+/**
+ * Downloads the chain and a recent state for a new node, and afterwards compares that chain with the sources that have
+ * not confirmed it yet. `ChainDownload` takes the decisions. This class connects it to the network and the store.
+ */
+
+import { setTimeout as pause } from "node:timers/promises";
+
+import {
+  type Block,
+  blockCodec,
+  type ChainCheckpoint,
+  ChainDownload,
+  CHAIN_DEFAULTS,
+  type Conflict,
+  type DownloadAnswer,
+  type DownloadConfig,
+  type DownloadStep,
+  MESSAGE_LIMITS,
+  type Steps,
+} from "@quorate/blockchain";
+import type { ServiceNode } from "@quorate/host";
+import { decode, encode, list, MalformedInput, type NodeId, option, strict, struct, text, uint } from "@quorate/kernel";
+
+import { numberOf } from "../chain/executed-block.ts";
+import type { OpenExecution } from "../consensus/consensus-link.ts";
+import { storedBlock, storedBlocks, storedCheckpoint } from "../consensus/engine-blocks.ts";
+import { crypto } from "../consensus/identity.ts";
+import type { TrustedBlock } from "../settings.ts";
+import { ANSWER_BYTES, ANSWER_ITEMS, type Downloads, SourceFailure } from "./downloads.ts";
+import { GUARD_PREFIX } from "./signing-guard.ts";
+import { payloadFault, storeSkipped, syncState } from "./state-sync.ts";
+
+export interface NewcomerOptions extends Pick<DownloadConfig, "rules" | "genesis" | "finalityDepth" | "depth"> {
+  readonly node: Pick<ServiceNode, "warnings" | "clock">;
+  readonly execution: OpenExecution;
+  readonly downloads: Downloads;
+  readonly trusted: TrustedBlock | undefined;
+  readonly sources: () => readonly NodeId[];
+  readonly signal: AbortSignal;
+}
+
+/** What the sources have said about a downloaded chain. It is stored, because a restart must not hide a conflict. */
+interface Testimony {
+  /** The sources that have had the same head as this node. They are not asked again, so they cannot recant later. */
+  readonly confirmed: readonly NodeId[];
+  readonly conflict: Conflict | undefined;
+}
+
+const TESTIMONY = struct<Testimony>({
+  confirmed: list(text),
+  conflict: option(struct<Conflict>({ source: text, height: uint })),
+});
+/** The testimony's key in the store. Backups leave it out, because the operator who restores one vouches for it. */
+const KEY = `${GUARD_PREFIX}testimony`;
+/** The blocks of one answer share the limits of one message. */
+const BLOCKS = strict(list(blockCodec), { ...MESSAGE_LIMITS, items: 4 * MESSAGE_LIMITS.items });
+/** The pause before the sources are asked again, during a download and after it. */
+const RETRY_MS = 250;
+const WITNESS_MS = 1000;
+
+export class Newcomer {
+  private readonly options: NewcomerOptions;
+  private readonly chain: ChainDownload;
+  /** Undefined on a node that has never begun a download. */
+  private testimony: Testimony | undefined;
+  /** Whether an attempt has failed, so that the sources may be slow rather than hostile. */
+  private isPatient = false;
+
+  private constructor(options: NewcomerOptions, stored: ChainCheckpoint | undefined, testimony: Testimony | undefined) {
+    const { rules, genesis, finalityDepth, depth, trusted } = options;
+    const limits = { finalityDepth, depth, batchBlocks: ANSWER_ITEMS, batchBytes: ANSWER_BYTES };
+    const trust = { trustedHeight: trusted?.height ?? 0, faultOf: (block: Block) => payloadFault(block, trusted) };
+    const first = stored ?? { block: genesis, state: rules.initial(genesis) };
+    this.options = options;
+    this.chain = new ChainDownload({ crypto, rules, genesis, ...limits, ...trust }, first);
+    this.testimony = testimony;
+  }
+
+  static async open(options: NewcomerOptions): Promise<Newcomer> {
+    const { store } = options.execution;
+    const testimony = await store.get(KEY);
+    return new Newcomer(options, await storedCheckpoint(store), testimony && decode(TESTIMONY, testimony));
+  }
+
+  /** The number of blocks that the download has verified. */
+  get height(): number {
+    return this.chain.height;
+  }
+
+  /** A proven second history that the trusted block does not rule out. */
+  get conflict(): Conflict | undefined {
+    const conflict = this.testimony?.conflict;
+    return conflict !== undefined && conflict.height > (this.options.trusted?.height ?? 0) ? conflict : undefined;
+  }
+
+  /**
+   * Asks the sources until this node has a verified state, or the chain has proved too short to skip any block. Resolves
+   * to the block of that state and the blocks after it, or to undefined after a conflict or when the node stops.
+   */
+  async download(): Promise<{ checkpoint: ChainCheckpoint; blocks: readonly Block[] } | undefined> {
+    const { sources, signal, node } = this.options;
+    if (this.testimony === undefined) await this.record({});
+    for (; !signal.aborted && this.conflict === undefined; await pause(RETRY_MS)) {
+      const all = sources();
+      const latestS = (node.clock.wallMs() + CHAIN_DEFAULTS.maxAheadMs) / 1000;
+      const outcome = await this.run(this.chain.download(all, latestS), true);
+      if (typeof outcome === "object") await this.record({ conflict: outcome });
+      const { checkpoint, tail } = this.chain;
+      if (outcome === "done" && (await this.downloadState(checkpoint.block.height, all))) {
+        return { checkpoint, blocks: tail.splice(0).map(({ header }) => header) };
+      }
+      this.isPatient = all.length > 0;
+    }
+    return undefined;
+  }
+
+  /** Compares a downloaded chain with each source until that has confirmed it. Resolves when the node stops. */
+  async witness(): Promise<void> {
+    const { sources, signal } = this.options;
+    // Each source is asked on its own, so that a slow one cannot delay what the others have to say.
+    const asked = new Map<NodeId, Promise<void>>();
+    const failures: unknown[] = [];
+    while (!signal.aborted && failures.length === 0 && this.testimony !== undefined && this.conflict === undefined) {
+      for (const source of sources()) {
+        if (asked.has(source) || this.testimony.confirmed.includes(source)) continue;
+        const asking = this.hear(source).catch((error: unknown) => void failures.push(error));
+        asked.set(
+          source,
+          asking.finally(() => asked.delete(source)),
+        );
+      }
+      await pause(WITNESS_MS, undefined, { signal }).catch(() => {});
+    }
+    await Promise.all(asked.values());
+    if (failures.length > 0) throw failures[0];
+  }
+
+  private async hear(source: NodeId): Promise<void> {
+    const head = numberOf(this.options.execution.client.chain.head);
+    const outcome = await this.run(this.chain.witness(source, head), false);
+    if (outcome === "confirmed") await this.record({ confirmed: [...this.testimony!.confirmed, source] });
+    else if (outcome !== "again") await this.record({ conflict: outcome });
+  }
+
+  private async record(change: Partial<Testimony>): Promise<void> {
+    this.testimony = { confirmed: [], conflict: undefined, ...this.testimony, ...change };
+    await this.options.execution.store.write([[KEY, encode(TESTIMONY, this.testimony)]]);
+  }
+
+  /** Takes the state after a block from one source after another. Returns whether it is complete. */
+  private async downloadState(height: number, sources: readonly NodeId[]): Promise<boolean> {
+    const { execution, downloads } = this.options;
+    if (height === 0) return true;
+    const block = (await storedBlock(execution.store, height))!;
+    const tookMs = new Map(sources.map((source) => [source, 0]));
+    while (tookMs.size > 0) {
+      let source = "";
+      try {
+        await syncState(execution, block, async (keys) => {
+          // Ask the source that was quickest last time, so that one cannot hold this node with slow answers.
+          [source] = [...tookMs].reduce((best, each) => (each[1] < best[1] ? each : best));
+          const startMs = performance.now();
+          const values = await downloads.ask(source, { type: "nodes", keys }, this.isPatient);
+          if (typeof values !== "object") throw new SourceFailure(silenceOf(values));
+          tookMs.set(source, performance.now() - startMs);
+          return values;
+        });
+        return true;
+      } catch (error) {
+        if (!(error instanceof SourceFailure)) throw error;
+        this.warn(source || sources[0]!, error.message);
+        if (!tookMs.delete(source)) break;
+      }
+    }
+    return false;
+  }
+
+  /** @param isAwaited - Whether the node waits for the result, so that a silent source deserves a warning. */
+  private async run<T>(steps: Steps<T>, isAwaited: boolean): Promise<T> {
+    let next = steps.next();
+    while (next.done !== true) {
+      const step = next.value;
+      const answer = await this.perform(step);
+      const isSilent = (step.type === "blocks" || step.type === "headers") && typeof answer !== "object";
+      if (isSilent && isAwaited) this.warn(step.source, silenceOf(answer));
+      next = steps.next(answer);
+    }
+    return next.value;
+  }
+
+  private async perform(step: DownloadStep): Promise<DownloadAnswer> {
+    const { execution, downloads } = this.options;
+    if (step.type === "warn") return void this.warn(step.source, step.reason);
+    if (step.type === "store") return void (await storeSkipped(execution, step.blocks));
+    const { from, count } = step;
+    if (step.type === "read") return storedBlocks(execution.store, { from, count, bytes: ANSWER_BYTES });
+    // Headers are small, so even a slow link needs no patience for them.
+    const items = await downloads.ask(
+      step.source,
+      { type: step.type, from, count },
+      this.isPatient && step.type === "blocks",
+    );
+    if (typeof items !== "object") return items;
+    try {
+      return decode(BLOCKS, Buffer.concat([encode(uint, items.length), ...items]));
+    } catch (error) {
+      if (!(error instanceof MalformedInput)) throw error;
+      return void this.warn(step.source, `its blocks are malformed: ${error.message}`);
+    }
+  }
+
+  private warn(source: NodeId, reason: string): void {
+    const { node, signal } = this.options;
+    if (!signal.aborted) node.warnings.warn(source, `cannot download its chain: ${reason}`);
+  }
+}
+
+function silenceOf(answer: "unready" | undefined): string {
+  return answer === undefined ? "it does not answer" : "it has no chain to offer yet";
+}
