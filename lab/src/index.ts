@@ -42,3 +42,4 @@ export type { TraceFile } from "./trace/trace-file.ts";
 export { type Answered, defineProtocol, type ProtocolDefinition } from "./own/definition.ts";
 export { ownLimits, ownModel } from "./own/model.ts";
 export { checkDeterminism, ownSubject } from "./own/subject.ts";
+export { Distortion } from "./hostile/distortion.ts";

@@ -2,6 +2,8 @@
 
 import {
   type Ballot,
+  type Block,
+  type EngineVocabulary,
   hashOf,
   type Hash,
   type Header,
@@ -12,6 +14,7 @@ import {
   type StakeState,
   type VoteKind,
 } from "@quorate/blockchain";
+import type { Context, NodeId } from "@quorate/kernel";
 
 import { type Planted, planted } from "../log/planted.ts";
 import type { StakeSettings } from "./settings.ts";
@@ -46,6 +49,33 @@ class KeepsFoundersQuorum extends ProofOfStake {
   }
 }
 
+/** Planted bug: keeps whatever a validator has signed, however large. */
+class KeepsOversizedVotes extends ProofOfStake {
+  protected override isSmall(): boolean {
+    return true;
+  }
+}
+
+/** Planted bug: answers every request for blocks at once. */
+class ServesWithoutLimit extends ProofOfStake {
+  protected override mayFetch(): boolean {
+    return true;
+  }
+}
+
+/** Planted bug: takes the height in an answer for that of the chain. */
+class BelievesHeights extends ProofOfStake {
+  protected override onBlocks(
+    ctx: Context<EngineVocabulary>,
+    from: NodeId,
+    blocks: readonly Block[],
+    to: number,
+  ): void {
+    super.onBlocks(ctx, from, blocks, to);
+    if (to > this.head.height + this.config.batchBlocks) this.catchUp = { from: this.head.height, to };
+  }
+}
+
 const RULES: Readonly<Record<string, typeof StakeRules>> = {
   "counts-repeated-ballots": RepeatedBallotRules,
   "keeps-founders-quorum": CredulousRules,
@@ -69,7 +99,7 @@ export const bftBugs: readonly Planted<StakeSettings, ProofOfStake>[] = [
     ["stake-R5"],
     ["calm", "swarm"],
     (config) => new ProofOfStake(config),
-    { faulty: 1, attack: 3 },
+    { faulty: 1, attack: 6 },
   ),
   planted(
     "keeps-founders-quorum",
@@ -78,5 +108,29 @@ export const bftBugs: readonly Planted<StakeSettings, ProofOfStake>[] = [
     ["calm", "swarm"],
     (config) => new KeepsFoundersQuorum(config),
     { nodes: 6, faulty: 1, attack: 0, emptyPeriodS: 1 },
+  ),
+  planted(
+    "keeps-oversized-votes",
+    "a vote or a proposal that is too large is refused before it is verified or kept (blockchain-B1)",
+    ["blockchain-B1"],
+    ["calm", "swarm"],
+    (config) => new KeepsOversizedVotes(config),
+    { faulty: 1, attack: 4 },
+  ),
+  planted(
+    "serves-without-limit",
+    "a node sends another one only so many blocks in a second, however often that asks (blockchain-B2)",
+    ["blockchain-B2"],
+    ["calm", "swarm"],
+    (config) => new ServesWithoutLimit(config),
+    { faulty: 1, attack: 5, emptyPeriodS: 1 },
+  ),
+  planted(
+    "believes-heights",
+    "a height that a follower claims counts only once its blocks are verified (blockchain-B3)",
+    ["blockchain-B3"],
+    ["calm", "swarm"],
+    (config) => new BelievesHeights(config),
+    { faulty: 0, followers: 2, lying: 1 },
   ),
 ];

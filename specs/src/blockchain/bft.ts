@@ -8,7 +8,8 @@ import type { NodeId } from "@quorate/kernel";
 import type { Settings, Subject } from "@quorate/lab";
 
 import { bftBugs, withRulesOf } from "./bft-bugs.ts";
-import { ATTACKS, BallotStuffer } from "./faulty-validators.ts";
+import { ATTACKS, ATTACKS_SUMMARY, BallotStuffer } from "./faulty-validators.ts";
+import { FloodingNode, MutatingNode } from "./hostile-nodes.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import type { StakeSettings } from "./settings.ts";
 import { ROUND_TIMES } from "./stake.ts";
@@ -38,12 +39,17 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
     },
     faulty: { summary: "number of faulty validators", fallback: 0, min: 0, max: 30, swarm: [0, 1] },
     attack: {
-      summary:
-        "behaviour of faulty validators: 0 equivocation, 1 no proposals, 2 invalid proposals and random votes, 3 votes for an intruder",
+      summary: `${ATTACKS_SUMMARY}, 6 votes for an intruder`,
       fallback: 0,
       min: 0,
       max: BFT_ATTACKS.length - 1,
-      swarm: [0, 1, 2, 3],
+      swarm: [0, 1, 2, 3, 4, 5, 6],
+    },
+    lying: {
+      summary: "number of followers that claim false heights, repeat requests and mutate messages",
+      fallback: 0,
+      min: 0,
+      max: 1_000,
     },
     emptyPeriodS: {
       summary: "seconds between blocks while there are no transactions or votes",
@@ -61,13 +67,16 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
   ],
   bugs: bftBugs.map(({ bug }) => bug),
   invariants: () => [...stakeInvariants(), ...admissionInvariants()],
-  make(settings, common, nodes, bug) {
+  make(settings, common, nodes, bug, _release, follower) {
     const { faulty = 0, attack = 0, emptyPeriodS = 1 } = settings;
     const founders = nodes.slice(0, -CANDIDATES).map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, founders, FIRST);
     const config = { ...common, ...ROUND_TIMES, genesis, hasStakes: false, emptyPeriodMs: emptyPeriodS * 1000 };
     const isFaulty = nodes.slice(0, faulty).includes(common.signer?.address ?? "");
     const planted = bftBugs.find((each) => each.bug.name === bug);
+    if (follower >= 0 && follower < settings["lying"]!) {
+      return { genesis, isFaulty: true, engine: new (follower % 2 === 0 ? FloodingNode : MutatingNode)(config) };
+    }
     const engine = isFaulty
       ? BFT_ATTACKS[attack]!(config, faulty)
       : (planted?.make(config) ?? new ProofOfStake(config));

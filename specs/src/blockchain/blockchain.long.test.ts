@@ -6,6 +6,7 @@ import { decodeRun, encodeRun, play, runOfSeed, type Subject } from "@quorate/la
 import { testInvariants, testPlantedBugs } from "../trials.fixture.ts";
 import { proofOfAuthority } from "./authority.ts";
 import { bft } from "./bft.ts";
+import { chainDownload } from "./newcomer.fixture.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
@@ -13,6 +14,16 @@ for (const subject of [proofOfAuthority, proofOfStake, proofOfWork, bft]) {
   testInvariants(subject, 40);
   testPlantedBugs(subject, { "ignores-locks": 9 });
 }
+
+testInvariants(chainDownload, 200);
+testPlantedBugs(chainDownload);
+
+test("bft: validators and followers agree after faults, although some followers claim anything", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const run = runOfSeed(bft, seed, { given: { followers: 5, lying: 2 } });
+    assert.equal(play(bft, run).finding, undefined, encodeRun(run, bft));
+  }
+});
 
 /** An eclipse attack: n4 can reach only the attacker, n1, until the faults end. */
 const ECLIPSE = ["n2", "n3"].flatMap((node) => [`500.sever.${node}.n4`, `500.sever.n4.${node}`]).join("~");

@@ -3,6 +3,7 @@
 import { type Block, type EngineVocabulary, hashOf, ProofOfStake, type StakeSeal } from "@quorate/blockchain";
 import type { Context, NodeId } from "@quorate/kernel";
 
+import { FloodingNode, MutatingNode, OversizingNode } from "./hostile-nodes.ts";
 import type { StakeSettings } from "./settings.ts";
 
 type Ctx = Context<EngineVocabulary>;
@@ -120,4 +121,11 @@ export const ATTACKS: readonly ((config: StakeSettings, faulty: number) => Proof
   (config, faulty) => new DividingValidator(config, faulty),
   (config) => new WithholdingValidator(config),
   (config) => new LyingValidator(config),
+  (config) => new MutatingNode(config),
+  (config) => new OversizingNode(config),
+  (config) => new FloodingNode(config),
 ];
+
+export const ATTACKS_SUMMARY: string =
+  "behaviour of faulty validators: 0 equivocation, 1 no proposals, 2 invalid proposals and random votes, " +
+  "3 mutated and withheld messages, 4 oversized messages, 5 false heights and repeated requests";

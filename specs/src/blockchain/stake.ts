@@ -6,14 +6,21 @@
 import { ProofOfStake, type StakeConfig, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
-import { ATTACKS, DoubleSigner } from "./faulty-validators.ts";
+import { ATTACKS, ATTACKS_SUMMARY, DoubleSigner } from "./faulty-validators.ts";
+import { PROPOSAL_BYTES } from "./hostile-nodes.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { stakeBugs } from "./stake-bugs.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
 
 /** Timeouts that are shorter than in production, so that a short run has many rounds. */
-export const ROUND_TIMES: Partial<StakeConfig> = { proposeMs: 1_000, voteMs: 300, growthMs: 200, resendMs: 300 };
+export const ROUND_TIMES: Partial<StakeConfig> = {
+  proposeMs: 1_000,
+  voteMs: 300,
+  growthMs: 200,
+  resendMs: 300,
+  proposalBytes: PROPOSAL_BYTES,
+};
 
 export const proofOfStake: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject<ProofOfStake>({
   name: "proof-of-stake",
@@ -21,13 +28,7 @@ export const proofOfStake: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = cha
   parameters: {
     nodes: { summary: "number of validators", fallback: 4, min: 1, max: 30, swarm: [4, 5, 7] },
     faulty: { summary: "number of faulty validators", fallback: 0, min: 0, max: 30, swarm: [0, 1] },
-    attack: {
-      summary: "behaviour of faulty validators: 0 equivocation, 1 no proposals, 2 invalid proposals and random votes",
-      fallback: 0,
-      min: 0,
-      max: ATTACKS.length - 1,
-      swarm: [0, 1, 2],
-    },
+    attack: { summary: ATTACKS_SUMMARY, fallback: 0, min: 0, max: ATTACKS.length - 1, swarm: [0, 1, 2, 3, 4, 5] },
   },
   marks: [
     FINAL,

@@ -19,7 +19,7 @@ import type { Bug, Cluster, Mark, Parameters, Settings, Subject } from "@quorate
 import { EngineInvariant } from "./engine-invariant.ts";
 import { Execution } from "./execution.ts";
 import { Ledger, ledgerFormat, type LedgerVocabulary, type LedgerNodeSettings } from "./ledger.ts";
-import { ChainWorkload, MARKS } from "./workload.ts";
+import { BATCH_BLOCKS, ChainWorkload, MARKS } from "./workload.ts";
 
 /** The settings of a node that do not depend on its engine. */
 type Common = Omit<ChainConfig, "genesis" | "finalityDepth">;
@@ -41,9 +41,16 @@ export interface ChainProtocol<E extends Engine> {
   readonly invariants?: () => readonly Invariant<E>[];
   /**
    * Creates a node's engine. `release` counts the node's upgrades, which only happen if a run lists an `upgrade`
-   * action.
+   * action. `follower` is the node's place among the followers, or -1.
    */
-  make(settings: Settings, common: Common, nodes: readonly NodeId[], bug: string | undefined, release: number): Made<E>;
+  make(
+    settings: Settings,
+    common: Common,
+    nodes: readonly NodeId[],
+    bug: string | undefined,
+    release: number,
+    follower: number,
+  ): Made<E>;
   /**
    * Returns the votes on validators that the operators ask their nodes to cast at the time `nowMs`. By default, there
    * are none.
@@ -117,7 +124,7 @@ function open<E extends Engine>(
       const follower = followers.indexOf(self);
       const peers = follower < 0 ? nodes.filter((node) => node !== self) : [];
       const common = { ...commonOf(settings, peers), ...(follower < 0 && { signer: fakeSigner(self) }) };
-      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release);
+      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release, follower);
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {
         peers,
@@ -146,7 +153,7 @@ function commonOf(settings: Settings, peers: readonly NodeId[]): Common {
     statusMs: 500,
     fetchMs: 1_000,
     hedgeMs: CHAIN_DEFAULTS.hedgeMs,
-    batchBlocks: 4,
+    batchBlocks: BATCH_BLOCKS,
     batchBytes: 10_000,
     checkpointRecords: settings["checkpointRecords"]!,
   };

@@ -26,6 +26,13 @@ export const FIRST: First = { timestamp: EPOCH_S, payload: EMPTY_PAYLOAD };
 /** Interval at which the clock of each node is set, as NTP would do. */
 const CLOCK_MS = 2_000;
 
+export const BATCH_BLOCKS = 4;
+/**
+ * A node may send another one 16 batches in a second. The check allows half as much again, and some more at once,
+ * because clocks drift and jump, and a restart renews the allowance.
+ */
+const SERVED = { perSecond: 24 * BATCH_BLOCKS, atOnce: 200 * BATCH_BLOCKS };
+
 export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   private readonly world: RunView<LedgerVocabulary, Ledger>;
   /** The types of notes that count as coverage points (marks). */
@@ -35,6 +42,9 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   private readonly votes: () => readonly SignerVote[];
   /** The number of validators after the highest block so far, to notice when it changes. */
   private newest = { height: -1, validators: 0 };
+  /** How many blocks each node has sent to each other one in answers. */
+  private readonly served: Map<string, number> = new Map();
+  private broken: Broken | undefined;
 
   constructor(
     world: RunView<LedgerVocabulary, Ledger>,
@@ -52,7 +62,18 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
 
   stepped(node: NodeId): Broken | undefined {
     if (this.world.now >= (this.clockSet.get(node) ?? 0) + CLOCK_MS) this.setClock(node);
-    return undefined;
+    return this.broken;
+  }
+
+  sent(from: NodeId, to: NodeId, message: LedgerVocabulary["Message"]): void {
+    if (message.type !== "blocks" || this.world.process(from)?.isFaulty !== false) return;
+    const count = (this.served.get(`${from} ${to}`) ?? 0) + message.blocks.length;
+    this.served.set(`${from} ${to}`, count);
+    if (count <= SERVED.atOnce + (SERVED.perSecond * this.world.now) / 1000) return;
+    this.broken = {
+      invariant: "blockchain-B2",
+      text: `${from} has sent ${to} ${count} blocks in ${this.world.now} ms`,
+    };
   }
 
   private setClock(node: NodeId): void {

@@ -1,0 +1,112 @@
+/**
+ * Nodes that attack everything around the voting: they mutate, enlarge, repeat and withhold messages of every kind.
+ * Without a key, such a node is a follower that claims anything.
+ */
+
+import { type EngineVocabulary, messageCodec, ProofOfStake } from "@quorate/blockchain";
+import { type Context, decode, encode, InvariantViolation, MalformedInput, type NodeId, Random } from "@quorate/kernel";
+import { Distortion } from "@quorate/lab";
+
+type Ctx = Context<EngineVocabulary>;
+type Message = EngineVocabulary["Message"];
+
+/** Longer than any hash, address or signature may be. */
+const LONG = "x".repeat(1_000);
+/** The `proposalBytes` of simulated chains, which is small so that exceeding it is cheap. */
+export const PROPOSAL_BYTES = 50_000;
+
+/** Runs the correct protocol, and sends each node some messages of its own choice after each one that it receives. */
+abstract class HostileNode extends ProofOfStake {
+  /** The time before which this node answers no further message. Two hostile nodes would otherwise never stop. */
+  private restsUntil = 0;
+
+  override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
+    super.onMessage(ctx, from, message);
+    if (ctx.now < this.restsUntil) return;
+    this.restsUntil = ctx.now + 100;
+    for (const each of this.attack(ctx, message)) ctx.send(from, this.signed(each));
+  }
+
+  protected abstract attack(ctx: Ctx, received: Message): readonly Message[];
+
+  /** Signs a message with this node's key, if it has one, so that the message gets past the first check. */
+  protected signed(message: Message): Message {
+    if (this.config.signer === undefined) return message;
+    if (message.type === "proposal") return { ...message, proposal: this.signedProposal(message.proposal) };
+    if (message.type !== "votes") return message;
+    return { ...message, votes: message.votes.map((vote) => this.signedVote(vote)) };
+  }
+}
+
+/** Sends earlier messages of any kind with some of their values replaced, and withholds half of its own. */
+export class MutatingNode extends HostileNode {
+  private distortion: Distortion | undefined;
+
+  protected attack(ctx: Ctx, received: Message): readonly Message[] {
+    this.distortion ??= new Distortion(new Random(ctx.choose(2 ** 30)));
+    const { block } = this.tree.head;
+    const own: Message =
+      ctx.choose(2) === 0 ? { type: "block", block } : { type: "blocks", blocks: [block], height: 0 };
+    for (const each of [received, own]) this.distortion.observe(each);
+    try {
+      // The cast is safe because the codec refuses whatever is not a message.
+      return [decode(messageCodec, encode(messageCodec, this.distortion.next(received) as Message))];
+    } catch (error) {
+      if (error instanceof MalformedInput || error instanceof InvariantViolation) return [];
+      throw error;
+    }
+  }
+
+  protected override broadcast(ctx: Ctx, message: Message): void {
+    for (const peer of this.peers) if (ctx.choose(2) === 0) ctx.send(peer, message);
+  }
+}
+
+/** Signs votes and proposals that are too large. They bypass the codec, because an application may bring its own. */
+export class OversizingNode extends HostileNode {
+  protected attack(ctx: Ctx): readonly Message[] {
+    const [height, round] = [this.height + ctx.choose(2), this.round + ctx.choose(3)];
+    const vote = { kind: "prevote", height, round, hash: LONG, voter: "", signature: "" } as const;
+    return ctx.choose(10) === 0 ? [{ type: "votes", height, votes: [vote] }] : [];
+  }
+
+  protected override broadcast(ctx: Ctx, message: Message): void {
+    if (message.type !== "proposal") return super.broadcast(ctx, message);
+    const { block } = message.proposal;
+    const payload = new Uint8Array(PROPOSAL_BYTES);
+    const padded = [
+      { ...block, proof: { round: 0, signatures: [{ signer: LONG, signature: LONG }] } },
+      { ...block, payload, payloadHash: this.config.crypto.hash(payload) },
+    ];
+    super.broadcast(ctx, this.signed({ ...message, proposal: { ...message.proposal, block: padded[ctx.choose(2)]! } }));
+  }
+}
+
+/**
+ * Breaks no rule that could get it banned. It claims a million blocks and hands out one at a time, asks for the same
+ * blocks again and again, and repeats votes for rounds that will never come.
+ */
+export class FloodingNode extends HostileNode {
+  override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
+    if (message.type !== "fetch") return super.onMessage(ctx, from, message);
+    const blocks = this.tree.chain(message.from, message.from).map(({ block }) => block);
+    ctx.send(from, { type: "blocks", blocks: blocks.length > 0 ? blocks : [this.tree.head.block], height: 1_000_000 });
+  }
+
+  protected attack(ctx: Ctx): readonly Message[] {
+    const { height, validators, config } = this;
+    const fetch = { type: "fetch", from: Math.max(1, this.head.height - 3) } as const;
+    const claim = { type: "status", head: { hash: "none", height: 1_000_000 } } as const;
+    const messages: Message[] = [claim, { type: "wanted", height }, ...Array.from({ length: 60 }, () => fetch)];
+    if (!validators.some(({ address }) => address === config.signer?.address)) return messages;
+    const vote = {
+      kind: "prevote",
+      height,
+      round: 100 + ctx.choose(1_000),
+      hash: "",
+      voter: "",
+      signature: "",
+    } as const;
+    return [...messages, { type: "votes", height, votes: [vote, vote] }];
+  }
+}
