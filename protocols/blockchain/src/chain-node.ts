@@ -456,7 +456,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
         const others = [...this.neighbours].filter(([, hash]) => hash !== this.head.hash);
         this.sendStatus(ctx, [...this.peers, ...others.map(([node]) => node)]);
         this.wakePeers(ctx);
-        for (const [node, from] of [...this.postponed]) this.onFetch(ctx, node, from);
+        for (const [node, from] of new Map(this.postponed)) this.onFetch(ctx, node, from);
         return ctx.setTimer("status", this.config.statusMs, this.config.statusMs);
       }
       case "fetch":
@@ -580,7 +580,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       return outcome !== "unusable";
     });
     const last = blocks.at(-1)?.height ?? height;
-    if (isUsable && last < height) this.offer(from, { hash: "", height, from: last + 1 });
+    // Blocks that were known already justify a further request only on a branch that is not final yet.
+    const hasAdvanced = news.length > 0 || last > this.finalized.height;
+    if (isUsable && hasAdvanced && last < height) this.offer(from, { hash: "", height, from: last + 1 });
     if (news.length === 0) return;
     const isFull = news.length >= batchBlocks || 2 * news.reduce((sum, block) => sum + sizeOf(block), 0) > batchBytes;
     this.sources.answered(from, isFull ? "batch" : "some");

@@ -107,7 +107,6 @@ test("a node keeps few votes for later rounds, and relays none for distant ones"
 });
 
 const BAD_VOTES: Readonly<Record<string, readonly Vote[]>> = {
-  "of an outsider": [voteOf("x")],
   "for another height than the message's": [voteOf("a", { height: 7 })],
   "in greater number than a correct node has": Array.from({ length: 129 }, () => voteOf("a")),
 };
@@ -119,18 +118,13 @@ for (const [what, votes] of Object.entries(BAD_VOTES)) {
   });
 }
 
-const twice = { first: voteOf("a", { height: 0 }), second: voteOf("a", { height: 0, hash: LONG }) };
-const BAD_PROPOSALS: Readonly<Record<string, readonly [Partial<Block>, Partial<Proposal>?]>> = {
+const MALFORMED: Readonly<Record<string, readonly [Partial<Block>, Partial<Proposal>?]>> = {
   "has signatures in its proof": [{ proof: { round: 0, signatures: [{ signer: "a", signature: "s" }] } }],
   "has a round in its proof": [{ proof: { round: 1, signatures: [] } }],
   "is too large": [{ payload: new Uint8Array(2_000) }],
-  "names an outsider as absent": [{ seal: { ...SEAL, absent: ["x"] } }],
-  "names a validator as absent twice": [{ seal: { ...SEAL, absent: ["b", "b"] } }],
-  "has evidence with an oversized vote": [{ seal: { ...SEAL, evidence: [twice] } }],
-  "is out of turn": [{ proposer: "b" }],
   "was valid in round -2": [{}, { validRound: -2 }],
 };
-for (const [what, [fields, proposal]] of Object.entries(BAD_PROPOSALS)) {
+for (const [what, [fields, proposal]] of Object.entries(MALFORMED)) {
   test(`a proposal that ${what} is not executed, and its sender is banned`, () => {
     const { engine, receive, validated, banned } = victim();
     receive("a", proposing(blockAfter(engine, fields), proposal), 5);
@@ -138,9 +132,34 @@ for (const [what, [fields, proposal]] of Object.entries(BAD_PROPOSALS)) {
   });
 }
 
-test("a proposer whose clock is ahead is not banned", () => {
+const twice = { first: voteOf("a", { height: 0 }), second: voteOf("a", { height: 0, hash: LONG }) };
+const BAD_SEALS: Readonly<Record<string, Partial<StakeSeal>>> = {
+  "names an outsider as absent": { absent: ["x"] },
+  "names a validator as absent twice": { absent: ["b", "b"] },
+  "has evidence with an oversized vote": { evidence: [twice] },
+};
+for (const [what, seal] of Object.entries(BAD_SEALS)) {
+  test(`a proposal that ${what} is not executed, and its proposer gets no second try`, () => {
+    const { engine, receive, validated } = victim();
+    receive("a", proposing(blockAfter(engine, { seal: { ...SEAL, ...seal } })));
+    receive("a", proposing(blockAfter(engine)));
+    assert.deepEqual(validated(), []);
+  });
+}
+
+test("a node that replaces the payload of another's proposal is banned, and does not cost that one its turn", () => {
+  const { engine, receive, validated, banned } = victim();
+  const block = blockAfter(engine);
+  receive("b", proposing({ ...block, payload: Uint8Array.of(1) }), 5);
+  receive("a", proposing(block));
+  assert.deepEqual([validated(), banned], [[hashOf(fakeCrypto, block)], ["b"]]);
+});
+
+test("a validator whose clock is ahead, or that has another list of validators, is not banned", () => {
   const { engine, receive, validated, banned } = victim();
   receive("a", proposing(blockAfter(engine, { timestamp: 2_000 })), 5);
+  receive("b", proposing(blockAfter(engine, { proposer: "b" })), 5);
+  receive("b", { type: "votes", height: 1, votes: [voteOf("x")] }, 5);
   assert.deepEqual([validated(), banned], [[], []]);
 });
 

@@ -457,21 +457,25 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Checks another validator's proposal, and passes its block on for validation. Returns false if no correct node sends
-   * such a proposal. The round then ends without a block.
+   * Checks another validator's proposal, and passes its block on for validation. A proposal that breaks a rule is
+   * ignored, so the round ends without a block. Its sender may be correct, and only have another clock or other settings.
+   * Returns false if the proposal is forged or malformed.
    */
   private consider(ctx: Ctx, proposal: Proposal): boolean {
     const { round, block, validRound } = proposal;
     const { head } = this.tree;
-    if (round < this.round || round > this.round + PROPOSALS_AHEAD || this.proposals.of(round)) return true;
+    const { crypto } = this.config;
+    if (round < this.round || round > this.round + PROPOSALS_AHEAD || this.proposals.isTaken(round)) return true;
     if (block.seal.type !== "stake" || validRound < -1 || validRound >= round) return false;
-    // These two may not be the proposer's fault. This node's clock may be wrong, or it may have started at a checkpoint
-    // that does not list the changes of power.
-    if (this.isEarly(ctx, block) || !isSameUpdates(block.seal.updates, head.updates)) return true;
     const proposer = proposerOf(this.seats, round);
-    if (!isProposal(this.config.crypto, this.chain, proposal, proposer)) return false;
-    if ((validRound < 0 && block.proposer !== proposer) || typeof this.stateAfter(head, block) === "string")
-      return false;
+    if ((validRound < 0 && block.proposer !== proposer) || this.isEarly(ctx, block)) return true;
+    if (!isProposal(crypto, this.chain, proposal, proposer)) return false;
+    if (!isSameUpdates(block.seal.updates, head.updates) || typeof this.stateAfter(head, block) === "string") {
+      // The signature does not cover the payload, so another node may have replaced that.
+      if (crypto.hash(block.payload) !== block.payloadHash) return false;
+      this.proposals.refuse(round);
+      return true;
+    }
     this.proposals.add(proposal, hashOf(this.config.crypto, block), false);
     this.validateCandidates(ctx);
     return true;
@@ -524,7 +528,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   /** Records one vote, and keeps evidence if it contradicts an earlier one. Returns false if no correct node sends it. */
   private count(ctx: Ctx, vote: Vote): boolean {
     const { round, kind, voter, hash } = vote;
-    if (vote.height !== this.height || !this.seats.some(({ address }) => address === voter)) return false;
+    if (vote.height !== this.height) return false;
+    if (!this.seats.some(({ address }) => address === voter)) return true;
     if (round > this.round && this.votes.hasManyAfter(this.round, voter)) return true;
     const known = this.votes.of(round, kind, voter);
     if (known.some((each) => each.hash === hash)) return true;

@@ -20,6 +20,8 @@ interface Candidate {
 export class ProposalBook {
   private readonly byRound: Map<number, KnownProposal> = new Map();
   private readonly candidates: Map<Hash, Candidate> = new Map();
+  /** The rounds whose proposer has signed a block that breaks a rule. It gets no second try, as each check takes time. */
+  private readonly refused: Set<number> = new Set();
 
   add(proposal: Proposal, hash: Hash, isOwn: boolean): void {
     this.byRound.set(proposal.round, { proposal, hash, isOwn });
@@ -29,6 +31,15 @@ export class ProposalBook {
   addBlock(hash: Hash, block: Block): void {
     if (this.candidates.has(hash)) return;
     this.candidates.set(hash, { block, isValid: undefined, isAsked: false });
+  }
+
+  refuse(round: number): void {
+    this.refused.add(round);
+  }
+
+  /** Whether the round's proposer has had its turn. */
+  isTaken(round: number): boolean {
+    return this.byRound.has(round) || this.refused.has(round);
   }
 
   of(round: number): KnownProposal | undefined {

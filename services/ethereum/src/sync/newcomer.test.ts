@@ -46,7 +46,7 @@ for (const [forgedBlocks, isFirst] of [
 test("a new node whose sources prove different final blocks says so, also after a restart, and takes no state", async (t) => {
   const { honest, forger } = await histories(t);
   const first = await start(t, { signer: "other", sources: [forger, honest] });
-  await until("it has noticed", () => /^1 has proven another Ethereum block 2 /.test(first.sync.fault));
+  await until("it has noticed", () => first.sync.fault.startsWith("1 has proven another Ethereum block 2 "));
   await first.close();
   const node = await start(t, { signer: "other", sources: [forger], store: first.store });
   assert.deepEqual([node.sync.fault, node.sync.isReady, node.height], [first.sync.fault, false, 0]);

@@ -57,6 +57,10 @@ const BLOCKS = strict(list(blockCodec), { ...MESSAGE_LIMITS, items: 4 * MESSAGE_
 /** The pause before the sources are asked again, during a download and after it. */
 const RETRY_MS = 250;
 const WITNESS_MS = 1000;
+/** A source that needs longer than this for a batch of blocks lets the other sources go first. */
+const SLOW_MS = 500;
+
+type Request = Extract<DownloadStep, { readonly type: "blocks" | "headers" }>;
 
 export class Newcomer {
   private readonly options: NewcomerOptions;
@@ -65,6 +69,8 @@ export class Newcomer {
   private testimony: Testimony | undefined;
   /** Whether an attempt has failed, so that the sources may be slow rather than hostile. */
   private isPatient = false;
+  /** The sources that were slow with a batch. Each gives way only once, because all links may be slow. */
+  private readonly slow = new Map<NodeId, "must give way" | "has given way">();
 
   private constructor(options: NewcomerOptions, stored: ChainCheckpoint | undefined, testimony: Testimony | undefined) {
     const { rules, genesis, finalityDepth, depth, trusted } = options;
@@ -177,35 +183,41 @@ export class Newcomer {
 
   /** @param isAwaited - Whether the node waits for the result, so that a silent source deserves a warning. */
   private async run<T>(steps: Steps<T>, isAwaited: boolean): Promise<T> {
+    const { execution } = this.options;
     let next = steps.next();
     while (next.done !== true) {
       const step = next.value;
-      const answer = await this.perform(step);
-      const isSilent = (step.type === "blocks" || step.type === "headers") && typeof answer !== "object";
-      if (isSilent && isAwaited) this.warn(step.source, silenceOf(answer));
+      let answer: DownloadAnswer;
+      if (step.type === "warn") this.warn(step.source, step.reason);
+      else if (step.type === "store") await storeSkipped(execution, step.blocks);
+      else if (step.type === "read") answer = await storedBlocks(execution.store, { ...step, bytes: ANSWER_BYTES });
+      else answer = await this.ask(step, isAwaited);
       next = steps.next(answer);
     }
     return next.value;
   }
 
-  private async perform(step: DownloadStep): Promise<DownloadAnswer> {
-    const { execution, downloads } = this.options;
-    if (step.type === "warn") return void this.warn(step.source, step.reason);
-    if (step.type === "store") return void (await storeSkipped(execution, step.blocks));
-    const { from, count } = step;
-    if (step.type === "read") return storedBlocks(execution.store, { from, count, bytes: ANSWER_BYTES });
+  private async ask({ source, ...wanted }: Request, isAwaited: boolean): Promise<DownloadAnswer> {
+    const isBlocks = wanted.type === "blocks";
+    if (isBlocks && this.slow.get(source) === "must give way") {
+      this.slow.set(source, "has given way");
+      return undefined;
+    }
+    const startMs = performance.now();
     // Headers are small, so even a slow link needs no patience for them.
-    const items = await downloads.ask(
-      step.source,
-      { type: step.type, from, count },
-      this.isPatient && step.type === "blocks",
-    );
-    if (typeof items !== "object") return items;
+    const items = await this.options.downloads.ask(source, wanted, this.isPatient && isBlocks);
+    if (typeof items !== "object") {
+      if (isAwaited) this.warn(source, silenceOf(items));
+      return items;
+    }
+    const isSlow = isBlocks && performance.now() - startMs > SLOW_MS;
+    if (isSlow && !this.slow.has(source)) this.slow.set(source, "must give way");
     try {
       return decode(BLOCKS, Buffer.concat([encode(uint, items.length), ...items]));
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
-      return void this.warn(step.source, `its blocks are malformed: ${error.message}`);
+      this.warn(source, `its blocks are malformed: ${error.message}`);
+      return undefined;
     }
   }
 

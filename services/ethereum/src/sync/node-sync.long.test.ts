@@ -17,7 +17,7 @@ import { crypto, signerOf } from "../consensus/identity.ts";
 import { addresses, keys, rules, transfer } from "../execution-client.fixture.ts";
 import { LevelStore } from "../storage/level-store.ts";
 import { backupPieces, chainDirectory, restore } from "./backup.ts";
-import type { DownloadMessage } from "./downloads.ts";
+import { ANSWER_ITEMS, type DownloadMessage } from "./downloads.ts";
 import { DEPTH, keyOf, SteppedNode, type SteppedOptions } from "./stepped-node.fixture.ts";
 
 const KINDS: readonly EngineKind[] = ["bft", "proof-of-stake", "proof-of-authority"];
@@ -170,6 +170,21 @@ for (const [what, lie, complaint] of LIES) {
     await assertSame(node, source, START + 1, contract);
   });
 }
+
+test("a source that is slow with its first batch of blocks does not set the pace of the download", async (t) => {
+  const kind = "bft";
+  const [slow, quick] = [await start(t, { kind }), await start(t, { kind })];
+  for (const each of [slow, quick]) while (each.height < ANSWER_ITEMS + 10) await each.mine();
+  let [nowMs, batches] = [performance.now(), 0];
+  t.mock.method(performance, "now", () => nowMs);
+  slow.falsify = (message) => {
+    if (slow.asked === "blocks") [nowMs, batches] = [nowMs + 2000, batches + 1];
+    return message;
+  };
+  const node = await start(t, { kind, signer: "other", sources: [slow, quick], prunes: true, laterS: 1000 });
+  await until("it has the state", () => node.sync.isReady);
+  assert.deepEqual([node.height, batches], [quick.height, 1]);
+});
 
 test("a validator with a new disk signs nothing until a block is newer than all that its old disk can have seen", async (t) => {
   const kind = "bft";

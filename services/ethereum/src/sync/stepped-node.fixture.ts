@@ -35,6 +35,8 @@ export interface SteppedOptions {
   readonly sources?: readonly SteppedNode[];
   readonly store?: Store;
   readonly prunes?: boolean;
+  /** How many seconds after the genesis block the node starts. Default: 0. */
+  readonly laterS?: number;
   readonly trusted?: TrustedBlock;
 }
 
@@ -72,7 +74,11 @@ export class SteppedNode {
       onInvalid: (_hash, reason) => assert.fail(reason),
       onFatal,
     });
-    const clock = { now: () => 0, wallMs: () => genesis.timestamp * 1000, isUnchecked: false };
+    const clock = {
+      now: () => 0,
+      wallMs: () => (genesis.timestamp + (options.laterS ?? 0)) * 1000,
+      isUnchecked: false,
+    };
     const warnings = new PeerWarnings((_from, text) => this.warnings.push(text));
     this.sync = new NodeSync({
       node: { logger: createLogger("test", "silent"), warnings, clock },

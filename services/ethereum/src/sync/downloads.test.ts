@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { decode, encode, MalformedInput } from "@quorate/kernel";
+import { until } from "@quorate/testkit/wait";
+
+import { open } from "../execution-client.fixture.ts";
+import { MemoryStore } from "../storage/store.ts";
+import { ANSWER_ITEMS, downloadCodec, type DownloadMessage, Downloads } from "./downloads.ts";
+
+test("a request or an answer with too many items, or with a long key, is not decoded", () => {
+  const many = <T>(item: T) => Array.from({ length: ANSWER_ITEMS + 1 }, () => item);
+  const messages: readonly DownloadMessage[] = [
+    { type: "nodes", id: 1, keys: many("") },
+    { type: "nodes", id: 1, keys: ["0".repeat(67)] },
+    { type: "items", id: 1, items: many(new Uint8Array()) },
+    { type: "headers", id: 1, from: 1, count: ANSWER_ITEMS + 1 },
+  ];
+  for (const message of messages) {
+    assert.throws(() => decode(downloadCodec, encode(downloadCodec, message)), MalformedInput);
+  }
+});
+
+test("a node that has used up its allowance waits for its answer, and others do not", async () => {
+  const execution = { client: await open(), store: new MemoryStore() };
+  await execution.client.nodes.put("00", new Uint8Array(64 << 20));
+  const answered: string[] = [];
+  const downloads = new Downloads({
+    send: (to) => answered.push(to),
+    offered: () => execution,
+    onError: assert.ifError,
+  });
+  for (const [i, from] of ["a", "a", "b"].entries()) {
+    downloads.onMessage(from, { type: "nodes", id: i, keys: ["00"] });
+    if (i === 0) await until("the first request is answered", () => answered.length > 0);
+  }
+  await until("b has its answer", () => answered.includes("b"));
+  assert.deepEqual(answered, ["a", "b"]);
+});
