@@ -177,6 +177,7 @@ test("a node catches up only to the blocks that it has verified, whatever height
   receive("stranger", { type: "status", head: { hash: "h", height: 1_000_000 } });
   receive("stranger", { type: "blocks", blocks: [GENESIS], height: 1_000_000 });
   assert.equal(engine.catchUp, undefined);
+  receive("stranger", { type: "status", head: { hash: "h", height: 1_000_000 } });
   receive("stranger", { type: "blocks", blocks: [committed(blockAfter(engine))], height: 1_000_000 });
   assert.deepEqual(engine.catchUp, { from: 0, to: 1 });
 });

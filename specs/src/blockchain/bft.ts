@@ -75,7 +75,12 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
     const isFaulty = nodes.slice(0, faulty).includes(common.signer?.address ?? "");
     const planted = bftBugs.find((each) => each.bug.name === bug);
     if (follower >= 0 && follower < settings["lying"]!) {
-      return { genesis, isFaulty: true, engine: new (follower % 2 === 0 ? FloodingNode : MutatingNode)(config) };
+      return {
+        genesis,
+        isFaulty: true,
+        lies: true,
+        engine: new (follower % 2 === 0 ? FloodingNode : MutatingNode)(config),
+      };
     }
     const engine = isFaulty
       ? BFT_ATTACKS[attack]!(config, faulty)

@@ -3,8 +3,24 @@
  * Without a key, such a node is a follower that claims anything.
  */
 
-import { type EngineVocabulary, messageCodec, ProofOfStake } from "@quorate/blockchain";
-import { type Context, decode, encode, InvariantViolation, MalformedInput, type NodeId, Random } from "@quorate/kernel";
+import {
+  ChainGossip,
+  type EngineVocabulary,
+  gossipCodec,
+  type GossipVocabulary,
+  messageCodec,
+  ProofOfStake,
+} from "@quorate/blockchain";
+import {
+  type Codec,
+  type Context,
+  decode,
+  encode,
+  InvariantViolation,
+  MalformedInput,
+  type NodeId,
+  Random,
+} from "@quorate/kernel";
 import { Distortion } from "@quorate/lab";
 
 type Ctx = Context<EngineVocabulary>;
@@ -15,15 +31,17 @@ const LONG = "x".repeat(1_000);
 /** The `proposalBytes` of simulated chains, which is small so that exceeding it is cheap. */
 export const PROPOSAL_BYTES = 50_000;
 
+/** The pause between two attacks. Each attack provokes answers, so without it simulated time would stand still. */
+const REST_MS = 100;
+
 /** Runs the correct protocol, and sends each node some messages of its own choice after each one that it receives. */
 abstract class HostileNode extends ProofOfStake {
-  /** The time before which this node answers no further message. Two hostile nodes would otherwise never stop. */
   private restsUntil = 0;
 
   override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
     super.onMessage(ctx, from, message);
     if (ctx.now < this.restsUntil) return;
-    this.restsUntil = ctx.now + 100;
+    this.restsUntil = ctx.now + REST_MS;
     for (const each of this.attack(ctx, message)) ctx.send(from, this.signed(each));
   }
 
@@ -38,23 +56,49 @@ abstract class HostileNode extends ProofOfStake {
   }
 }
 
-/** Sends earlier messages of any kind with some of their values replaced, and withholds half of its own. */
-export class MutatingNode extends HostileNode {
+/** Makes new messages from earlier ones by replacing some of their values. */
+class Mutations<M> {
   private distortion: Distortion | undefined;
 
-  protected attack(ctx: Ctx, received: Message): readonly Message[] {
+  /** Learns from these messages. Returns one mutated message, or none if the codec refuses it. */
+  next(ctx: Pick<Ctx, "choose">, codec: Codec<M>, seen: readonly M[]): readonly M[] {
     this.distortion ??= new Distortion(new Random(ctx.choose(2 ** 30)));
-    const { block } = this.tree.head;
-    const own: Message =
-      ctx.choose(2) === 0 ? { type: "block", block } : { type: "blocks", blocks: [block], height: 0 };
-    for (const each of [received, own]) this.distortion.observe(each);
+    for (const each of seen) this.distortion.observe(each);
     try {
       // The cast is safe because the codec refuses whatever is not a message.
-      return [decode(messageCodec, encode(messageCodec, this.distortion.next(received) as Message))];
+      return [decode(codec, encode(codec, this.distortion.next(seen.at(-1)) as M))];
     } catch (error) {
       if (error instanceof MalformedInput || error instanceof InvariantViolation) return [];
       throw error;
     }
+  }
+}
+
+/** A gossip layer that answers messages with mutated ones. */
+export class MutatingGossip extends ChainGossip {
+  private readonly mutations = new Mutations<GossipVocabulary["Message"]>();
+  private restsUntil = 0;
+
+  override onMessage(ctx: Context<GossipVocabulary>, from: NodeId, message: GossipVocabulary["Message"]): void {
+    super.onMessage(ctx, from, message);
+    if (ctx.now < this.restsUntil) return;
+    this.restsUntil = ctx.now + REST_MS;
+    for (const each of this.mutations.next(ctx, gossipCodec, [message])) ctx.sendEagerly(from, each);
+  }
+}
+
+/** Sends earlier messages of any kind with some of their values replaced, and withholds half of its own. */
+export class MutatingNode extends HostileNode {
+  private readonly mutations = new Mutations<Message>();
+
+  protected attack(ctx: Ctx, received: Message): readonly Message[] {
+    // A proposed block is not final yet, so the receiver has to check it.
+    const block = this.proposals.of(this.round)?.proposal.block ?? this.tree.head.block;
+    const own: readonly Message[] = [
+      { type: "block", block },
+      { type: "blocks", blocks: [block], height: block.height },
+    ];
+    return this.mutations.next(ctx, messageCodec, ctx.choose(2) === 0 ? [received] : own.slice(0, 1 + ctx.choose(2)));
   }
 
   protected override broadcast(ctx: Ctx, message: Message): void {

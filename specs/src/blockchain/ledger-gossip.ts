@@ -1,12 +1,13 @@
 /**
- * Embeds the production class `ChainGossip` in a simulated `Ledger` node. Transactions are strings, and all of them
- * count as valid.
+ * Embeds the production class `ChainGossip` in a simulated `Ledger` node. Transactions are strings, and every string
+ * counts as valid.
  */
 
 import { ChainGossip, type EngineRequest, fakeCrypto, type GossipVocabulary } from "@quorate/blockchain";
 import {
   type Context,
   decode,
+  decodes,
   Embedded,
   type Embedding,
   encode,
@@ -28,13 +29,17 @@ export type Wrapped = VocabularyOf<{
 type Ctx = Context<Wrapped>;
 
 export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
-  readonly process: ChainGossip = new ChainGossip(fakeCrypto);
+  readonly process: ChainGossip;
   /**
    * Transactions that the gossip process has output. They wait until its step has ended, because steps must not overlap
    * (K1).
    */
   private readonly received: Uint8Array[] = [];
   private readonly requests: EngineRequest[] = [];
+
+  constructor(process: ChainGossip = new ChainGossip(fakeCrypto)) {
+    this.process = process;
+  }
 
   start(ctx: Ctx, peers: readonly NodeId[], contacts: readonly NodeId[]): void {
     this.ask(ctx, { type: "peers", peers });
@@ -48,7 +53,7 @@ export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
   /** Handles a gossip message. Passes its transactions on to other nodes, and returns them. */
   receive(ctx: Ctx, from: NodeId, message: GossipVocabulary["Message"]): readonly string[] {
     this.step(ctx, (inner) => this.process.onMessage(inner, from, message));
-    const received = this.received.splice(0);
+    const received = this.received.splice(0).filter((transaction) => decodes(text, transaction));
     for (const transaction of received) this.ask(ctx, { type: "spread", transaction, from });
     return received.map((transaction) => decode(text, transaction));
   }

@@ -9,12 +9,14 @@ import {
   type EngineOutput,
   type EngineRequest,
   type EngineVocabulary,
+  fakeCrypto,
 } from "@quorate/blockchain";
 import {
   type Context,
   Embedded,
   type Embedding,
   type Format,
+  MalformedInput,
   type NodeId,
   plainText,
   type Process,
@@ -24,6 +26,7 @@ import {
 } from "@quorate/kernel";
 
 import type { Executed, Execution } from "./execution.ts";
+import { MutatingGossip } from "./hostile-nodes.ts";
 import { LedgerGossip, type Wrapped } from "./ledger-gossip.ts";
 
 type EngineMessage = EngineVocabulary["Message"];
@@ -83,6 +86,10 @@ export interface LedgerNodeSettings {
   readonly withholds?: boolean;
   /** Whether the node is Byzantine; see {@link Ledger.isFaulty}. */
   readonly isFaulty?: boolean;
+  /** Whether the node's gossip layer sends mutated messages. */
+  readonly lies?: boolean;
+  /** The Byzantine nodes. Their malformed messages are dropped, as a driver does. Any other node's are a bug. */
+  readonly suspects?: readonly NodeId[];
   /** For proof of work, the number of nonces that the node tries in 50 ms. */
   readonly speed?: number;
   /** Time to build or execute a block. */
@@ -119,7 +126,7 @@ export class Ledger<E extends Engine = Engine>
     this.isFaulty = place.isFaulty ?? place.withholds ?? false;
     this.engine = engine;
     this.execution = execution;
-    this.gossip = place.contacts && new LedgerGossip();
+    this.gossip = place.contacts && new LedgerGossip(place.lies === true ? new MutatingGossip(fakeCrypto) : undefined);
     this.place = Object.freeze({ ...place });
   }
 
@@ -142,8 +149,12 @@ export class Ledger<E extends Engine = Engine>
     const { type } = message.type === "gossip" ? message.message : message;
     if (this.place.withholds === true && (type === "fetch" || type === "want")) return;
     this.step(ctx, (inner) => {
-      if (message.type !== "gossip") return this.engine.onMessage(inner, from, message);
-      for (const each of this.gossip!.receive(ctx, from, message.message)) this.admit(ctx, each);
+      try {
+        if (message.type !== "gossip") return this.engine.onMessage(inner, from, message);
+        for (const each of this.gossip!.receive(ctx, from, message.message)) this.admit(ctx, each);
+      } catch (error) {
+        if (!(error instanceof MalformedInput && this.place.suspects?.includes(from) === true)) throw error;
+      }
     });
   }
 

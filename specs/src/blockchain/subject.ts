@@ -115,6 +115,7 @@ function open<E extends Engine>(
 ): Cluster<LedgerVocabulary, Ledger<E>> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const followers = Array.from({ length: settings["followers"]! }, (_, i) => `f${i + 1}`);
+  const suspects = [...nodes.slice(0, settings["faulty"] ?? 0), ...followers.slice(0, settings["lying"] ?? 0)];
   return {
     nodes: [...nodes, ...followers],
     tolerates: { lost: protocol.lost(settings), driftPermille: 100, clockSteps: true, wipe: false },
@@ -128,6 +129,7 @@ function open<E extends Engine>(
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {
         peers,
+        suspects,
         ...(followers.length > 0 && { contacts: follower < 0 ? [] : [...nodes], withholds }),
         executionMs: settings["executionMs"]!,
         ...place,

@@ -157,6 +157,9 @@ for (const [what, lie, complaint] of LIES) {
   test(`a new node takes no state from a source that ${what}, and finishes with an honest one`, async (t) => {
     const kind = "bft";
     const { node: source, contract } = await found(t, { kind });
+    // The node prefers the quickest source. With a frozen clock, it stays with the first until that fails.
+    const nowMs = performance.now();
+    t.mock.method(performance, "now", () => nowMs);
     source.falsify = (message): DownloadMessage => {
       if (message.type !== "items" || source.asked === "headers") return message;
       return { ...message, items: lie(message.items, source.asked === "blocks") };
