@@ -2,18 +2,17 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { RunningNode } from "./running-node.ts";
 import { nodeSettings } from "./settings/node-settings.ts";
 
-test("a node fails its health check after a minute without a block", async (t) => {
+/** Starts a node of a chain that cannot advance, and returns the address of its HTTP port. */
+async function start(t: TestContext, flags: Readonly<Record<string, string>>): Promise<string> {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-ethereum-"));
-  // The other validators never start, so the chain does not advance and its age equals the service's uptime.
-  const cluster = "n1=127.0.0.1:0,n2=127.0.0.1:1,n3=127.0.0.1:2";
-  const chain = { services: "ethereum", chain: "proof-of-stake", logLevel: "error" };
+  const chain = { services: "ethereum", chain: "proof-of-authority", logLevel: "error", ...flags };
   const node = new RunningNode({
-    settings: nodeSettings({ flags: { name: "n1", dataDir, cluster, portBase: 0, ...chain } }),
+    settings: nodeSettings({ flags: { name: "n1", dataDir, portBase: 0, ...chain } }),
     onFatal: (error) => assert.fail(String(error)),
   });
   t.after(async () => {
@@ -21,6 +20,19 @@ test("a node fails its health check after a minute without a block", async (t) =
     await rm(dataDir, { recursive: true });
   });
   const { http } = await node.start();
+  return http!;
+}
+
+test("a node that cannot know yet whether its chain has run before is not healthy", async (t) => {
+  const http = await start(t, { cluster: "n1=127.0.0.1:0,n2=127.0.0.1:1,n3=127.0.0.1:2" });
+  const health = await fetch(`http://${http}/health`);
+  assert.equal(health.status, 503);
+  assert.match(await health.text(), /has no state of the Ethereum chain yet/);
+});
+
+test("a node fails its health check after a minute without a block", async (t) => {
+  // Nobody has the validator's key, so the chain does not advance and its age equals the service's uptime.
+  const http = await start(t, { validators: `0x${"1".repeat(40)}` });
   assert.equal((await fetch(`http://${http}/health`)).status, 200);
   const laterMs = Date.now() + 61_000;
   t.mock.method(Date, "now", () => laterMs);

@@ -57,13 +57,13 @@ export class Network {
   /** Starts a follower of the given nodes. It runs outside their cluster, in a cluster of its own. */
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
     const following = { host: "127.0.0.1", contacts: nodes.map(({ url }) => new URL(url).host) };
-    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, following });
+    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, following, isNewcomer: () => true });
   }
 
   private async launch(
     name: string,
     members: Map<string, Address>,
-    own: Pick<NetworkOptions, "key" | "following">,
+    own: Pick<NetworkOptions, "key" | "following" | "isNewcomer">,
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);

@@ -77,7 +77,7 @@ test("a new node does not serve while it has no state, or lacks the trusted bloc
   await until("it has warned", () =>
     /its block 5 is 0x\w+, and not that of --trusted-block/.test(node.warnings.join()),
   );
-  assert.match(node.sync.fault, /still opening or downloading/);
+  assert.match(node.sync.fault, /has no state of the Ethereum chain yet/);
 });
 
 test("the trusted block's payload is worthless in a block of another history", async (t) => {
