@@ -41,3 +41,8 @@ test("a node fails its health check after a minute without a block", async (t) =
   assert.match(await stalled.text(), /ethereum has had no new block for \d+ s/);
   assert.equal((await fetch(`http://${http}/health?serializable=true`)).status, 200);
 });
+
+test("a node is not healthy before its chain has the trusted block", async (t) => {
+  const http = await start(t, { trustedBlock: `1000:0x${"A".repeat(64)}`, validators: `0x${"1".repeat(40)}` });
+  assert.match(await (await fetch(`http://${http}/health`)).text(), /has not yet reached --trusted-block 1000/);
+});

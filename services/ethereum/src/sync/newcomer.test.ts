@@ -62,6 +62,9 @@ test("a node that has taken a forged chain stops serving when an honest source a
   await first.close();
   const node = await start(t, { signer: "other", sources: [honest], store: first.store, prunes: true, trusted });
   assert.match(node.sync.fault, /block 6 is not that of --trusted-block.*empty data directory/);
+  await until("it has started", () => node.sync.isReady);
+  const next = await start(t, { signer: "other", sources: [node] });
+  await until("the forged chain is not passed on", () => next.warnings.join().includes("no chain to offer"));
 });
 
 test("a source that pretends to have no blocks does not make a new node serve the genesis block", async (t) => {

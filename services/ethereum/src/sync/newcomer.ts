@@ -37,6 +37,8 @@ export interface NewcomerOptions extends Pick<DownloadConfig, "rules" | "genesis
   readonly trusted: TrustedBlock | undefined;
   readonly sources: () => readonly NodeId[];
   readonly signal: AbortSignal;
+  /** Called when {@link Newcomer.conflict} may have changed. */
+  readonly onChange: () => void;
 }
 
 /** What the sources have said about a downloaded chain. It is stored, because a restart must not hide a conflict. */
@@ -150,6 +152,7 @@ export class Newcomer {
 
   private async record(change: Partial<Testimony>): Promise<void> {
     this.testimony = { confirmed: [], conflict: undefined, ...this.testimony, ...change };
+    this.options.onChange();
     await this.options.execution.store.write([[KEY, encode(TESTIMONY, this.testimony)]]);
   }
 

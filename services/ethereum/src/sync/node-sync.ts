@@ -104,7 +104,7 @@ export class NodeSync {
     this.options = options;
     this.downloads = new Downloads({
       send: options.send,
-      offered: () => (this.isReady ? this.execution : undefined),
+      offered: () => (this.isReady && !this.isMisled ? this.execution : undefined),
       onError: (error) => this.fail(error),
     });
   }
@@ -147,10 +147,18 @@ export class NodeSync {
     // A checkpoint beside an empty chain only marks how far an interrupted download has come.
     const checkpoint = numberOf(client.chain.head) > 0 ? await storedCheckpoint(store) : undefined;
     if (checkpoint !== undefined) await this.skipTo(checkpoint);
-    const { engine, genesis, finalityDepth, depth, trusted, sources } = this.options;
+    const { engine, genesis, finalityDepth, depth, trusted, sources, onChange } = this.options;
     const { downloads, stopping } = this;
     const chain = { rules: engine.rules, genesis, finalityDepth, depth, trusted };
-    this.newcomer = await Newcomer.open({ ...chain, node, execution, downloads, sources, signal: stopping.signal });
+    this.newcomer = await Newcomer.open({
+      ...chain,
+      node,
+      execution,
+      downloads,
+      sources,
+      onChange,
+      signal: stopping.signal,
+    });
     if (trusted !== undefined) await this.watchTrusted(execution, trusted);
     if (address !== undefined) {
       this.guard = await SigningGuard.open(store, address, node.clock.wallMs());
@@ -194,12 +202,12 @@ export class NodeSync {
       node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
-    if (isNewcomer() === true && isEmpty && !(await this.download(execution))) return this.options.onChange();
+    if (isNewcomer() === true && isEmpty && !(await this.download(execution))) return;
     if (signal.aborted) return;
     this.isReady = true;
     onReady();
     this.options.onChange();
-    const work = [this.newcomer!.witness().then(this.options.onChange), this.fillHistory(execution)];
+    const work = [this.newcomer!.witness(), this.fillHistory(execution)];
     await Promise.all(work.map((each) => each.catch((error: unknown) => this.fail(error))));
   }
 
