@@ -9,7 +9,7 @@ import type { Settings, Subject } from "@quorate/lab";
 
 import { bftBugs, withRulesOf } from "./bft-bugs.ts";
 import { ATTACKS, ATTACKS_SUMMARY, BallotStuffer } from "./faulty-validators.ts";
-import { FloodingNode, MutatingNode } from "./hostile-nodes.ts";
+import { HostileNode } from "./hostile-nodes.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import type { StakeSettings } from "./settings.ts";
 import { ROUND_TIMES } from "./stake.ts";
@@ -79,7 +79,7 @@ export const bft: Subject<LedgerVocabulary, Ledger<ProofOfStake>> = chainSubject
         genesis,
         isFaulty: true,
         lies: true,
-        engine: new (follower % 2 === 0 ? FloodingNode : MutatingNode)(config),
+        engine: new HostileNode(config, follower % 2 === 0 ? "flooding" : "mutating"),
       };
     }
     const engine = isFaulty

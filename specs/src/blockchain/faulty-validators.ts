@@ -3,7 +3,7 @@
 import { type Block, type EngineVocabulary, hashOf, ProofOfStake, type StakeSeal } from "@quorate/blockchain";
 import type { Context, NodeId } from "@quorate/kernel";
 
-import { FloodingNode, MutatingNode, OversizingNode } from "./hostile-nodes.ts";
+import { HostileNode } from "./hostile-nodes.ts";
 import type { StakeSettings } from "./settings.ts";
 
 type Ctx = Context<EngineVocabulary>;
@@ -121,9 +121,9 @@ export const ATTACKS: readonly ((config: StakeSettings, faulty: number) => Proof
   (config, faulty) => new DividingValidator(config, faulty),
   (config) => new WithholdingValidator(config),
   (config) => new LyingValidator(config),
-  (config) => new MutatingNode(config),
-  (config) => new OversizingNode(config),
-  (config) => new FloodingNode(config),
+  (config) => new HostileNode(config, "mutating"),
+  (config) => new HostileNode(config, "oversizing"),
+  (config) => new HostileNode(config, "flooding"),
 ];
 
 export const ATTACKS_SUMMARY: string =

@@ -23,6 +23,8 @@ import {
 } from "@quorate/kernel";
 import { Distortion } from "@quorate/lab";
 
+import type { StakeSettings } from "./settings.ts";
+
 type Ctx = Context<EngineVocabulary>;
 type Message = EngineVocabulary["Message"];
 
@@ -33,28 +35,6 @@ export const PROPOSAL_BYTES = 50_000;
 
 /** The pause between two attacks. Each attack provokes answers, so without it simulated time would stand still. */
 const REST_MS = 100;
-
-/** Runs the correct protocol, and sends each node some messages of its own choice after each one that it receives. */
-abstract class HostileNode extends ProofOfStake {
-  private restsUntil = 0;
-
-  override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
-    super.onMessage(ctx, from, message);
-    if (ctx.now < this.restsUntil) return;
-    this.restsUntil = ctx.now + REST_MS;
-    for (const each of this.attack(ctx, message)) ctx.send(from, this.signed(each));
-  }
-
-  protected abstract attack(ctx: Ctx, received: Message): readonly Message[];
-
-  /** Signs a message with this node's key, if it has one, so that the message gets past the first check. */
-  protected signed(message: Message): Message {
-    if (this.config.signer === undefined) return message;
-    if (message.type === "proposal") return { ...message, proposal: this.signedProposal(message.proposal) };
-    if (message.type !== "votes") return message;
-    return { ...message, votes: message.votes.map((vote) => this.signedVote(vote)) };
-  }
-}
 
 /** Makes new messages from earlier ones by replacing some of their values. */
 class Mutations<M> {
@@ -87,11 +67,43 @@ export class MutatingGossip extends ChainGossip {
   }
 }
 
-/** Sends earlier messages of any kind with some of their values replaced, and withholds half of its own. */
-export class MutatingNode extends HostileNode {
+/**
+ * Runs the correct protocol, and answers the messages that it receives with some of its own choice.
+ *
+ * - `mutating`: sends earlier messages of any kind with some of their values replaced, and withholds half of its own.
+ * - `oversizing`: signs votes and proposals that are too large. They bypass the codec, because an application may bring
+ *   its own.
+ * - `flooding`: breaks no rule that could get it banned. It claims a million blocks and hands out one at a time, asks for
+ *   the same blocks again and again, and repeats votes for rounds that will never come.
+ */
+export class HostileNode extends ProofOfStake {
+  private readonly kind: "mutating" | "oversizing" | "flooding";
   private readonly mutations = new Mutations<Message>();
+  private restsUntil = 0;
 
-  protected attack(ctx: Ctx, received: Message): readonly Message[] {
+  constructor(config: StakeSettings, kind: HostileNode["kind"]) {
+    super(config);
+    this.kind = kind;
+  }
+
+  override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
+    if (this.kind === "flooding" && message.type === "fetch") {
+      const [{ block } = this.tree.head] = this.tree.chain(message.from, message.from);
+      return ctx.send(from, { type: "blocks", blocks: [block], height: 1_000_000 });
+    }
+    super.onMessage(ctx, from, message);
+    if (ctx.now < this.restsUntil) return;
+    this.restsUntil = ctx.now + REST_MS;
+    for (const each of this[this.kind](ctx, message)) ctx.send(from, this.signed(each));
+  }
+
+  protected override broadcast(ctx: Ctx, message: Message): void {
+    const isPadded = this.kind === "oversizing" && message.type === "proposal";
+    const sent = isPadded ? this.padded(ctx, message.proposal) : message;
+    for (const peer of this.peers) if (this.kind !== "mutating" || ctx.choose(2) === 0) ctx.send(peer, sent);
+  }
+
+  private mutating(ctx: Ctx, received: Message): readonly Message[] {
     // A proposed block is not final yet, so the receiver has to check it.
     const block = this.proposals.of(this.round)?.proposal.block ?? this.tree.head.block;
     const own: readonly Message[] = [
@@ -101,48 +113,18 @@ export class MutatingNode extends HostileNode {
     return this.mutations.next(ctx, messageCodec, ctx.choose(2) === 0 ? [received] : own.slice(0, 1 + ctx.choose(2)));
   }
 
-  protected override broadcast(ctx: Ctx, message: Message): void {
-    for (const peer of this.peers) if (ctx.choose(2) === 0) ctx.send(peer, message);
-  }
-}
-
-/** Signs votes and proposals that are too large. They bypass the codec, because an application may bring its own. */
-export class OversizingNode extends HostileNode {
-  protected attack(ctx: Ctx): readonly Message[] {
+  private oversizing(ctx: Ctx): readonly Message[] {
     const [height, round] = [this.height + ctx.choose(2), this.round + ctx.choose(3)];
     const vote = { kind: "prevote", height, round, hash: LONG, voter: "", signature: "" } as const;
     return ctx.choose(10) === 0 ? [{ type: "votes", height, votes: [vote] }] : [];
   }
 
-  protected override broadcast(ctx: Ctx, message: Message): void {
-    if (message.type !== "proposal") return super.broadcast(ctx, message);
-    const { block } = message.proposal;
-    const payload = new Uint8Array(PROPOSAL_BYTES);
-    const padded = [
-      { ...block, proof: { round: 0, signatures: [{ signer: LONG, signature: LONG }] } },
-      { ...block, payload, payloadHash: this.config.crypto.hash(payload) },
-    ];
-    super.broadcast(ctx, this.signed({ ...message, proposal: { ...message.proposal, block: padded[ctx.choose(2)]! } }));
-  }
-}
-
-/**
- * Breaks no rule that could get it banned. It claims a million blocks and hands out one at a time, asks for the same
- * blocks again and again, and repeats votes for rounds that will never come.
- */
-export class FloodingNode extends HostileNode {
-  override onMessage(ctx: Ctx, from: NodeId, message: Message): void {
-    if (message.type !== "fetch") return super.onMessage(ctx, from, message);
-    const blocks = this.tree.chain(message.from, message.from).map(({ block }) => block);
-    ctx.send(from, { type: "blocks", blocks: blocks.length > 0 ? blocks : [this.tree.head.block], height: 1_000_000 });
-  }
-
-  protected attack(ctx: Ctx): readonly Message[] {
-    const { height, validators, config } = this;
+  private flooding(ctx: Ctx): readonly Message[] {
+    const { height } = this;
     const fetch = { type: "fetch", from: Math.max(1, this.head.height - 3) } as const;
     const claim = { type: "status", head: { hash: "none", height: 1_000_000 } } as const;
     const messages: Message[] = [claim, { type: "wanted", height }, ...Array.from({ length: 60 }, () => fetch)];
-    if (!validators.some(({ address }) => address === config.signer?.address)) return messages;
+    if (this.config.signer === undefined) return messages;
     const vote = {
       kind: "prevote",
       height,
@@ -152,5 +134,23 @@ export class FloodingNode extends HostileNode {
       signature: "",
     } as const;
     return [...messages, { type: "votes", height, votes: [vote, vote] }];
+  }
+
+  private padded(ctx: Ctx, proposal: Extract<Message, { readonly type: "proposal" }>["proposal"]): Message {
+    const payload = new Uint8Array(PROPOSAL_BYTES);
+    const paddings = [
+      { proof: { round: 0, signatures: [{ signer: LONG, signature: LONG }] } },
+      { payload, payloadHash: this.config.crypto.hash(payload) },
+    ];
+    const block = { ...proposal.block, ...paddings[ctx.choose(2)] };
+    return this.signed({ type: "proposal", proposal: { ...proposal, block } });
+  }
+
+  /** Signs a message with this node's key, if it has one, so that the message gets past the first check. */
+  private signed(message: Message): Message {
+    if (this.config.signer === undefined) return message;
+    if (message.type === "proposal") return { ...message, proposal: this.signedProposal(message.proposal) };
+    if (message.type !== "votes") return message;
+    return { ...message, votes: message.votes.map((vote) => this.signedVote(vote)) };
   }
 }
