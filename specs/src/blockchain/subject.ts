@@ -19,7 +19,7 @@ import type { Bug, Cluster, Mark, Parameters, Settings, Subject } from "@quorate
 import { EngineInvariant } from "./engine-invariant.ts";
 import { Execution } from "./execution.ts";
 import { Ledger, ledgerFormat, type LedgerVocabulary, type LedgerNodeSettings } from "./ledger.ts";
-import { ChainWorkload, MARKS } from "./workload.ts";
+import { BATCH_BLOCKS, ChainWorkload, MARKS } from "./workload.ts";
 
 /** The settings of a node that do not depend on its engine. */
 type Common = Omit<ChainConfig, "genesis" | "finalityDepth">;
@@ -41,9 +41,16 @@ export interface ChainProtocol<E extends Engine> {
   readonly invariants?: () => readonly Invariant<E>[];
   /**
    * Creates a node's engine. `release` counts the node's upgrades, which only happen if a run lists an `upgrade`
-   * action.
+   * action. `follower` is the node's place among the followers, or -1.
    */
-  make(settings: Settings, common: Common, nodes: readonly NodeId[], bug: string | undefined, release: number): Made<E>;
+  make(
+    settings: Settings,
+    common: Common,
+    nodes: readonly NodeId[],
+    bug: string | undefined,
+    release: number,
+    follower: number,
+  ): Made<E>;
   /**
    * Returns the votes on validators that the operators ask their nodes to cast at the time `nowMs`. By default, there
    * are none.
@@ -108,6 +115,7 @@ function open<E extends Engine>(
 ): Cluster<LedgerVocabulary, Ledger<E>> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const followers = Array.from({ length: settings["followers"]! }, (_, i) => `f${i + 1}`);
+  const suspects = [...nodes.slice(0, settings["faulty"] ?? 0), ...followers.slice(0, settings["lying"] ?? 0)];
   return {
     nodes: [...nodes, ...followers],
     tolerates: { lost: protocol.lost(settings), driftPermille: 100, clockSteps: true, wipe: false },
@@ -117,10 +125,11 @@ function open<E extends Engine>(
       const follower = followers.indexOf(self);
       const peers = follower < 0 ? nodes.filter((node) => node !== self) : [];
       const common = { ...commonOf(settings, peers), ...(follower < 0 && { signer: fakeSigner(self) }) };
-      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release);
+      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release, follower);
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {
         peers,
+        suspects,
         ...(followers.length > 0 && { contacts: follower < 0 ? [] : [...nodes], withholds }),
         executionMs: settings["executionMs"]!,
         ...place,
@@ -146,7 +155,7 @@ function commonOf(settings: Settings, peers: readonly NodeId[]): Common {
     statusMs: 500,
     fetchMs: 1_000,
     hedgeMs: CHAIN_DEFAULTS.hedgeMs,
-    batchBlocks: 4,
+    batchBlocks: BATCH_BLOCKS,
     batchBytes: 10_000,
     checkpointRecords: settings["checkpointRecords"]!,
   };

@@ -44,6 +44,7 @@ export interface EngineOptions {
 
 export interface CreatedEngine {
   readonly engine: ProofOfAuthority | ProofOfStake | ProofOfWork;
+  readonly genesis: Block;
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;
@@ -86,7 +87,7 @@ export function createEngine(options: EngineOptions): CreatedEngine {
     return engine.tree.head.state;
   };
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
+  return { engine, genesis, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {

@@ -32,3 +32,19 @@ for (const kind of isLong ? KINDS : KINDS.slice(0, 1)) {
     assert.deepEqual(network.problems, []);
   });
 }
+
+test("a follower that no peer accepts has no state, and so answers nothing", async (t) => {
+  const network = await startNetwork(t, { kind: "bft", isConsortium: true });
+  const follower = await network.follow("f1", network.running.get("n1")!);
+  assert.match(Object.values(follower.chain.linkProblems).join(), /without --accept-followers/);
+  const response = await fetch(follower.url, {
+    method: "POST",
+    body: '{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}',
+  });
+  assert.deepEqual([response.status, await response.text()], [503, `${follower.chain.fault}\n`]);
+  assert.equal(
+    await follower.chain.openBackup({ flags: "", genesisFile: "", isConsortium: true }, true),
+    follower.chain.fault,
+  );
+  assert.equal(follower.chain.inspection, undefined);
+});

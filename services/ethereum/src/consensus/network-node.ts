@@ -6,8 +6,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import {
+  type Block,
   CHAIN_DEFAULTS,
-  type Engine,
   type EngineVocabulary,
   type Hash,
   messageCodec,
@@ -29,6 +29,7 @@ import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
 import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
+import type { TrustedBlock } from "../settings.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
@@ -61,6 +62,8 @@ export interface NetworkOptions {
   readonly timing?: BlockTiming;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
+  /** A block that the operator knows to be in the true chain. The node serves no history that lacks it. */
+  readonly trusted?: TrustedBlock | undefined;
   /** The addresses of the initial validators. They must be the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
@@ -158,7 +161,7 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, stakeState, byzantineState, headMs } = createEngine({
+    const { engine, genesis, genesisHash, stakeState, byzantineState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
@@ -203,7 +206,7 @@ export class NetworkNode {
       stopped: "refused",
     });
     this.overlay = this.createOverlay(signer, byzantineState, onError);
-    this.sync = this.createSync();
+    this.sync = this.createSync(genesis);
   }
 
   private createOverlay(
@@ -234,11 +237,14 @@ export class NetworkNode {
     });
   }
 
-  private createSync(): NodeSync {
+  private createSync(genesis: Block): NodeSync {
     const { node, kind, stateHistory, isNewcomer = () => false, onFatal } = this.options;
     return new NodeSync({
       node,
       engine: this.engine,
+      genesis,
+      finalityDepth: isByzantine(kind) ? 0 : CHAIN_DEFAULTS.finalityDepth,
+      trusted: this.options.trusted,
       ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
       link: this.link,
       address: this.address,
@@ -251,6 +257,7 @@ export class NetworkNode {
       sources: () => this.overlay.sources,
       send: (to, message) => this.overlay.sendDownload(to, message),
       onReady: () => this.sendTime(),
+      onChange: () => this.showFault(),
       onFatal,
     });
   }
@@ -277,7 +284,7 @@ export class NetworkNode {
       version,
       send: (tx) => own.add(tx),
       peers: () => this.overlay.connections,
-      catchUp: () => this.catchUp,
+      catchUp: () => this.engine.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
@@ -291,10 +298,7 @@ export class NetworkNode {
     });
     this.observePeers();
     this.inform();
-    this.repeating = setInterval(() => {
-      this.inform();
-      this.endpoint?.setFault(this.consensus.fault);
-    }, ENVIRONMENT_MS);
+    this.repeating = setInterval(() => this.inform(), ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
     if (!this.isClosed) this.peerAddress = await this.overlay.listen();
     await this.caughtUp(client);
@@ -315,18 +319,20 @@ export class NetworkNode {
     });
   }
 
-  /** The heights between which this node is catching up, or was when it last did. */
-  private get catchUp(): Engine["catchUp"] {
-    const { downloaded } = this.sync;
-    return downloaded === undefined ? this.engine.catchUp : { from: 0, to: downloaded + 1 };
+  /** Why this node answers no clients, or "" if it has a state that it can vouch for. */
+  get fault(): string {
+    return this.sync.fault;
+  }
+
+  private showFault(): void {
+    this.endpoint?.setFault(this.fault || this.consensus.fault);
   }
 
   /** Opens the chain for a backup, or resolves to the reason why this node cannot provide it now. */
   async openBackup(founding: Founding, mayBeStale: boolean): Promise<OwnBackup | string> {
-    const { open, engine } = this;
-    if (open === undefined || !this.isServing || !this.sync.isReady) {
-      return "this node is still opening or downloading the chain: use another node";
-    }
+    const { open, engine, fault } = this;
+    if (fault !== "") return fault;
+    if (open === undefined || !this.isServing) return "this node is still opening the chain: use another node";
     if (!mayBeStale && engine.head.height < (engine.catchUp?.to ?? 0)) {
       return "this node is catching up with the chain: use another node, or --serializable";
     }
@@ -361,9 +367,9 @@ export class NetworkNode {
     this.metrics.gauge("quorate_ethereum_unlinked_validators", help, () => this.links()["unlinkedValidators"] ?? 0);
   }
 
-  /** The operators' interface to the chain. It is undefined until the chain is open. */
+  /** The operators' interface to the chain. It is undefined until this node has a state. */
   get inspection(): ChainInspection | undefined {
-    if (this.open === undefined) return undefined;
+    if (this.open === undefined || !this.sync.isReady) return undefined;
     const vote = (candidate: string, authorize: boolean): Promise<boolean> => {
       return new Promise((resolve) => {
         const request = { type: "vote", candidate: candidate.toLowerCase(), authorize } as const;
@@ -467,12 +473,13 @@ export class NetworkNode {
 
   /**
    * Waits until the head block is recent. A client that switched to this node could otherwise read an outdated nonce,
-   * and use it a second time. If the chain does not advance, the wait times out and the node serves what it has.
+   * and use it a second time. If the chain does not advance, the wait times out. The node then serves the state
+   * that it has, or turns clients away until it has one.
    * The head of an idle chain is old, so the node asks the validators for a block.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !this.isRecent(chain.head)) {
+    while (performance.now() < deadline && !(this.sync.isReady && this.isRecent(chain.head))) {
       if (!this.isFollower) this.demand?.want();
       await pause(POLL_MS);
     }
@@ -488,6 +495,7 @@ export class NetworkNode {
    */
   private inform(): void {
     this.sendTime();
+    this.showFault();
     this.overlay.updatePeers();
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.

@@ -75,13 +75,13 @@ export class Network {
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
     const listed = nodes.map(({ chain }) => ({ key: undefined, address: formatAddress(chain.peerAddress!) }));
     const peering = { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true };
-    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, peering });
+    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, peering, isNewcomer: () => true });
   }
 
   private async launch(
     name: string,
     members: Map<string, Address>,
-    { key, peering }: Pick<NetworkOptions, "key" | "peering">,
+    { peering, ...own }: Pick<NetworkOptions, "key" | "peering" | "isNewcomer">,
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
@@ -103,7 +103,7 @@ export class Network {
             version: "test",
             onFatal,
             ...this.settings,
-            key,
+            ...own,
             peering: peering && { ...peering, consortium },
           });
           return { chain, close: () => chain.close() };

@@ -187,11 +187,10 @@ export class Overlay {
 
   /**
    * The nodes from which this node downloads the chain. They are those that its operator has listed, under names that
-   * never change. A node without a list uses its connected peers.
+   * never change, or else its peers. Nodes that are down count too, so that the first to answer is not believed alone.
    */
   get sources(): readonly NodeId[] {
-    if (this.contacts.length > 0) return this.contacts;
-    return [...this.peers].flatMap(([peer, isUp]) => (isUp ? [peer] : []));
+    return this.contacts.length > 0 ? this.contacts : [...this.peers.keys()];
   }
 
   /** Says why this node is not connected to a listed peer or to another validator, by that node's entry or key. */
