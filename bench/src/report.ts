@@ -10,12 +10,29 @@ export function report(title: string, rows: readonly Row[]): void {
   const columns = Object.keys(rows[0] ?? {});
   const cells = rows.map((row) => columns.map((column) => String(row[column] ?? "")));
   const widths = columns.map((column, i) => Math.max(column.length, ...cells.map((row) => row[i]!.length)));
-  const line = (row: readonly string[]): string =>
-    row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  ");
+  printHead(title, columns, widths);
+  for (const row of cells) printLine(row, widths);
+}
+
+/** Returns a function that prints each row at once, for a long benchmark. A column is as wide as its name. */
+export function reporter(title: string): (row: Row) => void {
+  let isFirst = true;
+  return (row) => {
+    if (process.argv.includes("--json")) return report(title, [row]);
+    const widths = Object.keys(row).map(({ length }) => length);
+    if (isFirst) printHead(title, Object.keys(row), widths);
+    isFirst = false;
+    printLine(Object.values(row).map(String), widths);
+  };
+}
+
+function printHead(title: string, columns: readonly string[], widths: readonly number[]): void {
   console.log(`\n${title}\n`);
-  for (const row of [columns, widths.map((width) => "-".repeat(width)), ...cells]) {
-    console.log(line(row));
-  }
+  for (const row of [columns, widths.map((width) => "-".repeat(width))]) printLine(row, widths);
+}
+
+function printLine(cells: readonly string[], widths: readonly number[]): void {
+  console.log(cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  "));
 }
 
 /** The given percentile of the samples. Sorts a copy. */

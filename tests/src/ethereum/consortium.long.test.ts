@@ -8,17 +8,18 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
-import type { Program } from "@quorate/testkit/programs";
+import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-import { createPublicClient, createWalletClient, type Hash, http } from "viem";
+import { createPublicClient, createWalletClient, type EIP1474Methods, type Hash, http } from "viem";
 import { privateKeyToAccount } from "viem/accounts";
 
+import type { Hostility } from "../../../services/ethereum/dist/peers/hostile-validator.fixture.js";
 import { InstalledPackage, ROOT } from "../package/installed-package.ts";
 import { keyOf } from "./client-sessions.ts";
 
 const GUIDE = fs.readFileSync(path.join(ROOT, "docs/guides/ethereum-consortium.md"), "utf8");
 const HOST = ownAddress();
-const PORT_BASES = { n1: 7500, n2: 7520, n3: 7540, n4: 7560, n5: 7580, f1: 7600 };
+const PORT_BASES = { n1: 7500, n2: 7520, n3: 7540, n4: 7560, n5: 7580, f1: 7600, x1: 7620, x2: 7640, x3: 7660 };
 type Name = keyof typeof PORT_BASES;
 /** The timeout for anything that takes several blocks. */
 const CHAIN_MS = 180_000;
@@ -57,7 +58,7 @@ async function statsOf(name: Name): Promise<Readonly<Record<string, number>>> {
 class Transfers {
   readonly confirmed: Hash[] = [];
   private isStopped = false;
-  private readonly running = this.run();
+  private running = this.run();
 
   /** Waits until a transfer that was sent after this call is confirmed. */
   async goOn(): Promise<void> {
@@ -69,6 +70,13 @@ class Transfers {
   async stop(): Promise<void> {
     this.isStopped = true;
     await this.running;
+  }
+
+  async whilePaused(work: () => Promise<void>): Promise<void> {
+    await this.stop();
+    await work();
+    this.isStopped = false;
+    this.running = this.run();
   }
 
   private async run(): Promise<void> {
@@ -101,10 +109,15 @@ class Consortium {
     return this.installed.succeeds(`set -e\n${script.replaceAll("npx ", "node_modules/.bin/")}`);
   }
 
-  /** Starts a node, and waits until it serves clients. */
-  async start(name: Name, command: string): Promise<void> {
+  launch(name: Name, command: string): Program {
     const node = this.installed.start(command);
     this.nodes.set(name, node);
+    return node;
+  }
+
+  /** Starts a node, and waits until it serves clients. */
+  async start(name: Name, command: string): Promise<void> {
+    const node = this.launch(name, command);
     await node.until(`${name} serves`, async () => (await clientOf(name).getChainId()) === 4242, CHAIN_MS);
   }
 
@@ -197,6 +210,117 @@ async function attack(network: Consortium, transfers: Transfers): Promise<void> 
   await network.hasValidators("n1", "n2", "n3", "n4");
 }
 
+type Syncing = Extract<EIP1474Methods[number], { Method: "eth_syncing" }>;
+
+const ATTACKER = path.join(ROOT, "services/ethereum/dist/peers/hostile-validator.fixture.js");
+
+/** Replaces n4's node with a program that has its key and attacks the others. */
+async function turnHostile(network: Consortium, kind: Hostility["attack"]): Promise<Program> {
+  const { directory: cwd } = network.installed;
+  // The cast is safe because the guide's configuration file has these settings.
+  const shared = JSON.parse(await network.run("cat consortium.json")) as Pick<Hostility, "validators" | "peers">;
+  const own = { validatorKeyFile: "n4.key", validatorPasswordFile: "n4.password", dataDir: `n4-${kind}` };
+  const hostility: Hostility = { ...shared, ...own, attack: kind };
+  await network.kill("n4");
+  const attacker = new Program(process.execPath, [ATTACKER, JSON.stringify(hostility)], {}, { cwd });
+  network.nodes.set("n4", attacker);
+  await attacker.prints(/attacking/, CHAIN_MS);
+  return attacker;
+}
+
+/** n4 sends what no correct node would, first with its key and then also as a follower. */
+async function attackLinks(network: Consortium, transfers: Transfers): Promise<void> {
+  const honest = ["n1", "n2", "n3"] as const;
+  await turnHostile(network, "oversized-votes");
+  for (const name of honest) {
+    const node = network.nodes.get(name)!;
+    await until(`${name} refuses the votes`, () => /disconnected: .*text/.test(node.stderr), CHAIN_MS);
+  }
+  await transfers.goOn();
+
+  const padding = await turnHostile(network, "padded-headers");
+  for (const name of honest) {
+    await until(`${name} refuses a header`, async () => (await statsOf(name))["blocksRejected"], CHAIN_MS);
+  }
+  await transfers.goOn();
+  const blockNumber = BigInt((await padding.prints(/proposed (\d+)/))[1]!);
+  assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, await addressOf(network, "n4"));
+
+  await (await turnHostile(network, "false-heights")).prints(/flooded/, CHAIN_MS);
+  await transfers.goOn();
+  // Only while the attacker runs can a node hear its claims, but they must not outlast it either.
+  for (const isGone of [false, true]) {
+    if (isGone) await network.kill("n4");
+    const syncing = await clientOf("n1").request<Syncing>({ method: "eth_syncing" });
+    assert.ok(syncing === false || Number(syncing.highestBlock) < 1000, JSON.stringify(syncing));
+    await network.run(commands("Back up").replace("chain.backup", `${isGone}.backup`));
+  }
+}
+
+async function addressOf(network: Consortium, name: Name): Promise<string> {
+  return (await network.run(`cat ${name}.address`)).trim().toLowerCase();
+}
+
+/** Signs a second history with three founders' keys, in which the payee has 777 wei. The node x1 goes on offering it. */
+async function forgeHistory(network: Consortium): Promise<void> {
+  const forgers = [
+    ["x1", "n4"],
+    ["x2", "n2"],
+    ["x3", "n3"],
+  ] as const;
+  const peers: string[] = [];
+  for (const [name, founder] of forgers) peers.push(`${await addressOf(network, founder)}@${peerAddressOf(name)}`);
+  const starting = forgers.map(async ([name, founder]) => {
+    await network.run(`cp ${founder}.key ${name}.key\ncp ${founder}.password ${name}.password`);
+    await network.run(asOther(commands("Start the validators", 1), name));
+    await network.start(name, `${asOther(commands("Start the validators"), name).trimEnd()} --peers ${peers.join()}`);
+  });
+  await Promise.all(starting);
+  const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("x1") });
+  await wallet.sendTransaction({ to: PAYEE, value: 777n, gas: 21_000n, chain: null });
+  const isForged = async () => (await clientOf("x1").getBalance({ address: PAYEE, blockTag: "finalized" })) === 777n;
+  await until("the second history is final", isForged, CHAIN_MS);
+  await network.kill("x2", "x3");
+}
+
+function peerAddressOf(name: Name): string {
+  return `${HOST}:${PORT_BASES[name] + 4}`;
+}
+
+/** Waits until the follower's `/health` gives this reason, and checks that it answers no client. */
+async function followerRefuses(reason: RegExp): Promise<void> {
+  const says = async (url: string, request?: RequestInit): Promise<boolean> => {
+    const response = await fetch(url, request);
+    const text = await response.text();
+    assert.equal(response.status, 503, text);
+    return reason.test(text);
+  };
+  const call = { method: "POST", body: '{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}' };
+  await until(`f1 refuses clients with ${reason}`, () => says(`http://${HOST}:${PORT_BASES.f1 + 7}`, call), CHAIN_MS);
+  await until(`f1 is unhealthy with ${reason}`, () => says(`http://${HOST}:${PORT_BASES.f1}/health`), CHAIN_MS);
+}
+
+/** A new follower hears only the forger at first. It serves neither history until it has a trusted block. */
+async function misleadFollower(network: Consortium): Promise<void> {
+  await forgeHistory(network);
+  const honest = ["n1", "n2", "n3"] as const;
+  const peers = (["x1", ...honest] as const).map(peerAddressOf).join();
+  const start = commands("Add a follower").replace(/--peers \S+/, `--peers ${peers}`);
+  for (const name of honest) network.nodes.get(name)!.pause();
+  network.launch("f1", start);
+  await until("f1 has the forged blocks", async () => (await statsOf("f1"))["blocksDownloaded"]! > 0, CHAIN_MS);
+  await followerRefuses(/has no state of the Ethereum chain yet/);
+  for (const name of honest) network.nodes.get(name)!.resume();
+  await followerRefuses(/has proven another Ethereum block \d+ .*--trusted-block/);
+
+  await network.kill("f1");
+  const { number, hash } = await clientOf("n1").getBlock();
+  await network.start("f1", `${start.trimEnd()} --trusted-block ${number}:${hash}`);
+  assert.equal((await clientOf("f1").getBlock({ blockNumber: number })).hash, hash);
+  await network.kill("f1", "x1");
+  await network.run("rm -r f1");
+}
+
 async function changeValidators(network: Consortium, transfers: Transfers): Promise<void> {
   await network.run(commands("Expel a validator"));
   await network.hasValidators("n1", "n2", "n3");
@@ -254,13 +378,12 @@ test("four organisations found a network, withstand and expel a hostile validato
   const start = commands("Start the validators");
   const init = (name: Name) => network.run(asOther(commands("Start the validators", 1), name));
   await Promise.all([init("n1"), init("n4")]);
-  await Promise.all(
-    founders.map((name) => network.start(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`)),
-  );
-  assert.match(
-    (await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`)).stdout,
-    /must run quorate init/,
-  );
+  for (const name of founders) network.launch(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`);
+  const isUnfounded = async () => {
+    const { stdout } = await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`);
+    return stdout.includes("must run quorate init") && stdout;
+  };
+  assert.doesNotMatch(await until("status asks for init", isUnfounded, CHAIN_MS), /ethereum works/);
   await Promise.all([init("n2"), init("n3")]);
   await network.allSign(...founders);
   const transfers = new Transfers();
@@ -271,6 +394,9 @@ test("four organisations found a network, withstand and expel a hostile validato
   );
 
   await attack(network, transfers);
+  await attackLinks(network, transfers);
+  // The transfers stop meanwhile, because their node is paused for longer than a client waits.
+  await transfers.whilePaused(() => misleadFollower(network));
   await changeValidators(network, transfers);
   await replaceDisk(network, transfers);
   await addFollower(network, transfers);

@@ -67,6 +67,8 @@ interface Chain {
   readonly age: number;
   /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
   readonly overdue: number;
+  /** Whether all nodes are independent and unhealthy. Such a node runs only the chain, so the chain is the reason. */
+  readonly isUnserved: boolean;
 }
 
 /**
@@ -84,6 +86,7 @@ function chainOf({ nodes }: Survey): Chain | undefined {
     // A development chain does not produce blocks regularly, so it reports no age.
     age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
     overdue: Math.min(...chains.map((stats) => stats["secondsOverdue"] ?? 0)),
+    isUnserved: nodes.every(({ report }) => report === undefined || (report.independence !== undefined && !report.healthy)),
   };
 }
 
@@ -266,10 +269,10 @@ function healthOf({ healthy, reason, failures }: NodeReport, group: GroupReport 
   return { text: "ok", colour: "green" };
 }
 
-function chainVerdict({ height, age, overdue }: Chain, paint: Terminal["paint"]): string {
+function chainVerdict({ height, age, overdue, isUnserved }: Chain, paint: Terminal["paint"]): string {
   const block = `the newest block is ${height}`;
-  if (overdue <= STALLED_SECONDS) return paint("green", `ethereum works: ${block}`);
-  return paint("red", `ethereum has stopped: ${block}, ${duration(age * 1000)} old`);
+  if (overdue > STALLED_SECONDS) return paint("red", `ethereum has stopped: ${block}, ${duration(age * 1000)} old`);
+  return isUnserved ? paint("red", `ethereum is not served: ${block}`) : paint("green", `ethereum works: ${block}`);
 }
 
 function stats(group: GroupReport, commit: number): readonly Cell[] {

@@ -56,8 +56,8 @@ export type GossipVocabulary = VocabularyOf<{
   Output: GossipOutput;
 }>;
 
-/** The most hashes or transactions in one message. */
-export const MESSAGE_ITEMS = 4_096;
+/** The most hashes or transactions in one message. It is low because each transaction costs the check of a signature. */
+export const MESSAGE_ITEMS = 1_024;
 
 /** The numeric tags are part of the wire format: add new ones, but never renumber them. */
 const MESSAGE: Codec<GossipMessage> = union<GossipMessage>({

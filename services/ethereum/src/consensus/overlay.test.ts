@@ -84,11 +84,15 @@ test("a listed validator keeps its name as a source when it has proved its key",
   assert.deepEqual(await until("the answer arrives", () => b.others[0]), { from: a.address, message });
 });
 
-test("a validator takes a bounded number of transactions from a stranger's message", async (t) => {
+test("a vote for something that is neither a block's hash nor nil ends the link, and never reaches the engine", async (t) => {
   const a = await start(t, A, []);
-  const { overlay, address: from } = await start(t, OUTSIDER, [a]);
-  const transactions = Array.from({ length: 1001 }, () => Uint8Array.of(1));
-  overlay.send(a.address, { type: "gossip", message: { type: "transactions", transactions } });
-  const message = { type: "transactions", transactions: transactions.slice(1) };
-  assert.deepEqual(await until("they arrive", () => a.others[0]), { from, message });
+  const { overlay } = await start(t, B, [a]);
+  const to = validatorName(A.address);
+  await until("it is linked", () => overlay.peers.get(to));
+  for (const hash of ["", `0x${"a".repeat(64)}`, `0x${"a".repeat(65)}`]) {
+    const vote = { kind: "prevote", height: 2, round: 0, hash, voter: B.address, signature: "" } as const;
+    overlay.send(to, { type: "engine", message: { type: "votes", height: 2, votes: [vote] } });
+  }
+  await until("the link has ended", () => overlay.peers.get(to) === false);
+  assert.equal(a.received.length, 2);
 });

@@ -16,7 +16,7 @@ import {
   type StakeState,
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
-import { type Codec, decode, encode, type NodeId, union } from "@quorate/kernel";
+import { type Codec, decode, demand, encode, type NodeId, union } from "@quorate/kernel";
 import { type Address, formatAddress, type PortTls } from "@quorate/net";
 
 import { Founding, type FoundingOptions } from "../peers/founding.ts";
@@ -58,14 +58,14 @@ export interface OverlayOptions {
   readonly onError: (error: unknown) => void;
 }
 
-type Packet =
+export type Packet =
   | { readonly type: "engine"; readonly message: EngineVocabulary["Message"] }
   | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] }
   | { readonly type: "download"; readonly message: DownloadMessage }
   /** The sender's operator has said that the chain is new, and the sender has no blocks. */
   | { readonly type: "founding" };
 
-const PACKET: Codec<Packet> = union<Packet>({
+export const PACKET: Codec<Packet> = union<Packet>({
   engine: [1, { message: messageCodec }],
   gossip: [2, { message: gossipCodec }],
   download: [3, { message: downloadCodec }],
@@ -85,11 +85,6 @@ const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]
 const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
 /** Estimates of the work that follows later when a stranger sends a transaction, asks for blocks, or downloads. */
 const [TRANSACTION_MS, FETCH_MS, DOWNLOAD_MS] = [0.2, 5, 20];
-/**
- * Only this many transactions are taken from one message of a stranger, so that it cannot put the budget of all strangers
- * deep into debt. The node that a transaction came from sends it again if no block includes it.
- */
-const TRANSACTIONS_MAX = 1000;
 /** How often a founder without blocks looks for the mark of `quorate init`. */
 const FOUNDING_MS = 200;
 
@@ -275,11 +270,14 @@ export class Overlay {
     return true;
   }
 
-  /** Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later. */
-  private receive(sender: Sender, given: Packet): number {
+  /**
+   * Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later.
+   * @throws MalformedInput
+   */
+  private receive(sender: Sender, packet: Packet): number {
+    demand(isWellFormed(packet), "a vote is for a block's hash or for nil");
     // A follower has nothing more important to do than to serve other followers.
     const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
-    const packet = isCharged ? shortened(given) : given;
     const from = this.goesByAddress(packet, sender.address) ? sender.address : this.nameOf(sender);
     if (packet.type === "gossip") this.gossip.receive(from, packet.message);
     else if (packet.type === "download") this.relay.receive(from, packet.message);
@@ -312,10 +310,10 @@ export class Overlay {
   }
 }
 
-function shortened(packet: Packet): Packet {
-  if (packet.type !== "gossip" || packet.message.type !== "transactions") return packet;
-  const transactions = packet.message.transactions.slice(0, TRANSACTIONS_MAX);
-  return { type: "gossip", message: { type: "transactions", transactions } };
+/** The engine only bounds the length of a vote's hash, because it does not know this chain's format of hashes. */
+function isWellFormed(packet: Packet): boolean {
+  if (packet.type !== "engine" || packet.message.type !== "votes") return true;
+  return packet.message.votes.every(({ hash }) => /^(0x[0-9a-f]{64})?$/.test(hash));
 }
 
 function laterWorkOf(packet: Packet): number {

@@ -1,0 +1,133 @@
+/**
+ * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers pending.
+ * For each attack we measure the rate of final transfers and the peak memory of the largest honest node. Both are also
+ * given as ratios to a run in which the fourth validator is merely stopped. The targets are at least 0.8 and at most 1.5.
+ *
+ *     npm run bench -w bench -- ethereum-attack [--quick] [--only ATTACK,…]
+ *
+ * Each row starts a new chain and measures 16 blocks, or 4 with `--quick`. The attacker runs on the same machine, so on
+ * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
+ */
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+
+import { MemoryPeak } from "@quorate/testkit/anonymous-memory";
+import { argumentsOf, Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { Wallet } from "ethers";
+
+import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
+import { reporter } from "../report.ts";
+import { EthereumNode } from "./ethereum-nodes.ts";
+import { signTransfers } from "./ethereum-transactions.ts";
+
+const { values } = parseArgs({ options: { quick: { type: "boolean" }, only: { type: "string" } }, strict: false });
+const ROOT = new URL("../../../", import.meta.url);
+const QUORATE = fileURLToPath(new URL("apps/cli/bin/quorate.mjs", ROOT));
+const FIXTURES = new URL("services/ethereum/dist/peers/", ROOT);
+const ATTACKER = fileURLToPath(new URL("hostile-validator.fixture.js", FIXTURES));
+// The cast is safe because that module exports the attacks by their names.
+const { ATTACKS } = (await import(new URL("attacks.fixture.js", FIXTURES).href)) as { ATTACKS: object };
+
+/** The validators take turns, so only a multiple of four blocks has the same share of the attacker's turns in each run. */
+const BLOCKS = values["quick"] === true ? 4 : 16;
+/** A run ends after this time, even if the chain has not made its blocks. */
+const LIMIT_MS = 10_000 + BLOCKS * 2000;
+/** The blocks before the measurement, in which the attack takes effect. */
+const WARM_BLOCKS = 2;
+const PENDING = 500;
+const POLL_MS = 50;
+const NAMES = ["n1", "n2", "n3", "n4"] as const;
+
+/** Starts three honest validators, and the attacker unless it is `stopped`. Returns the honest ones first. */
+async function launch(directory: string, attack: string, portBase: number): Promise<readonly Program[]> {
+  const members = NAMES.map((name, i) => {
+    const wallet = new Wallet(`0x${String(i + 1).repeat(64)}`);
+    const [dataDir, validatorKeyFile] = [path.join(directory, name), path.join(directory, `${name}.key`)];
+    fs.writeFileSync(validatorKeyFile, wallet.privateKey.slice(2), { mode: 0o600 });
+    return { name, address: wallet.address.toLowerCase(), base: portBase + 20 * i, dataDir, validatorKeyFile };
+  });
+  const validators = members.map(({ address }) => address).join();
+  const peers = members.map(({ address, base }) => `${address}@${HOST}:${base + 4}`).join();
+  const honest = members.slice(0, -1).map(async ({ name, base, dataDir, validatorKeyFile }) => {
+    const { status, stderr } = await new Program(process.execPath, [QUORATE, "init", "--data-dir", dataDir]).complete();
+    if (status !== 0) throw new Error(stderr);
+    const own = { name, "data-dir": dataDir, "port-base": String(base), "validator-key-file": validatorKeyFile };
+    const all = Object.entries({ ...own, host: HOST, services: "ethereum", chain: "bft", validators, peers });
+    const flags = argumentsOf(Object.fromEntries(all.map(([flag, value]) => [`--${flag}`, value])));
+    return new Program(process.execPath, [QUORATE, "serve", "--accept-followers", ...flags]);
+  });
+  const hostility = JSON.stringify({ ...members.at(-1)!, attack, validators, peers });
+  const attackers = attack === "stopped" ? [] : [new Program(process.execPath, [ATTACKER, hostility])];
+  return [...(await Promise.all(honest)), ...attackers];
+}
+
+/** Keeps transfers pending at one node until the chain has made the blocks, or the time is up. */
+async function load(node: EthereumNode, pids: readonly number[]) {
+  const look = async () => {
+    const height = Number(await node.call("eth_blockNumber"));
+    const final = Number(await node.call("eth_getTransactionCount", transfers[0]!.from, `0x${height.toString(16)}`));
+    return { height, final, atMs: performance.now() };
+  };
+  const began = await look();
+  const memory = new MemoryPeak(() => pids);
+  let [first, last, sent] = [began, began, 0];
+  while (last.height < began.height + WARM_BLOCKS + BLOCKS && last.atMs < began.atMs + LIMIT_MS) {
+    const batch = transfers.slice(sent, last.final + PENDING).map(({ raw }) => [raw]);
+    sent += batch.length;
+    if (batch.length > 0) await node.callAll("eth_sendRawTransaction", batch);
+    await pause(POLL_MS);
+    last = await look();
+    if (first.height < Math.min(last.height, began.height + WARM_BLOCKS)) first = last;
+  }
+  memory.stop();
+  const rate = (1000 * (last.final - first.final)) / (last.atMs - first.atMs);
+  return { rate, megabytes: memory.megabytes, blocks: last.height - first.height };
+}
+
+async function measure(attack: string) {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-attack-"));
+  const portBase = nextPortBase();
+  const programs = await launch(directory, attack, portBase);
+  try {
+    const [first, , , attacker] = programs;
+    const pids = programs.slice(0, 3).map(({ pid }) => pid);
+    const node = new EthereumNode("n1", `http://${HOST}:${portBase + 7}`, first!.pid, () => Promise.resolve());
+    await attacker?.prints(/attacking/, 60_000);
+    await until("the chain runs", async () => Number(await node.call("eth_blockNumber")) > 0, 60_000);
+    const [beganMs, before] = [performance.now(), cpuSeconds(pids)];
+    const measured = await load(node, pids);
+    const ended = programs.find(({ isEnded }) => isEnded);
+    if (ended !== undefined) throw new Error(`a process has ended under ${attack}: ${ended.stderr}`);
+    return { ...measured, cores: (1000 * (cpuSeconds(pids) - before)) / (performance.now() - beganMs) };
+  } finally {
+    await Promise.all(programs.map((program) => program.killed()));
+    fs.rmSync(directory, { recursive: true });
+  }
+}
+
+const attacks = typeof values["only"] === "string" ? values["only"].split(",") : Object.keys(ATTACKS);
+const unknown = attacks.find((attack) => !(attack in ATTACKS));
+if (unknown !== undefined) throw new Error(`there is no attack ${unknown}, only ${Object.keys(ATTACKS).join(", ")}`);
+const transfers = await signTransfers(PENDING * (WARM_BLOCKS + BLOCKS + 1), 0);
+const print = reporter("4 validators, bft, of which one attacks");
+let stopped: Awaited<ReturnType<typeof measure>> | undefined;
+for (const attack of ["stopped", ...attacks]) {
+  const measured = await measure(attack);
+  const { rate, megabytes, blocks, cores } = measured;
+  stopped ??= measured;
+  print({
+    "the fourth validator": attack,
+    blocks,
+    "transfers per s": Math.round(rate),
+    "rate ratio": (rate / stopped.rate).toFixed(2),
+    "peak MB": megabytes,
+    "memory ratio": (megabytes / stopped.megabytes).toFixed(2),
+    "honest cores": cores.toFixed(2),
+  });
+}
