@@ -5,7 +5,7 @@
  *
  *     npm run bench -w bench -- ethereum-attack [--quick] [--only ATTACK,…]
  *
- * Each row starts a new chain and measures 16 blocks, or 4 with `--quick`. The attacker runs on the same machine, so on
+ * Each row starts a new chain and measures 12 blocks, or 4 with `--quick`. The attacker runs on the same machine, so on
  * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
  */
 
@@ -35,9 +35,9 @@ const ATTACKER = fileURLToPath(new URL("hostile-validator.fixture.js", FIXTURES)
 const { ATTACKS } = (await import(new URL("attacks.fixture.js", FIXTURES).href)) as { ATTACKS: object };
 
 /** The validators take turns, so only a multiple of four blocks has the same share of the attacker's turns in each run. */
-const BLOCKS = values["quick"] === true ? 4 : 16;
+const BLOCKS = values["quick"] === true ? 4 : 12;
 /** A run ends after this time, even if the chain has not made its blocks. */
-const LIMIT_MS = 10_000 + BLOCKS * 2000;
+const LIMIT_MS = 15_000 + BLOCKS * 1750;
 /** The blocks before the measurement, in which the attack takes effect. */
 const WARM_BLOCKS = 2;
 const PENDING = 500;
@@ -83,9 +83,11 @@ async function load(node: EthereumNode, pids: readonly number[]) {
     if (batch.length > 0) await node.callAll("eth_sendRawTransaction", batch);
     await pause(POLL_MS);
     last = await look();
-    if (first.height < Math.min(last.height, began.height + WARM_BLOCKS)) first = last;
+    if (first === began && last.height >= began.height + WARM_BLOCKS) first = last;
   }
   memory.stop();
+  // If the warm-up has taken all the time, it is all that there is to measure.
+  if (first === last) first = began;
   const rate = (1000 * (last.final - first.final)) / (last.atMs - first.atMs);
   return { rate, megabytes: memory.megabytes, blocks: last.height - first.height };
 }

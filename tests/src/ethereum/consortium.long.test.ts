@@ -378,7 +378,8 @@ test("four organisations found a network, withstand and expel a hostile validato
   const start = commands("Start the validators");
   const init = (name: Name) => network.run(asOther(commands("Start the validators", 1), name));
   await Promise.all([init("n1"), init("n4")]);
-  for (const name of founders) network.launch(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`);
+  for (const name of founders)
+    network.launch(name, `${asOther(start, name).trimEnd()} ${name === "n4" ? HOSTILE : ""}`);
   const isUnfounded = async () => {
     const { stdout } = await network.installed.shell(`node_modules/.bin/quorate status --endpoints ${HOST}:7500`);
     return stdout.includes("must run quorate init") && stdout;

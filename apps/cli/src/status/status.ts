@@ -86,7 +86,9 @@ function chainOf({ nodes }: Survey): Chain | undefined {
     // A development chain does not produce blocks regularly, so it reports no age.
     age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
     overdue: Math.min(...chains.map((stats) => stats["secondsOverdue"] ?? 0)),
-    isUnserved: nodes.every(({ report }) => report === undefined || (report.independence !== undefined && !report.healthy)),
+    isUnserved: nodes.every(
+      ({ report }) => report === undefined || (report.independence !== undefined && !report.healthy),
+    ),
   };
 }
 

@@ -133,6 +133,12 @@ test("a group with an alarm rejects writes, and keeps its quorum", () => {
   assert.equal(works(seen), false);
 });
 
+test("a chain does not work at an independent node that has no state of it", () => {
+  const stats = { ethereum: { height: 0, secondsSinceBlock: 2, secondsOverdue: 0 } };
+  const nodes = [answered("n1", {}, { groups: [], stats, independence: "--peers", healthy: false })];
+  assert.match(statusText({ nodes, groups: [] }, painter(false)), /^ethereum is not served: the newest block is 0$/m);
+});
+
 test("a chain without new blocks has stopped", () => {
   const of = (secondsSinceBlock: number, secondsOverdue = secondsSinceBlock): Survey => {
     const stats = { ethereum: { height: 23, secondsSinceBlock, secondsOverdue } };

@@ -96,3 +96,13 @@ test("a vote for something that is neither a block's hash nor nil ends the link,
   await until("the link has ended", () => overlay.peers.get(to) === false);
   assert.equal(a.received.length, 2);
 });
+
+test("a validator cannot make another one pass a flood on to the rest", async (t) => {
+  const a = await start(t, A, []);
+  const { overlay } = await start(t, B, [a]);
+  await until("it is linked", () => overlay.peers.get(validatorName(A.address)));
+  for (let i = 0; i < 2000; i++) overlay.send(a.address, { type: "gossip", message: { type: "join" } });
+  overlay.send(validatorName(A.address), { type: "engine", message: { type: "fetch", from: 1 } });
+  await until("all have arrived", () => a.received.length > 0);
+  assert.ok(a.others.length > 0 && a.others.length < 1000, `${a.others.length} were taken`);
+});

@@ -6,6 +6,7 @@
  */
 
 import {
+  Allowances,
   ChainGossip,
   type EngineVocabulary,
   gossipCodec,
@@ -83,8 +84,14 @@ const NO_RECORDS: Codec<never> = {
 const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 /** The types of gossip messages that concern transactions. All others maintain the neighbours. */
 const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
-/** Estimates of the work that follows later when a stranger sends a transaction, asks for blocks, or downloads. */
-const [TRANSACTION_MS, FETCH_MS, DOWNLOAD_MS] = [0.2, 5, 20];
+/**
+ * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because it
+ * would otherwise flood the other validators on the sender's behalf, and its own votes would wait behind that flood (links-B2).
+ */
+const FORWARDED: ReadonlySet<string> = new Set(["join", "forwardJoin", "shuffle"]);
+const FORWARDED_PER_SECOND = 10;
+/** Estimates of the work that follows later for a stranger's transaction, forwarded message, fetch or download. */
+const [TRANSACTION_MS, FORWARD_MS, FETCH_MS, DOWNLOAD_MS] = [0.2, 1, 5, 20];
 /** How often a founder without blocks looks for the mark of `quorate init`. */
 const FOUNDING_MS = 200;
 
@@ -98,6 +105,7 @@ export class Overlay {
   private readonly relay: Driver<RelayVocabulary>;
   /** In a consortium, the keys of the other validators. It is empty unless this node is a validator itself. */
   private others: readonly string[] = [];
+  private readonly forwarded = new Allowances(FORWARDED_PER_SECOND);
   private awaitingInit: NodeJS.Timeout | undefined;
 
   constructor(options: OverlayOptions) {
@@ -276,6 +284,11 @@ export class Overlay {
    */
   private receive(sender: Sender, packet: Packet): number {
     demand(isWellFormed(packet), "a vote is for a block's hash or for nil");
+    if (packet.type === "gossip" && FORWARDED.has(packet.message.type)) {
+      const [now, name] = [performance.now(), sender.validator ?? sender.address];
+      if (this.forwarded.waitMs(now, name) > 0) return 0;
+      this.forwarded.spend(now, name, 1);
+    }
     // A follower has nothing more important to do than to serve other followers.
     const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
     const from = this.goesByAddress(packet, sender.address) ? sender.address : this.nameOf(sender);
@@ -320,5 +333,6 @@ function laterWorkOf(packet: Packet): number {
   if (packet.type === "founding") return 0;
   if (packet.type === "download") return DOWNLOAD_MS;
   if (packet.message.type === "fetch") return FETCH_MS;
+  if (FORWARDED.has(packet.message.type)) return FORWARD_MS;
   return packet.message.type === "transactions" ? packet.message.transactions.length * TRANSACTION_MS : 0;
 }

@@ -57,9 +57,7 @@ export const ATTACKS = {
     },
   },
   "withheld-votes": { isSelective: true },
-  "large-proposals": {
-    flood: (view) => times(4, (i) => proposal(view, i, 9 * MIB)),
-  },
+  "large-proposals": { flood: (view) => times(4, (i) => proposal(view, i, 9 * MIB)) },
   requests: { flood: requests },
   transactions: {
     flood: ({ chainId }) => [
@@ -101,9 +99,10 @@ function proposal({ head }: View, round: number, bytes: number): Packet {
   return engine({ type: "proposal", proposal: { height, round, block, validRound: -1, signature: "" } });
 }
 
-/** Returns small requests that have large answers. */
+/** Returns small requests that have large answers, or that the receiver passes on to its neighbours. */
 function requests({ head }: View): readonly Packet[] {
   return [
+    { type: "gossip", message: { type: "join" } },
     engine({ type: "fetch", from: 1 }),
     engine({ type: "fetch", from: Math.max(1, head.height - 3) }),
     { type: "download", message: { type: "blocks", id: 1, from: 1, count: 256 } },

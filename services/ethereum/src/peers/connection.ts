@@ -113,10 +113,13 @@ export class Connection {
       this.neededBytes = end;
       return undefined;
     }
-    this.chunks = bytes.length === end ? [] : [bytes.subarray(end)];
+    const rest = bytes.subarray(end);
+    // Whoever keeps a part of a message keeps its whole buffer alive. So a message is copied, unless it fills most of that.
+    const isMost = 2 * length > bytes.buffer.byteLength;
+    this.chunks = rest.length === 0 ? [] : [isMost ? Buffer.from(rest) : rest];
     this.receivedBytes -= end;
     this.neededBytes = PREFIX_BYTES;
-    // Copy the message, so that whoever keeps a part of it does not keep the whole chunk alive.
-    return new Uint8Array(bytes.subarray(PREFIX_BYTES, end));
+    const message = new Uint8Array(bytes.buffer, bytes.byteOffset + PREFIX_BYTES, length);
+    return isMost ? message : message.slice();
   }
 }

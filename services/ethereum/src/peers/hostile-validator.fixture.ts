@@ -157,7 +157,9 @@ function flood(chain: NetworkNode, senders: readonly PeerLinks[], packetsOf: Non
 }
 
 const node = await startNode();
-const strangers = await Promise.all(Array.from({ length: attack.strangers ?? 0 }, () => startStranger(node["genesis"])));
+const strangers = await Promise.all(
+  Array.from({ length: attack.strangers ?? 0 }, () => startStranger(node["genesis"])),
+);
 await until("the attacker is connected", () => node.stats()["unlinkedValidators"] === 0, 120_000);
 console.log("attacking");
 if (attack.flood !== undefined) flood(node, [node["overlay"]["links"]!, ...strangers], attack.flood);

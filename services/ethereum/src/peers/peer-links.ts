@@ -47,13 +47,14 @@ type Encode = () => Uint8Array;
 const VALIDATOR = "validator:";
 /** The maximum size of a message, which is more than a batch of blocks needs. */
 const MESSAGE_BYTES = 16 << 20;
-const OF_VALIDATOR = { share: 0.25, bytesPerSecond: 32 << 20 };
+/** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
+const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
 const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
 const STRANGERS_MAX = 256;
 /** Messages to a stranger are dropped while it has this many unsent bytes. A validator may have a whole message more. */
 const UNSENT_BYTES = 1 << 20;
 /** The memory for all strangers' incomplete and unsent messages. Beyond it, those that hold the most are disconnected. */
-const HELD_BYTES = 64 << 20;
+const HELD_BYTES = 32 << 20;
 /** At most this many addresses from other nodes are dialled at once, and each has at most this many waiting messages. */
 const WAITING_MAX = 64;
 /** The interval at which lost peers are dialled, and at which links between keys send an empty message as a keep-alive. */
