@@ -117,7 +117,12 @@ class Consortium {
 
   /** Starts a node, and waits until it serves clients. */
   async start(name: Name, command: string): Promise<void> {
-    const node = this.launch(name, command);
+    this.launch(name, command);
+    await this.serves(name);
+  }
+
+  async serves(name: Name): Promise<void> {
+    const node = this.nodes.get(name)!;
     await node.until(`${name} serves`, async () => (await clientOf(name).getChainId()) === 4242, CHAIN_MS);
   }
 
@@ -387,6 +392,7 @@ test("four organisations found a network, withstand and expel a hostile validato
   assert.doesNotMatch(await until("status asks for init", isUnfounded, CHAIN_MS), /ethereum works/);
   await Promise.all([init("n2"), init("n3")]);
   await network.allSign(...founders);
+  for (const name of founders) await network.serves(name);
   const transfers = new Transfers();
   await transfers.goOn();
   assert.match(
