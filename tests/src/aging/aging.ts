@@ -46,6 +46,8 @@ const FLAGS = ["--checkpoint-bytes", "65536", "--election-ms", "2000", "--rejoin
  * on timing, so this much growth of the byte arrays does not count. The heap has no such allowance.
  */
 const BURST_BYTES = 6 << 20;
+/** An Ethereum node with a new disk is healthy only once it has executed the recent blocks, which are heavy here. */
+const CATCH_UP_MS = 180_000;
 
 type Peaks = Map<string, number>;
 
@@ -108,7 +110,8 @@ async function replaceDisk(cluster: Cluster, name: NodeName, period: number): Pr
   fs.mkdirSync(aside);
   for (const file of files) fs.renameSync(path.join(dataDir, file), path.join(aside, file));
   fs.copyFileSync(path.join(aside, "FORMAT"), path.join(dataDir, "FORMAT"));
-  await cluster.start(name);
+  cluster.launch(name);
+  await cluster.process(name).until(`${name} serves`, async () => (await cluster.status(name)).healthy, CATCH_UP_MS);
   await cluster.takesPart(name, "voters");
   await until(`${name} keeps only two old copies`, () => fs.readdirSync(dataDir).filter(isSetAside).length <= 2);
 }

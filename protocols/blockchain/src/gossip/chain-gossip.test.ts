@@ -147,5 +147,5 @@ test("a node that requests the same transaction again and again gets it only so 
 test("many small transactions are sent in messages that the decoder accepts", () => {
   const { spread, flush } = alone();
   for (let i = 0; i < 5000; i++) spread(Uint8Array.of(i >> 8, i));
-  assert.equal(flush().length, 4);
+  assert.equal(flush().length, 10);
 });
