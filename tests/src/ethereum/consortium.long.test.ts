@@ -338,6 +338,7 @@ async function changeValidators(network: Consortium, transfers: Transfers): Prom
   await network.run(commands("Admit a validator", 2));
   await network.hasValidators("n1", "n2", "n3", "n5");
   await network.allSign("n1", "n2", "n3", "n5");
+  await network.run(commands("Admit a validator", 3));
   await transfers.goOn();
 }
 
