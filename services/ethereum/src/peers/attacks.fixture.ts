@@ -11,7 +11,7 @@ import { crypto, newKey } from "../consensus/identity.ts";
 import type { Packet } from "../consensus/overlay.ts";
 
 /** What the attacker knows about the chain, which it follows like any other node. */
-export interface View {
+interface View {
   /** The genesis block's hash. */
   readonly chain: string;
   readonly chainId: number;
