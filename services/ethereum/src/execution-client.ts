@@ -32,6 +32,8 @@ export interface ChainSettings extends ExecutionParameters {
   readonly genesis: Genesis;
   /** Whether a transaction may come from any account, even a contract, without a valid signature. */
   readonly impersonation?: boolean;
+  /** The only accounts whose transactions the pool accepts, as addresses in lower case. By default, it accepts all. */
+  readonly senders?: ReadonlySet<string> | undefined;
   /** Limits how many old states are kept. By default, all are kept. */
   readonly history?: HistoryOptions;
   /**
@@ -92,9 +94,10 @@ export class ExecutionClient {
       readonly store: Store;
       readonly nodes: TrieNodes;
       readonly machine: Machine;
+      readonly history: StateHistory | undefined;
     },
   ) {
-    const { rules, chain, store, nodes, machine } = parts;
+    const { rules, chain, store, nodes, machine, history } = parts;
     this.rules = rules;
     this.callRules = new Rules({ ...settings, transactionGasLimit: Number.MAX_SAFE_INTEGER });
     this.chain = chain;
@@ -104,6 +107,8 @@ export class ExecutionClient {
     this.machine = machine;
     this.proposal = () => proposalAfter(chain.head);
     this.pool = new TransactionPool({
+      freeGas: rules.freeGas,
+      senders: settings.senders,
       head: () => chain.head,
       gasLimit: () => this.gasLimit,
       accountOf: (address) => this.headAccount(address),
@@ -117,8 +122,7 @@ export class ExecutionClient {
       onUnacceptable: (hash, message) => this.pool.drop(hash, { reason: "invalid", message }),
     });
     this.calls = new CallMachines(this.callsOn(nodes));
-    const { history } = settings;
-    this.history = history && new StateHistory(chain, store, nodes, history);
+    this.history = history;
     chain.onHead((change) => {
       this.headAccounts.clear();
       this.predecessors = undefined;
@@ -147,7 +151,8 @@ export class ExecutionClient {
       return createGenesis(vm, rules, settings.genesis);
     });
     chain = await Chain.open(blocks, nodes, genesis);
-    return new ExecutionClient(settings, { rules, chain, store, nodes, machine });
+    const history = await StateHistory.open(chain, store, nodes, settings.history);
+    return new ExecutionClient(settings, { rules, chain, store, nodes, machine, history });
   }
 
   private callsOn(nodes: TrieNodes): MachineOptions {
@@ -287,7 +292,7 @@ export class ExecutionClient {
     await this.chain.adopt(head.hash, { safe: head.hash, finalized: head.hash });
   }
 
-  /** Transactions for the next block, the most profitable first. */
+  /** Transactions for the next block, in the pool's order. */
   candidates(): readonly TypedTransaction[] {
     return this.pool.executable(this.baseFee);
   }

@@ -19,6 +19,7 @@ import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
+import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 import { chainDirectory, type Founding } from "./sync/backup.ts";
@@ -64,9 +65,13 @@ function peeringFault(
 
 function prepareDevelopment(
   { node, logger, tls, listenAt }: ThreadHost,
-  { ethereumOrigins: origins }: EthereumSettings,
+  { ethereumOrigins: origins, permissionsAccountsConfigFile }: EthereumSettings,
   { rules, timing, genesis }: ChainPlan,
 ): ThreadService {
+  if (permissionsAccountsConfigFile !== "") {
+    const reason = "--permissions-accounts-config-file cannot protect a development chain: choose another --chain";
+    throw new ServerError({ code: "settings", reason });
+  }
   let chain: DevelopmentNode | undefined;
   return {
     listen: async () => {
@@ -118,6 +123,7 @@ async function prepareNetwork(
     chain: networkChain(plan),
     timing: plan.timing,
     stateHistory: historyOf(settings),
+    senders: sendersOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
     peering: isIndependent || acceptsFollowers ? peering : undefined,
@@ -197,6 +203,19 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
   if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
   const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
+}
+
+/**
+ * Reads the list of permitted senders, if there is one.
+ * @throws ServerError if the file is wrong.
+ */
+function sendersOf({ permissionsAccountsConfigFile: file }: EthereumSettings): ReadonlySet<string> | undefined {
+  try {
+    return file === "" ? undefined : readAllowlist(readFileSync(file, "utf8"));
+  } catch (error) {
+    const reason = `--permissions-accounts-config-file: ${file} cannot be used: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
 }
 
 /**

@@ -32,6 +32,7 @@ export interface EthereumSettings {
   readonly genesisFile: string;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
+  readonly permissionsAccountsConfigFile: string;
   readonly validatorKeyFile: string;
   readonly validatorPasswordFile: string;
 }
@@ -121,6 +122,9 @@ export const settings: SettingTable<EthereumSettings> = {
     ...wholeNumber("0, or a whole number of at least 128", 0, 2 ** 32),
     fallback: 0,
   },
+  permissionsAccountsConfigFile: file(
+    'file in Besu\'s format with the only accounts whose Ethereum transactions this node takes: accounts-allowlist=["0x…"]',
+  ),
   validatorKeyFile: {
     ...file("the key that signs this node's Ethereum blocks: an encrypted keystore, or 64 hex digits"),
     isPerNode: true,

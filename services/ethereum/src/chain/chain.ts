@@ -24,6 +24,9 @@ export interface HeadChange {
 /** Reacts to a change of the head. If it returns a promise, the next change waits for that promise. */
 type HeadListener = (change: HeadChange) => Promise<void> | void;
 
+/** Is told of a block before it is stored, and returns changes that go into the same write. */
+type AddedListener = (block: ExecutedBlock) => readonly Change[];
+
 /** The hashes of the safe and the finalized block, as the consensus protocol has reported them. */
 export interface Final {
   readonly safe: Hex;
@@ -49,7 +52,7 @@ export class Chain {
   private readonly nodes: TrieNodes;
   private readonly changes = new OneAtATime();
   private readonly listeners = new Set<HeadListener>();
-  private readonly ofAdded = new Set<(block: ExecutedBlock) => void>();
+  private readonly ofAdded = new Set<AddedListener>();
   /** The height of the oldest block whose state can still be read. Older states have been pruned. */
   oldestState = 0;
   /**
@@ -110,7 +113,7 @@ export class Chain {
   }
 
   /** Calls `listener` with each block before it is stored. Returns a function that removes it. */
-  onAdded(listener: (block: ExecutedBlock) => void): () => void {
+  onAdded(listener: AddedListener): () => void {
     this.ofAdded.add(listener);
     return () => this.ofAdded.delete(listener);
   }
@@ -217,8 +220,8 @@ export class Chain {
 
   /** Stores an executed block and its state. The changes in `others` go into the same write. */
   add(block: ExecutedBlock, others: readonly Change[] = []): Promise<void> {
-    for (const listener of this.ofAdded) listener(block);
-    return this.nodes.write([...this.blocks.adding(block), ...others]);
+    const noted = [...this.ofAdded].flatMap((listener) => listener(block));
+    return this.nodes.write([...this.blocks.adding(block), ...noted, ...others]);
   }
 
   /** Makes a stored block the head, and notifies the listeners. The changes in `others` go into the same write. */

@@ -61,6 +61,8 @@ export interface NetworkOptions {
   readonly timing?: BlockTiming;
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
+  /** The only accounts whose transactions this node takes. By default, it takes everybody's. */
+  readonly senders?: ChainSettings["senders"];
   /** The addresses of the initial validators. They must be the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
@@ -261,9 +263,9 @@ export class NetworkNode {
    */
   async listen(address: Address): Promise<Address> {
     const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
-    const { stateHistory, onFatal: onError } = this.options;
+    const { stateHistory, senders, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
-    const settings = { ...chain, ...(history && { history }) };
+    const settings = { ...chain, senders, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis);
     const { client } = this.open;
     const storedHeight = numberOf(client.chain.head);

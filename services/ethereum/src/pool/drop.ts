@@ -11,7 +11,7 @@ export interface Drop {
 }
 
 export const UNPAYABLE: Drop = { reason: "unpayable", message: "insufficient funds for gas * price + value" };
-export const EVICTED: Drop = { reason: "evicted", message: "txpool is full, and other transactions offer higher tips" };
+export const EVICTED: Drop = { reason: "evicted", message: "txpool is full, and other transactions have priority" };
 export const REMOVED: Drop = { reason: "removed", message: "a test method has removed it" };
 
 export function replaced(replacedBy: Hex): Drop {

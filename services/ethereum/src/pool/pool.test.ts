@@ -4,15 +4,18 @@ import { test } from "node:test";
 import { createTx } from "@ethereumjs/tx";
 import { Account, eoaCode7702SignAuthorization } from "@ethereumjs/util";
 
-import { addresses, extend, keys, open, rules, transfer } from "../execution-client.fixture.ts";
+import { addresses, extend, keys, open, rules, settings, transfer } from "../execution-client.fixture.ts";
 import { hashOf } from "../execution/transactions.ts";
+import { ExecutionClient } from "../execution-client.ts";
+import { MemoryStore } from "../storage/store.ts";
 import { TransactionPool } from "./pool.ts";
 
-async function poolOf(limit: number): Promise<TransactionPool> {
+async function poolOf(limit: number, freeGas: boolean = false): Promise<TransactionPool> {
   const client = await open();
   const { head } = client.chain;
   return new TransactionPool({
     limit,
+    freeGas,
     head: () => head,
     gasLimit: () => client.gasLimit,
     accountOf: (address) => client.stateAfter(head).account(address),
@@ -30,14 +33,60 @@ test("a full pool drops its cheapest transaction for a better one, and refuses o
   assert.equal(pool.dropped(hashOf(cheap!))?.reason, "evicted");
 });
 
-test("a pool full of large free transactions takes a small one, and puts it first", async () => {
-  const pool = await poolOf(3);
-  const [payment, ...loops] = [21_000, 16e6, 16e6, 16e6].map((gasLimit, i) => {
-    return createTx({ to: addresses[9]!, gasLimit, gasPrice: 0 }, { common: rules }).sign(keys[i]!);
-  });
-  for (const tx of [...loops, payment!]) await pool.add(tx);
-  assert.deepEqual(pool.executable(0n), [payment, loops[0], loops[1]]);
+function free(from: number, nonce: number, gasLimit: number, fees: object = {}) {
+  const fields = { type: 2, nonce, to: addresses[9]!, gasLimit, maxFeePerGas: 0, maxPriorityFeePerGas: 0, ...fees };
+  return createTx(fields, { common: rules }).sign(keys[from]!);
+}
+
+test("with free gas, transactions go in their order of arrival, whatever gas they ask for and whatever they offer", async () => {
+  const pool = await poolOf(10, true);
+  const arrived = [
+    free(0, 0, 21_000),
+    free(1, 0, 60_000),
+    free(2, 0, 21_000, { maxFeePerGas: 1 }),
+    free(0, 1, 21_000),
+    free(3, 0, 21_000, { maxFeePerGas: 5, maxPriorityFeePerGas: 5 }),
+  ];
+  for (const tx of arrived) await pool.add(tx);
+  assert.deepEqual(pool.executable(0n), arrived);
+});
+
+test("with free gas, an account holds places for one block's gas, and gets new ones at the end of the line", async () => {
+  const genesis = { ...settings.genesis, baseFeePerGas: 0n };
+  const client = await ExecutionClient.open(new MemoryStore(), { ...settings, genesis, freeGas: true });
+  const { chain, pool } = client;
+  const [a, b, c] = [0, 1, 2].map((nonce) => free(0, nonce, 16e6, { maxFeePerGas: 1 }));
+  const [early, late] = [free(1, 0, 21_000), free(2, 0, 21_000)];
+  for (const tx of [a!, b!, c!, early]) await pool.add(tx);
+  assert.deepEqual(client.candidates(), [a, early, b, c]);
+  await chain.adopt((await extend(client, chain.genesis, a!)).hash);
+  await pool.add(late);
+  assert.deepEqual(client.candidates(), [early, b, late, c]);
+});
+
+test("with free gas, a transaction behind a nonce gap reserves no place", async () => {
+  const pool = await poolOf(10, true);
+  const [second, other, first] = [free(0, 1, 21_000), free(1, 0, 21_000), free(0, 0, 21_000)];
+  for (const tx of [second, other, first]) await pool.add(tx);
+  assert.deepEqual(pool.executable(0n), [other, first, second]);
+});
+
+test("with free gas, a full pool evicts only what exceeds an account's share", async () => {
+  const pool = await poolOf(3, true);
+  const loops = [0, 1, 2].map((nonce) => free(0, nonce, 16e6));
+  const payments = [free(1, 0, 21_000), free(2, 0, 21_000)];
+  for (const tx of [...loops, payments[0]!]) await pool.add(tx);
   await assert.rejects(pool.add(loops[2]!), /txpool is full/);
+  await pool.add(payments[1]!);
+  assert.deepEqual(pool.executable(0n), [loops[0], ...payments]);
+  await assert.rejects(pool.add(free(3, 0, 21_000, { maxFeePerGas: 9, maxPriorityFeePerGas: 9 })), /txpool is full/);
+});
+
+test("only permitted senders get into the pool", async () => {
+  const senders = new Set([addresses[0]!.toString()]);
+  const { pool } = await ExecutionClient.open(new MemoryStore(), { ...settings, senders });
+  await pool.add(transfer(0, 0, addresses[9]!));
+  await assert.rejects(pool.add(transfer(1, 0, addresses[9]!)), /Sender account not authorized/);
 });
 
 test("a dropped transaction names its replacement, until it returns or a block has it", async () => {

@@ -5,8 +5,10 @@
  * replaces one with the same nonce if its fees are at least 10 % higher. When the pool is full, the least profitable
  * transactions are evicted.
  *
- * Transactions that pay nothing cannot be ranked by price. Among them, those that ask for the least gas come first.
- * Otherwise one client could keep everybody else out of a chain with free gas, by filling the pool with endless loops.
+ * On a chain with free gas, fees buy no priority. Transactions wait in one line, in their order of arrival, and a full
+ * pool refuses the newest. So that one account cannot take the whole line, its transactions there may ask for one block's
+ * gas in total. Its further ones join the end of the line as its earlier ones are mined, and until then they get only the
+ * room that nobody else wants.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -27,6 +29,10 @@ export interface PoolOptions {
   readonly head: () => ExecutedBlock;
   /** Returns the next block's gas limit. */
   readonly gasLimit: () => bigint;
+  /** Whether transactions are ranked by their arrival instead of their tips. */
+  readonly freeGas?: boolean;
+  /** The only accounts whose transactions are accepted, as addresses in lower case. By default, all are. */
+  readonly senders?: ReadonlySet<string> | undefined;
   /** The pool's capacity, in slots of {@link SLOT_BYTES} each. */
   readonly limit?: number;
 }
@@ -42,17 +48,14 @@ interface Queue {
 
 interface Ranked {
   readonly tx: TypedTransaction;
-  /** The lowest tip among the transaction and its sender's earlier ones. It is negative if it cannot run yet. */
-  readonly tip: bigint;
   /** A higher rank means an earlier place in a block, and a later eviction. */
   readonly rank: bigint;
 }
 
-/**
- * The factor by which a tip is multiplied in a transaction's rank. It is so large that one wei of tip outweighs any
- * amount of unpaid gas, which is subtracted from the rank.
- */
-const TIP_WEIGHT = 2n ** 80n;
+/** Added to the place of a transaction that is not in the line yet, which puts it behind all that are. */
+const OUT_OF_LINE = 2n ** 64n;
+/** The rank of a transaction that cannot run yet. */
+const LOWEST_RANK = -2n * OUT_OF_LINE;
 /** The unit of the pool's capacity. A simple transfer takes one slot, and the largest transaction takes 32. */
 const SLOT_BYTES = 4096;
 const LIMIT = 20_000;
@@ -66,6 +69,8 @@ const DROPPED_AT_ONCE = 20;
 const CHECKED_AT_ONCE = 100;
 /** How many dropped transactions are remembered, so that clients can look up why they were dropped. */
 const DROPS = 2 * LIMIT;
+/** Besu's message for a sender that is not on the list. */
+const NOT_PERMITTED = "Sender account not authorized to send transactions";
 
 export class TransactionPool {
   /** A counter that increases whenever the pool's content changes. */
@@ -81,12 +86,15 @@ export class TransactionPool {
   private readonly byHash = new Map<Hex, TypedTransaction>();
   private readonly drops = new BoundedMap<Hex, Drop | undefined>(DROPS);
   private slots = 0;
+  /** With free gas, each transaction's place in the line. A lower place is served earlier. */
+  private readonly places = new WeakMap<TypedTransaction, bigint>();
+  private nextPlace = 0n;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
   /**
    * The lowest rank in the pool when the pool was last full. While it is full, a new transaction with a lower rank can be
    * refused at once, without sorting the whole pool again.
    */
-  private lowestRank = -TIP_WEIGHT;
+  private lowestRank = LOWEST_RANK;
 
   constructor(options: PoolOptions) {
     this.options = options;
@@ -131,6 +139,7 @@ export class TransactionPool {
     if (this.byHash.has(hash)) throw new Rejection("already known");
     checkTransaction(tx, this.options.gasLimit());
     const sender = tx.getSenderAddress();
+    if (this.options.senders?.has(sender.toString()) === false) throw new Rejection(NOT_PERMITTED);
     const account = await this.currentAccount(sender);
     // Check again, because another call may have added the same transaction during the await.
     if (this.byHash.has(hash)) throw new Rejection("already known");
@@ -141,20 +150,20 @@ export class TransactionPool {
       throw new Rejection("replacement transaction underpriced");
     }
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
-    const rank = isNext ? tipCapOf(tx) * TIP_WEIGHT - unpaidGasOf(tx) : -TIP_WEIGHT;
+    const rank = isNext ? this.rankOfNew(tx) : LOWEST_RANK;
     this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), rank);
     if (old !== undefined) this.remove(old, replaced(hash));
-    this.insert(tx, account.nonce);
+    this.lineUp(this.insert(tx, account.nonce));
     for (const listener of this.listeners) listener(tx);
     return hash;
   }
 
   /**
    * Returns the transactions that could go into the next block: those that can pay the base fee and have no nonce gap
-   * before them. The most profitable come first, but each sender's stay in nonce order.
+   * before them. Those with the highest rank come first, but each sender's stay in nonce order.
    */
   executable(baseFee: bigint): readonly TypedTransaction[] {
-    return this.ranked(baseFee, consecutive).flatMap(({ tx, tip }) => (tip < 0n ? [] : [tx]));
+    return this.ranked(baseFee, consecutive).flatMap(({ tx, rank }) => (rank === LOWEST_RANK ? [] : [tx]));
   }
 
   /**
@@ -198,13 +207,14 @@ export class TransactionPool {
    */
   async onHead(change: HeadChange): Promise<void> {
     this.follow(change);
+    for (const queue of this.queues.values()) this.lineUp(queue);
     // Skip the balance check after a chain reorganisation, because it could drop good transactions. A sender's funds
     // may come from a transaction that was just undone, and that the next block will include again.
     if (change.removed.length === 0) await this.dropUnpayable(change.added);
   }
 
   private follow({ removed, added }: HeadChange): void {
-    this.lowestRank = -TIP_WEIGHT;
+    this.lowestRank = LOWEST_RANK;
     for (const { block } of removed) {
       for (const tx of block.transactions.toReversed()) {
         for (const { authority, nonce } of this.authorizations(tx).toReversed()) {
@@ -320,7 +330,7 @@ export class TransactionPool {
     return queue;
   }
 
-  private insert(tx: TypedTransaction, next: bigint): void {
+  private insert(tx: TypedTransaction, next: bigint): Queue {
     const queue = this.queueOf(tx.getSenderAddress(), next);
     queue.next = next;
     queue.cost += maximumCost(tx);
@@ -329,6 +339,25 @@ export class TransactionPool {
     this.slots += slotsOf(tx);
     this.byHash.set(hashOf(tx), tx);
     this.forgetDrop(hashOf(tx));
+    if (this.options.freeGas === true) this.places.set(tx, OUT_OF_LINE + this.nextPlace++);
+    return queue;
+  }
+
+  /** With free gas, puts as many of a sender's transactions at the end of the line as its share allows. */
+  private lineUp(queue: Queue): void {
+    if (this.options.freeGas !== true) return;
+    let gasLeft = this.options.gasLimit();
+    for (const tx of consecutive(queue)) {
+      if ((gasLeft -= tx.gasLimit) < 0n) return;
+      if (this.places.get(tx)! >= OUT_OF_LINE) this.places.set(tx, this.nextPlace++);
+    }
+  }
+
+  /** Returns the rank of a transaction that is about to be added, and that has no nonce gap before it. */
+  private rankOfNew(tx: TypedTransaction): bigint {
+    if (this.options.freeGas !== true) return tipCapOf(tx);
+    const gas = this.before(tx.getSenderAddress(), tx.nonce).reduce((sum, each) => sum + each.gasLimit, tx.gasLimit);
+    return -this.nextPlace - (gas > this.options.gasLimit() ? OUT_OF_LINE : 0n);
   }
 
   /**
@@ -348,7 +377,7 @@ export class TransactionPool {
   }
 
   /**
-   * Evicts the least profitable transactions if a new one does not fit. It evicts many at a time, because finding them
+   * Evicts the transactions with the lowest ranks if a new one does not fit. It evicts many at a time, because finding them
    * means ranking the whole pool.
    * @throws Rejection if the new transaction's `rank` is not high enough to make room.
    */
@@ -374,27 +403,20 @@ export class TransactionPool {
   private ranked(baseFee: bigint, transactionsOf: (queue: Queue) => Iterable<TypedTransaction>): readonly Ranked[] {
     const all: Ranked[] = [];
     for (const queue of this.queues.values()) {
-      // Rank each transaction by the lowest tip among itself and its sender's earlier transactions, because it cannot
-      // enter a block without them. For the same reason, their unpaid gas counts too.
-      let unpaid = 0n;
+      // A transaction ranks no higher than its sender's earlier ones, because it cannot enter a block without them.
       let lowest: bigint | undefined;
       let next = queue.next;
       for (const tx of transactionsOf(queue)) {
         // A transaction behind a nonce gap may never be included, so it ranks lowest.
         const tip = tx.nonce === next++ ? tipOf(tx, baseFee) : -1n;
-        if (lowest === undefined || tip < lowest) lowest = tip;
-        unpaid += unpaidGasOf(tx);
-        all.push({ tx, tip: lowest, rank: lowest * TIP_WEIGHT - unpaid });
+        const rank = tip < 0n ? LOWEST_RANK : this.options.freeGas === true ? -this.places.get(tx)! : tip;
+        if (lowest === undefined || rank < lowest) lowest = rank;
+        all.push({ tx, rank: lowest });
       }
     }
     // The sort is stable, which keeps each sender's transactions in nonce order when their ranks are equal.
     return all.toSorted((a, b) => (a.rank === b.rank ? 0 : a.rank < b.rank ? 1 : -1));
   }
-}
-
-/** Returns the gas limit of a transaction that offers no fee at all, and 0 for any other. */
-function unpaidGasOf(tx: TypedTransaction): bigint {
-  return feeCapOf(tx) === 0n ? tx.gasLimit : 0n;
 }
 
 function slotsOf(tx: TypedTransaction): number {

@@ -3,10 +3,13 @@
  * are never deleted.
  */
 
+import { bytesToHex, hexToBytes } from "@ethereumjs/util";
+
 import type { Chain } from "../chain/chain.ts";
-import { numberOf } from "../chain/executed-block.ts";
+import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
+import type { Hex } from "../execution/transactions.ts";
 import { pruneStates } from "./state-pruning.ts";
-import type { Store } from "./store.ts";
+import type { Change, Store } from "./store.ts";
 import type { TrieNodes } from "./trie-nodes.ts";
 
 /**
@@ -22,39 +25,58 @@ export interface HistoryOptions {
   readonly onError: (error: unknown) => void;
 }
 
+/**
+ * The stored blocks that are not final yet, on whatever branch. Any of them may still become canonical without being
+ * executed again, so their states must survive pruning. The list is stored with each block, so a restart does not lose it.
+ */
+interface Undecided {
+  /** The list is complete only for the blocks above this height, so pruning waits until this height is final. */
+  readonly above: number;
+  readonly states: readonly (readonly [height: number, root: Hex])[];
+}
+
+const UNDECIDED = "mundecided";
+
 export class StateHistory {
   private readonly chain: Chain;
   private readonly store: Store;
   private readonly nodes: TrieNodes;
   private readonly blocks: number;
   private readonly onError: (error: unknown) => void;
-  /**
-   * Pruning starts only once the finalized block has reached this height. Until then, the chain could still switch to a
-   * fork that was stored before the last restart. `recent` does not know that fork's states, so pruning would delete
-   * them.
-   */
-  private readonly begin: number;
-  /**
-   * The state roots of all blocks added since this process started, canonical or not, that have not been pruned yet.
-   */
-  private recent: { readonly number: number; readonly stateRoot: Uint8Array }[] = [];
+  private undecided: Undecided;
   private running: Promise<unknown> | undefined;
   private isClosed = false;
   private readonly release: readonly (() => void)[];
 
-  constructor(chain: Chain, store: Store, nodes: TrieNodes, { blocks, onError }: HistoryOptions) {
+  private constructor(chain: Chain, store: Store, nodes: TrieNodes, options: HistoryOptions, undecided: Undecided) {
+    const { blocks, onError } = options;
     this.chain = chain;
     this.store = store;
     this.nodes = nodes;
     this.blocks = blocks;
     this.onError = onError;
-    this.begin = numberOf(chain.head) + blocks;
-    this.release = [
-      chain.onAdded((block) => {
-        this.recent.push({ number: numberOf(block), stateRoot: block.stateRoot });
-      }),
-      chain.onHead(() => this.onHead()),
-    ];
+    this.undecided = undecided;
+    this.release = [chain.onAdded((block) => [this.noting(block)]), chain.onHead(() => this.onHead())];
+  }
+
+  /** Starts pruning. Without `options`, the node keeps all states, and the result is undefined. */
+  static async open(
+    chain: Chain,
+    store: Store,
+    nodes: TrieNodes,
+    options: HistoryOptions | undefined,
+  ): Promise<StateHistory | undefined> {
+    const stored = await store.get(UNDECIDED);
+    if (options === undefined) {
+      // Nobody keeps the list current now, so a later run must not rely on it.
+      if (stored !== undefined) await store.write([[UNDECIDED, undefined]]);
+      return undefined;
+    }
+    // Without a list, the forks that an earlier run has stored are unknown, so wait until the chain has left them behind.
+    const unknown = { above: numberOf(chain.head) + options.blocks, states: [] };
+    // The cast is safe because `noting` wrote these bytes.
+    const undecided = stored === undefined ? unknown : (JSON.parse(Buffer.from(stored).toString()) as Undecided);
+    return new StateHistory(chain, store, nodes, options, undecided);
   }
 
   /** Stops pruning, and resolves once the store is no longer in use. */
@@ -64,10 +86,18 @@ export class StateHistory {
     await this.running;
   }
 
+  private noting(block: ExecutedBlock): Change {
+    const above = Math.max(this.undecided.above, numberOf(this.chain.finalized));
+    const [height, root] = [numberOf(block), bytesToHex(block.stateRoot)];
+    const others = this.undecided.states.filter((each) => each[0] !== height || each[1] !== root);
+    this.undecided = { above, states: [...others, [height, root] as const].filter((each) => each[0] > above) };
+    return [UNDECIDED, Buffer.from(JSON.stringify(this.undecided))];
+  }
+
   private onHead(): void {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
-    if (final < this.begin || oldest < this.chain.historyFrom) return;
+    if (final < this.undecided.above || oldest < this.chain.historyFrom) return;
     // Each pruning pass has to traverse all states that are kept, which is expensive. So wait until `this.blocks` old
     // states have piled up, and delete them in one pass.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;
@@ -79,11 +109,14 @@ export class StateHistory {
   private async prune(oldest: number): Promise<void> {
     const { chain, store, nodes } = this;
     await chain.forgetStates(oldest);
-    // Collect the state roots to keep. Only the oldest must be read from the chain, because `recent` has those of all
-    // later blocks.
-    const first = (await chain.at(oldest))!;
-    this.recent = this.recent.filter(({ number }) => number >= oldest);
-    const roots = [first.stateRoot, ...this.recent.map(({ stateRoot }) => stateRoot)];
+    const roots: Uint8Array[] = [];
+    // Blocks leave the list of undecided ones as they become final. So follow the finalized block until no await is left
+    // between reading the last final block and reading that list.
+    for (let height = oldest; height <= numberOf(chain.finalized); height++) {
+      if (this.isClosed) return;
+      roots.push((await chain.at(height))!.stateRoot);
+    }
+    roots.push(...this.undecided.states.map(([, root]) => hexToBytes(root)));
     await pruneStates(store, nodes, roots, () => this.isClosed);
   }
 }

@@ -5,6 +5,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 import { createTx } from "@ethereumjs/tx";
 import { type Address, bytesToUnprefixedHex, setLengthLeft } from "@ethereumjs/util";
 
@@ -95,4 +96,26 @@ test("pruning returns the space of the deleted states to the file system", async
   await pruneStates(reopened, new TrieNodes(reopened), [client.chain.head.stateRoot]);
   await reopened.close();
   assert.ok(bytesOnDisk() < before / 10, `${bytesOnDisk()} of ${before} bytes are left`);
+});
+
+test("a node that restarts after every block prunes, and keeps the state of a fork that may still win", async () => {
+  const store = new MemoryStore();
+  const history = { blocks: KEPT, onError: (error: unknown) => assert.fail(String(error)) };
+  const has = async ({ stateRoot }: ExecutedBlock) => {
+    return (await new TrieNodes(store).peek(bytesToUnprefixedHex(stateRoot))) !== undefined;
+  };
+  const blocks: ExecutedBlock[] = [];
+  let fork: ExecutedBlock | undefined;
+  // The head is two blocks ahead of the finalized one, so the last round makes the first pruning due.
+  for (let nonce = 0; nonce < 2 * KEPT + 2; nonce++) {
+    const client = await ExecutionClient.open(store, { ...settings, history });
+    const { chain } = client;
+    if (nonce === 2 * KEPT) fork = await extend(client, chain.head, transfer(1, 0, addresses[9]!));
+    blocks.push(await extend(client, chain.head, transfer(0, nonce, addresses[9]!)));
+    const final = (blocks.at(-3) ?? chain.genesis).hash;
+    await chain.adopt(blocks.at(-1)!.hash, { safe: final, finalized: final });
+    if (nonce === 2 * KEPT + 1) await until(async () => !(await has(blocks[0]!)));
+    await client.close();
+  }
+  for (const kept of [fork!, ...blocks.slice(KEPT - 1)]) assert.ok(await has(kept), `block ${numberOf(kept)}`);
 });
