@@ -295,10 +295,15 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
   protected untilNext(ctx: Ctx, periodMs: number): number {
-    const { emptyPeriodMs = periodMs } = this.config;
+    const { emptyPeriodMs = periodMs } = this;
     const gapMs = this.isBlockWanted ? periodMs : Math.max(periodMs, emptyPeriodMs);
     const waitMs = this.tree.head.block.timestamp * 1000 + gapMs - this.unixMs(ctx)!;
     return Math.max(0, Math.min(gapMs, waitMs), waitMs - this.config.maxAheadMs);
+  }
+
+  /** How long an idle chain waits for the next block, or undefined if it does not slow down. */
+  protected get emptyPeriodMs(): number | undefined {
+    return this.config.emptyPeriodMs;
   }
 
   private get isBlockWanted(): boolean {
@@ -315,7 +320,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * height.
    */
   protected wake(ctx: Ctx, height: number): void {
-    if (this.config.emptyPeriodMs === undefined) return;
+    if (this.emptyPeriodMs === undefined) return;
     if (height !== this.head.height + 1 || height === this.wanted) return;
     this.wanted = height;
     this.schedule(ctx);
@@ -326,7 +331,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * them, and they never hear of an operator's vote (blockchain-L1).
    */
   private wakePeers(ctx: Ctx): void {
-    if (this.config.emptyPeriodMs === undefined || !this.isBlockWanted) return;
+    if (this.emptyPeriodMs === undefined || !this.isBlockWanted) return;
     for (const peer of this.peers) ctx.send(peer, { type: "wanted", height: this.head.height + 1 });
   }
 

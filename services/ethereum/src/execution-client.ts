@@ -5,6 +5,7 @@
  * head. This is the same boundary as Ethereum's own Engine API.
  */
 
+import type { Block } from "@ethereumjs/block";
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Account, type Address, bigIntMin, bytesToHex, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
@@ -17,7 +18,7 @@ import { createGenesis } from "./execution/genesis.ts";
 import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
 import { loadFastHashing } from "./execution/hashing.ts";
-import { Machine, type MachineOptions } from "./execution/machine.ts";
+import { type Base, Machine, type MachineOptions } from "./execution/machine.ts";
 import { Rules } from "./execution/rules.ts";
 import { StateView } from "./execution/state-view.ts";
 import type { Hex } from "./execution/transactions.ts";
@@ -61,12 +62,6 @@ const PENDING_MS = 200;
 const ANY_GAS = 2n ** 62n;
 
 export class ExecutionClient {
-  readonly rules: Rules;
-  /**
-   * The rules for calls such as `eth_call`. They omit EIP-7825's gas cap per transaction, because the node applies its
-   * own limit to calls.
-   */
-  readonly callRules: Rules;
   readonly chain: Chain;
   readonly nodes: TrieNodes;
   readonly executor: Executor;
@@ -74,6 +69,8 @@ export class ExecutionClient {
   readonly onMessage: ChainSettings["onMessage"];
   /** Returns the expected properties of the next block. A development chain replaces this function. */
   proposal: () => Proposal;
+  private readonly firstRules: Rules;
+  private readonly firstCallRules: Rules;
   private readonly store: Store;
   private readonly machine: Machine;
   private readonly history: StateHistory | undefined;
@@ -98,8 +95,8 @@ export class ExecutionClient {
     },
   ) {
     const { rules, chain, store, nodes, machine, history } = parts;
-    this.rules = rules;
-    this.callRules = new Rules({ ...settings, transactionGasLimit: Number.MAX_SAFE_INTEGER });
+    this.firstRules = rules;
+    this.firstCallRules = new Rules({ ...settings, transactionGasLimit: Number.MAX_SAFE_INTEGER });
     this.chain = chain;
     this.onMessage = settings.onMessage;
     this.store = store;
@@ -123,7 +120,9 @@ export class ExecutionClient {
     });
     this.calls = new CallMachines(this.callsOn(nodes));
     this.history = history;
+    let poolRules = this.rules;
     chain.onHead((change) => {
+      if (poolRules !== this.rules) this.pool.onHardfork((poolRules = this.rules));
       this.headAccounts.clear();
       this.predecessors = undefined;
       return this.pool.onHead(change);
@@ -148,11 +147,24 @@ export class ExecutionClient {
     });
     const nothing = { hash: "0x", stateRoot: KECCAK256_RLP } as const;
     const genesis = await machine.run(nothing, (vm) => {
-      return createGenesis(vm, rules, settings.genesis);
+      return createGenesis(vm, rules.at(settings.genesis.timestamp), settings.genesis);
     });
     chain = await Chain.open(blocks, nodes, genesis);
     const history = await StateHistory.open(chain, store, nodes, settings.history);
     return new ExecutionClient(settings, { rules, chain, store, nodes, machine, history });
+  }
+
+  /** The rules of the head block. `rules.at` gives those for any other. */
+  get rules(): Rules {
+    return this.firstRules.at(this.chain.head.block.header.timestamp);
+  }
+
+  /**
+   * Returns the rules for calls such as `eth_call` in a block. They omit EIP-7825's gas cap per transaction, because the
+   * node applies its own limit to calls.
+   */
+  callRulesIn({ header }: Block): Rules {
+    return this.firstCallRules.at(header.timestamp);
   }
 
   private callsOn(nodes: TrieNodes): MachineOptions {
@@ -188,7 +200,7 @@ export class ExecutionClient {
    * @throws ExecutionTimeout if it exceeds the time limit for calls.
    */
   call<T>(block: ExecutedBlock, work: (vm: VM) => Promise<T>): Promise<T> {
-    const base = { hash: parentOf(block), stateRoot: block.stateRoot };
+    const base = this.baseAfter(block);
     const calls = this.drafts.get(block)?.calls ?? this.calls;
     return calls.run(base, work);
   }
@@ -196,11 +208,7 @@ export class ExecutionClient {
   /** Runs `work` on the state before a block's transactions, and then discards its changes. */
   async replay<T>(block: ExecutedBlock, work: (vm: VM) => Promise<T>): Promise<T> {
     const parent = (await this.chain.get(parentOf(block))) ?? this.chain.genesis;
-    const { common } = block.block;
-    if (common === this.rules) return this.calls.run(parent, work);
-    // The block belongs to an earlier hardfork, so it needs a machine with its own rules.
-    const options = { ...this.callsOn(this.nodes), rules: common };
-    return new Machine(options).run(parent, work);
+    return this.calls.run({ ...parent, rules: block.block.common }, work);
   }
 
   /**
@@ -217,7 +225,12 @@ export class ExecutionClient {
         return hashes.get(number) ?? options.ancestorOf(descendant, number);
       },
     });
-    return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, work);
+    return machine.run(this.baseAfter(block), work);
+  }
+
+  private baseAfter(executed: ExecutedBlock): Base {
+    const { block, stateRoot } = executed;
+    return { hash: parentOf(executed), stateRoot, rules: this.rules.at(block.header.timestamp) };
   }
 
   /** Returns the `pending` block: what the next block would be if it were proposed now from the pool's transactions. */

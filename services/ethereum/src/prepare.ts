@@ -122,6 +122,7 @@ async function prepareNetwork(
     kind,
     chain: networkChain(plan),
     timing: plan.timing,
+    transitions: plan.transitions,
     stateHistory: historyOf(settings),
     senders: sendersOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
@@ -169,8 +170,11 @@ function networkService(
     stats: () => chain.stats(),
     linkProblems: () => chain.linkProblems,
     stall: () => {
-      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
-      return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+      if (chain.split !== "") return chain.split;
+      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0, differingPeers = 0 } = chain.stats();
+      const hint =
+        differingPeers > 0 ? `, and ${differingPeers} of its peers have other transitions or another osakaTime` : "";
+      return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s${hint}` : "";
     },
     operations: ethereumOperations(() => chain.inspection),
   };
@@ -187,8 +191,8 @@ function networkService(
 /** Collects the settings that a restored node must be given again. */
 function foundingOf(settings: EthereumSettings, founderCount: number): Founding {
   const flags = Object.entries(fixedSettings(settings, founderCount)).flatMap(([flag, value]) => {
+    if (flag === "--genesis-file") return settings.genesisFile === "" ? [] : `${flag} FILE`;
     if (value === "" || value === "false") return [];
-    if (flag === "--genesis-file") return `${flag} FILE`;
     return value === "true" ? flag : `${flag} ${value}`;
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");

@@ -138,7 +138,7 @@ class Consortium {
         .toSorted()
         .join();
     const listing = commands("Check the network").split("\n")[1]!;
-    const isListed = async () => sorted(await this.run(listing)) === sorted(expected);
+    const isListed = async () => sorted((await this.run(listing)).split("\n\n")[0]!) === sorted(expected);
     await until(`the validators are ${names.join()}`, isListed, CHAIN_MS);
   }
 }
@@ -195,6 +195,41 @@ async function attack(network: Consortium, transfers: Transfers): Promise<void> 
   await network.start("n4", start);
   await transfers.goOn();
   await network.hasValidators("n1", "n2", "n3", "n4");
+  const seen = await network.run(commands("Watch the other validators"));
+  assert.match(seen, /MISSED ROUNDS(.*\n)*Open vote to remove 0x\w+\n {2}voted: +0x\w+\n {2}not voted: 0x/);
+  const metrics = await (await fetch(`http://${HOST}:7500/metrics`)).text();
+  assert.match(metrics, /^quorate_ethereum_open_votes\{change="remove".*\} 1$/m);
+  assert.match(metrics, /^quorate_ethereum_missed_rounds_total\{.*\} \d+$/m);
+}
+
+/** n2 and n5 are gone for good. The other two replace the validators, and permit only one sender from then on. */
+async function loseKeys(network: Consortium, restart: string): Promise<void> {
+  const heading = "If more than a third of the keys are lost";
+  await network.kill("n5");
+  const height = async (name: Name) => (await statsOf(name))["height"]!;
+  const isStopped = async () => (await statsOf("n1"))["secondsSinceBlock"]! > 3;
+  await until("the chain has stopped", isStopped, CHAIN_MS);
+  await network.run(commands(heading));
+  const block = 1 + Math.max(await height("n1"), await height("n3"));
+  await network.kill("n1", "n3");
+  const validators = (await network.run("cat n1.address n3.address")).trim().split("\n");
+  const file = JSON.parse(await network.run("cat genesis.json")) as { config: object };
+  const config = { ...file.config, transitions: { qbft: [{ block, validators }] } };
+  network.installed.write("genesis.json", JSON.stringify({ ...file, config }));
+  await network.run(commands("Permit only known senders"));
+  const flag = "--permissions-accounts-config-file permissions.toml";
+  await Promise.all(
+    (["n1", "n3"] as const).map((name) => network.start(name, `${asOther(restart, name).trimEnd()} ${flag}`)),
+  );
+  const transfers = new Transfers();
+  await transfers.goOn();
+  await transfers.stop();
+  await network.hasValidators("n1", "n3");
+  const outsider = createWalletClient({ account: privateKeyToAccount(keyOf(1)), transport: transportOf("n1") });
+  await assert.rejects(outsider.sendTransaction({ to: PAYEE, gas: 21_000n, chain: null }), /not authorized/);
+  // The packed package can load the WebAssembly for the curves: an empty pairing check of BN254 gives 1.
+  const { data } = await clientOf("n1").call({ to: `0x${"8".padStart(40, "0")}` });
+  assert.equal(Number(data), 1);
 }
 
 async function changeValidators(network: Consortium, transfers: Transfers): Promise<void> {
@@ -308,4 +343,5 @@ test("four organisations found a network, withstand and expel a hostile validato
   await network.run(commands("If the chain has stopped without that validator"));
   await later.goOn();
   await later.stop();
+  await loseKeys(network, restart);
 });

@@ -23,7 +23,27 @@ const blockSchema = v.object({
 });
 type Block = v.InferOutput<typeof blockSchema>;
 const accountSchema = v.object({ address: v.string(), balance: v.string(), nonce: v.string(), codeBytes: v.number() });
+const voteSchema = v.object({
+  kind: v.string(),
+  height: v.number(),
+  round: v.number(),
+  hash: v.string(),
+  voter: v.string(),
+  signature: v.string(),
+});
+const turnsSchema = v.object({
+  proposed: v.number(),
+  lastProposed: v.number(),
+  missedRounds: v.number(),
+  lastMissed: v.number(),
+});
 const validatorsSchema = v.object({
+  turns: v.optional(v.record(v.string(), turnsSchema)),
+  openVotes: v.optional(
+    v.array(v.object({ candidate: v.string(), authorize: v.boolean(), voters: v.array(v.string()) })),
+  ),
+  doubleVotes: v.optional(v.array(v.object({ chain: v.string(), first: voteSchema, second: voteSchema }))),
+  differing: v.optional(v.array(v.string())),
   validators: v.array(
     v.object({
       address: v.string(),
@@ -34,6 +54,7 @@ const validatorsSchema = v.object({
     }),
   ),
 });
+type Validators = v.InferOutput<typeof validatorsSchema>;
 const WEI_DIGITS = 18;
 
 /** @throws CliError if no node answers. */
@@ -90,27 +111,7 @@ export async function proof(address: string, flags: ClusterFlags, terminal: Term
 /** @throws CliError as {@link blocks}. */
 export async function validators(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const answer = await ask(flags, "/ethereum/validators", {}, validatorsSchema);
-  return print(flags, terminal, answer, () => {
-    const rows = answer.validators.map(({ address, power, stake, status = "", releasedAt = 0 }) => {
-      const until = new Date(releasedAt * 1000).toISOString();
-      const lock = releasedAt === 0 ? "" : `, stake locked until ${until}`;
-      return [address, String(power), stake === undefined ? "" : ether(stake), status + lock];
-    });
-    const columns = [
-      { title: "VALIDATOR" },
-      { title: "POWER", align: "right" },
-      { title: "STAKE (ETH)", align: "right" },
-      { title: "STATUS" },
-    ] as const;
-    // The stake and status columns exist only under proof of stake.
-    const hasStakes = answer.validators.some(({ stake }) => stake !== undefined);
-    const count = hasStakes ? columns.length : 2;
-    return table(
-      columns.slice(0, count),
-      rows.map((row) => row.slice(0, count)),
-      terminal.paint,
-    );
-  });
+  return print(flags, terminal, answer, () => validatorTable(answer, terminal) + conductOf(answer));
 }
 
 /** @throws CliError as {@link blocks}, or with the reason why the change is refused. */
@@ -197,6 +198,37 @@ function blockTable(all: readonly Block[], { paint }: Terminal): string {
     each.isFinal ? ({ text: "final", colour: "green" } as const) : "",
   ]);
   return table(columns, rows, paint);
+}
+
+function validatorTable({ validators: all, turns }: Validators, { paint }: Terminal): string {
+  // Only proof of stake has stakes, and only Byzantine consensus has rounds.
+  const hasStakes = all.some(({ stake }) => stake !== undefined);
+  const numbers = ["POWER", ...(turns ? ["PROPOSED", "LAST", "MISSED ROUNDS", "LAST"] : [])];
+  const columns = [
+    { title: "VALIDATOR" },
+    ...[...numbers, ...(hasStakes ? ["STAKE (ETH)"] : [])].map((title) => ({ title, align: "right" }) as const),
+    ...(hasStakes ? [{ title: "STATUS" }] : []),
+  ];
+  const rows = all.map(({ address, power, stake = "0", status = "", releasedAt = 0 }) => {
+    const { proposed = 0, lastProposed = 0, missedRounds = 0, lastMissed = 0 } = turns?.[address] ?? {};
+    const counts = [power, proposed, lastProposed || "", missedRounds, lastMissed || ""].slice(0, numbers.length);
+    const lock = releasedAt === 0 ? "" : `, stake locked until ${new Date(releasedAt * 1000).toISOString()}`;
+    return [address].concat(counts.map(String), hasStakes ? [ether(stake), status + lock] : []);
+  });
+  return table(columns, rows, paint);
+}
+
+function conductOf({ validators: all, openVotes = [], doubleVotes = [], differing = [] }: Validators): string {
+  const votes = openVotes.map(({ candidate, authorize, voters }) => {
+    const others = all.filter(({ address, power }) => power > 0 && !voters.includes(address));
+    const rest = others.map(({ address }) => address).join(", ");
+    return `Open vote to ${authorize ? "add" : "remove"} ${candidate}\n  voted:     ${voters.join(", ")}\n  not voted: ${rest}`;
+  });
+  const offences = doubleVotes.map(({ first: { voter, height, round } }) => {
+    return `${voter} has voted twice in round ${round} of block ${height}; --json prints both signed votes`;
+  });
+  const files = differing.map((peer) => `${peer} has other transitions or another osakaTime in its genesis file`);
+  return [...votes, ...offences, ...files].map((text) => `\n${text}\n`).join("");
 }
 
 /** Formats an amount of wei as a decimal number of ether. */

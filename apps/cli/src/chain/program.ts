@@ -40,9 +40,11 @@ Examples:
       .command("proof <address>")
       .description("verify that an account is in the state of the last block; --json prints the proof"),
   ).action(async (address, flags) => onEnd(await (await load()).proof(address, flags, terminal)));
-  overHttp(chain.command("validators").description("list the validators")).action(async (flags) =>
-    onEnd(await (await load()).validators(flags, terminal)),
-  );
+  overHttp(
+    chain
+      .command("validators")
+      .description("list the validators, with their missed rounds, open votes and double votes"),
+  ).action(async (flags) => onEnd(await (await load()).validators(flags, terminal)));
   addValidatorCommands(chain, terminal, onEnd);
 }
 

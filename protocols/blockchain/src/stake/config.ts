@@ -1,6 +1,7 @@
 /** The settings of proof of stake, with their units and the effect of changing them. */
 
 import { CHAIN_DEFAULTS, type ChainConfig } from "../config.ts";
+import type { Transition } from "./transitions.ts";
 
 export interface StakeConfig extends ChainConfig {
   /**
@@ -42,6 +43,11 @@ export interface StakeConfig extends ChainConfig {
    * on every node.
    */
   readonly downtimeBlocks: number;
+  /**
+   * Changes of the periods or the validators from given heights on, lowest first. Must be the same on every node. One may
+   * be added at a restart, but only for a height at which no node has a block yet.
+   */
+  readonly transitions: readonly Transition[];
 }
 
 export const STAKE_DEFAULTS: Omit<StakeConfig, "crypto" | "signer" | "genesis" | "checkpoint" | "peers"> = {
@@ -56,4 +62,5 @@ export const STAKE_DEFAULTS: Omit<StakeConfig, "crypto" | "signer" | "genesis" |
   resendMs: 1_000,
   evidenceBlocks: 100_000,
   downtimeBlocks: 1_000,
+  transitions: [],
 };

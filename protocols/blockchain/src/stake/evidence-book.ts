@@ -8,7 +8,7 @@ import { isPunishable } from "./rules.ts";
 const MOST = 16;
 
 export class EvidenceBook {
-  private all: readonly Equivocation[] = [];
+  all: readonly Equivocation[] = [];
 
   /**
    * Stores evidence, and returns whether it was kept. One proof per validator is enough, so further ones are dropped.

@@ -242,3 +242,64 @@ test("votes wake an idle chain, and a decided vote does not undo a later decisio
   simulation.runFor(60_000);
   assert.deepEqual(simulation.process("d")!.head, head);
 });
+
+test("a transition changes the block period from its height on", () => {
+  const transitions = [{ height: 4, periodMs: 5000 }];
+  const { simulation } = new Validators(["a", "b", "c", "d"], { transitions });
+  simulation.runFor(20_000);
+  const times = simulation
+    .process("a")!
+    .tree.chain(1, 6)
+    .map(({ block }) => block.timestamp);
+  assert.deepEqual(times, [1, 2, 3, 8, 13, 18]);
+});
+
+test("a transition revives a chain that has lost half of its keys, at whatever moment they were lost", () => {
+  for (let lostMs = 2000; lostMs < 6000; lostMs += lostMs % 1000 < 40 ? 2 : 960) {
+    const settings: { -readonly [K in keyof StakeConfig]?: StakeConfig[K] } = { hasStakes: false };
+    const validators = new Validators(["a", "b", "c", "d"], settings);
+    const { simulation } = validators;
+    simulation.runFor(lostMs);
+    for (const node of ["c", "d"]) simulation.crash(node);
+    simulation.runFor(10_000);
+    const height = 1 + Math.max(...["a", "b"].map((node) => simulation.process(node)!.head.height));
+    settings.transitions = [{ height, validators: ["a", "b"] }];
+    for (const node of ["a", "b"]) simulation.crash(node);
+    for (const node of ["a", "b"]) validators.restart(node);
+    simulation.runFor(30_000);
+    assert.ok(simulation.process("a")!.head.height > height, `the keys were lost at ${lostMs} ms`);
+    assert.deepEqual(validators.bans, []);
+  }
+});
+
+test("a lock that only the replaced validators backed does not stop the chain after a transition", () => {
+  const settings: { -readonly [K in keyof StakeConfig]?: StakeConfig[K] } = { hasStakes: false };
+  /** Sends no precommits, so that the block is locked but never decided. */
+  class Undecided extends ProofOfStake {
+    protected override broadcast(ctx: Ctx, message: Message): void {
+      if (message.type !== "votes" || message.votes.every(({ kind }) => kind === "prevote"))
+        super.broadcast(ctx, message);
+    }
+  }
+  const create = (given: Given) => new (given.transitions === undefined ? Undecided : ProofOfStake)(given);
+  const validators = new Validators(["a", "b", "c", "d"], settings, create);
+  const { simulation } = validators;
+  simulation.crash("b");
+  simulation.runFor(3000);
+  assert.equal(simulation.process("c")!.votes.for(0, "precommit").length, 1);
+  for (const node of ["a", "c", "d"]) simulation.crash(node);
+  settings.transitions = [{ height: 1, validators: ["b", "c"] }];
+  for (const node of ["b", "c"]) validators.restart(node);
+  simulation.runFor(30_000);
+  assert.ok(simulation.process("b")!.head.height > 1);
+});
+
+test("a validator that lacks the others' transition stops, and keeps only blocks that they have too", () => {
+  const transitions = [{ height: 3, validators: ["a", "b", "c"] }];
+  const create = (given: Given, self: string) => new ProofOfStake(self === "d" ? given : { ...given, transitions });
+  const { simulation } = new Validators(["a", "b", "c", "d"], { hasStakes: false }, create);
+  simulation.runFor(20_000);
+  const [a, d] = [simulation.process("a")!, simulation.process("d")!];
+  assert.ok(a.head.height > 10 && d.head.height <= 3);
+  assert.ok(a.tree.get(d.head.hash) !== undefined);
+});

@@ -26,7 +26,7 @@ import type { Block, Header } from "../block.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Message, Proposal, Record } from "../messages.ts";
-import type { SignerVote, StakeSeal, Vote, VoteKind } from "../seals.ts";
+import type { Equivocation, SignerVote, StakeSeal, Vote, VoteKind } from "../seals.ts";
 import { BALLOTS_EACH, counts, decided, LONGEST_CANDIDATE } from "./admission.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
@@ -34,6 +34,7 @@ import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
 import type { StakeState } from "../state.ts";
 import { EvidenceBook } from "./evidence-book.ts";
 import { ProposalBook } from "./proposal-book.ts";
+import { entering, periodAt } from "./transitions.ts";
 import { isQuorum, proposerOf, type Seat } from "./validators.ts";
 import { VoteBook } from "./vote-book.ts";
 import { isProposal, isSigned, signProposal, signVote } from "./votes.ts";
@@ -99,13 +100,31 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.chain = chain;
   }
 
+  /** The consensus state that governs the next block: the head's, with any transition for that block applied. */
+  get state(): StakeState {
+    return entering(this.config.transitions, this.tree.head.state);
+  }
+
+  /** The double votes that this node has recently seen, one for each validator. */
+  get equivocations(): readonly Equivocation[] {
+    return this.evidence.all;
+  }
+
   // Heights.
+
+  private get periodMs(): number {
+    return periodAt(this.config.transitions, this.head.height + 1, "periodMs") ?? this.config.periodMs;
+  }
+
+  protected override get emptyPeriodMs(): number | undefined {
+    return periodAt(this.config.transitions, this.head.height + 1, "emptyPeriodMs") ?? this.config.emptyPeriodMs;
+  }
 
   protected schedule(ctx: Ctx): void {
     if (this.unixMs(ctx) === undefined || this.tree.isWaiting) return;
     this.enter(this.tree.head.block.height + 1);
     if (this.step !== "waiting") return;
-    ctx.setTimer("propose", this.untilNext(ctx, this.config.periodMs));
+    ctx.setTimer("propose", this.untilNext(ctx, this.periodMs));
     for (const { from, message } of this.early.take()) this.onHeightMessage(ctx, from, message);
   }
 
@@ -133,7 +152,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.proposals = new ProposalBook();
     this.votes = new VoteBook();
     // Forget the votes that have had their effect. Otherwise this node would vote to undo a later, opposite decision.
-    const { state } = this.tree.head;
+    const { state } = this;
     this.ownVotes = this.ownVotes.filter((vote) => {
       return counts(state, vote) || this.toCast([vote]) !== undefined;
     });
@@ -148,7 +167,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   private get seats(): readonly Seat[] {
-    return this.tree.head.state.validators;
+    return this.state.validators;
   }
 
   /** This node's address, if it is a validator and may sign. */
@@ -193,6 +212,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.timing.clear();
     this.isOverdue = false;
     this.draft = undefined;
+    this.dropFormerLock();
     // Drop the blocks of earlier rounds, except Tendermint's lockedValue and validValue. No block that can still be
     // decided is lost, because some correct validator is locked on it and so keeps it.
     this.proposals.forget(round, [this.valid?.hash, this.locked?.hash]);
@@ -204,6 +224,18 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.validateCandidates(ctx);
     if (proposerOf(this.seats, round) === this.voter) this.makeProposal(ctx);
     this.progress(ctx);
+  }
+
+  /**
+   * Gives up a lock that was taken before a transition replaced this height's validators, unless a quorum of the new ones
+   * backs it too. The others could never be convinced of such a block, so keeping it would stop the chain for good.
+   */
+  private dropFormerLock(): void {
+    const { locked } = this;
+    if (locked === undefined || this.state === this.tree.head.state) return;
+    if (this.hasQuorum(locked.round, "prevote", locked.hash)) return;
+    this.locked = undefined;
+    this.valid = undefined;
   }
 
   /** Applies each of the paper's "upon" rules whose condition now holds. */
@@ -365,7 +397,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (voter === undefined || this.draft !== undefined) return;
     const { hash: parent, block } = this.tree.head;
     const now = Math.floor(this.unixMs(ctx)! / 1000);
-    const timestamp = Math.max(block.timestamp + this.config.periodMs / 1000, now);
+    const timestamp = Math.max(block.timestamp + this.periodMs / 1000, now);
     this.draft = this.nextSeal();
     const offenders = offendersOf(this.draft);
     // Output eagerly, without waiting for the disk, because this request depends on no log record.
@@ -384,7 +416,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   protected override hasNews(): boolean {
-    const { state, updates } = this.tree.head;
+    const { state } = this;
+    const { updates } = this.tree.head;
     const { hasStakes, evidenceBlocks } = this.config;
     if (this.voter === undefined) return false;
     if (hasStakes && this.evidence.forBlockAfter(state, evidenceBlocks).length > 0) return true;
@@ -394,7 +427,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   /** Returns the first of these votes on validators that this node still has to put into a block. */
   private toCast(votes: readonly SignerVote[]): SignerVote | undefined {
-    const { state } = this.tree.head;
+    const { state } = this;
     const address = this.config.signer?.address ?? "";
     return nextVote(votes, state.ballots, address, (vote) => counts(state, vote));
   }
@@ -547,7 +580,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const quorum = valid === undefined ? [] : this.votes.for(valid.round, "prevote", valid.hash);
     const votes = [...recent, ...quorum];
     const known = this.proposals.of(round);
-    if (known?.isOwn === true) this.broadcast(ctx, { type: "proposal", proposal: known.proposal });
+    // A proposal from before a transition may be for a round that is now another validator's.
+    const isOwn = known?.isOwn === true && proposerOf(this.seats, round) === this.config.signer?.address;
+    if (isOwn) this.broadcast(ctx, { type: "proposal", proposal: known.proposal });
     if (votes.length > 0) this.broadcast(ctx, { type: "votes", height, votes });
   }
 

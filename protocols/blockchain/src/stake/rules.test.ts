@@ -16,6 +16,7 @@ const CONFIG = {
   crypto: fakeCrypto,
   chain: CHAIN,
   hasStakes: true,
+  transitions: [],
   epochBlocks: 100,
   evidenceBlocks: 10,
   downtimeBlocks: 2,

@@ -17,24 +17,29 @@ import type { Address, Hash } from "../crypto.ts";
 import { equalPower, type Rules } from "../rules.ts";
 import { decided, granted, LONGEST_CANDIDATE, withVote } from "./admission.ts";
 import type { StakeConfig } from "./config.ts";
-import { isQuorum, rotate, updated } from "./validators.ts";
+import { checkTransitions, entering } from "./transitions.ts";
+import { isQuorum, proposerOf, rotate, updated } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
 import type { StakeState } from "../state.ts";
 
 export interface StakeRulesConfig extends Pick<
   StakeConfig,
-  "crypto" | "hasStakes" | "epochBlocks" | "evidenceBlocks" | "downtimeBlocks"
+  "crypto" | "hasStakes" | "epochBlocks" | "evidenceBlocks" | "downtimeBlocks" | "transitions"
 > {
   /** Hash of the first block. */
   readonly chain: Hash;
 }
 
+/** Only this many failed rounds of a height are attributed, because each takes longer to work out than the one before. */
+const MISSED_MAX = 100;
+
 export class StakeRules implements Rules<StakeState> {
   private readonly config: StakeRulesConfig;
 
   constructor(config: StakeRulesConfig) {
-    const { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks } = config;
-    const own = { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks };
+    const { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks, transitions } = config;
+    checkTransitions(transitions, hasStakes);
+    const own = { crypto, chain, hasStakes, epochBlocks, evidenceBlocks, downtimeBlocks, transitions };
     this.config = Object.freeze(own);
   }
 
@@ -45,11 +50,13 @@ export class StakeRules implements Rules<StakeState> {
     return stateOf({ height: 0, validators, admitted, ballots: [], expelled: [], departed: [] });
   }
 
-  next(before: StakeState, header: Header): StakeState | string {
+  next(last: StakeState, header: Header): StakeState | string {
+    const before = entering(this.config.transitions, last);
     const { seal, height, proposer } = header;
     const { validators, expelled } = before;
     if (seal.type !== "stake") return "stake-R1: the block is of another engine";
-    if (!validators.some(({ address }) => address === proposer)) {
+    // A validator that a transition has replaced may have built the block on which the others are already locked.
+    if (![validators, last.validators].some((seats) => seats.some(({ address }) => address === proposer))) {
       return `stake-R1: ${proposer} is no validator`;
     }
     const fault = this.faultOf(before, height, seal);
@@ -126,8 +133,9 @@ export class StakeRules implements Rules<StakeState> {
   }
 
   /** Whether validators with more than two thirds of the power have signed a precommit for the block. */
-  isProven(before: StakeState, { height, proof }: Header, hash: Hash): boolean {
-    const { crypto, chain } = this.config;
+  isProven(last: StakeState, { height, proof }: Header, hash: Hash): boolean {
+    const { crypto, chain, transitions } = this.config;
+    const before = entering(transitions, last);
     const { round, signatures } = proof;
     const signers = new Set(signatures.map(({ signer }) => signer));
     const voters = before.validators.filter(({ address }) => signers.has(address));
@@ -143,8 +151,20 @@ export class StakeRules implements Rules<StakeState> {
     return BigInt(height);
   }
 
-  validatorsOf({ validators }: StakeState): readonly Validator[] {
-    return validators.map(({ address, power }) => ({ address, power }));
+  validatorsOf(state: StakeState): readonly Validator[] {
+    return entering(this.config.transitions, state).validators.map(({ address, power }) => ({ address, power }));
+  }
+
+  /**
+   * Returns the validators whose turn it was in a round that ended without this block, once for each such round. A quorum
+   * has signed the deciding round's number, so no single validator can make another look absent.
+   */
+  missedBy(last: StakeState, { proposer, proof }: Header): readonly Address[] {
+    const { validators } = entering(this.config.transitions, last);
+    const rounds = Math.min(proof.round, MISSED_MAX);
+    return Array.from({ length: rounds }, (_, round) => proposerOf(validators, round)).filter(
+      (each) => each !== proposer,
+    );
   }
 }
 

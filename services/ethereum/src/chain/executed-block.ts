@@ -68,10 +68,14 @@ export function encodeExecuted(executed: ExecutedBlock): Uint8Array {
   return RLP.encode([header, transactions, results, stateRoot, [...offenders]]);
 }
 
-export function decodeExecuted(bytes: Uint8Array, rules: Rules): ExecutedBlock {
+/** The position of the timestamp among a header's fields. */
+const TIMESTAMP = 11;
+
+export function decodeExecuted(bytes: Uint8Array, ofChain: Rules): ExecutedBlock {
   // The cast is safe because `encodeExecuted` wrote these bytes.
   const stored = RLP.decode(bytes) as unknown as StoredBlock;
   const [header, items, results, stateRoot, offenders] = stored;
+  const rules = ofChain.at(bytesToBigInt(header[TIMESTAMP]!));
   const receipts = results.map(([succeeded, gasUsed, sender, contract, logs]): Receipt => ({
     succeeded: succeeded.length > 0,
     gasUsed: bytesToBigInt(gasUsed),

@@ -131,7 +131,8 @@ export class Executor {
     candidates: readonly TypedTransaction[],
     { signal, beginMs = Infinity, largeMs }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
-    const { rules, machine, impersonation } = this.options;
+    const { machine, impersonation } = this.options;
+    const rules = this.options.rules.at(proposal.timestamp);
     const start = startOf(parent, proposal, rules);
     let accepted = candidates;
     for (;;) {
@@ -147,7 +148,7 @@ export class Executor {
         return execution.seal();
       };
       try {
-        this.built = await machine.run(parent, work, signal);
+        this.built = await machine.run({ ...parent, rules }, work, signal);
         return this.built;
       } catch (error) {
         signal?.throwIfAborted();
@@ -177,8 +178,9 @@ export class Executor {
    * @throws ReadFailure if the disk cannot be read. That is no verdict, because the block may be valid.
    */
   async execute(bytes: Uint8Array, parent: ExecutedBlock, proposal: Proposal): Promise<Verdict> {
-    const { rules, machine, get } = this.options;
-    const decoded = this.decode(bytes);
+    const { machine, get } = this.options;
+    const rules = this.options.rules.at(proposal.timestamp);
+    const decoded = this.decode(bytes, rules);
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
     const { header, transactions } = decoded;
     const hash = bytesToHex(header.hash());
@@ -202,7 +204,7 @@ export class Executor {
         : { type: "invalid", reason: "the transactions are not those of the header" };
     }
     try {
-      const block = await machine.run(parent, async (vm) => {
+      const block = await machine.run({ ...parent, rules }, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         for (const tx of transactions) {
           if (!fits(execution, tx, rules)) throw new Error("the transactions exceed the gas limit");
@@ -219,8 +221,8 @@ export class Executor {
   }
 
   /** Decodes a payload into its header and transactions. Returns the reason as a string if it is malformed. */
-  private decode(bytes: Uint8Array) {
-    const { rules, waiting } = this.options;
+  private decode(bytes: Uint8Array, rules: Rules) {
+    const { waiting } = this.options;
     if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
     try {
       const values = RLP.decode(decodable(bytes));

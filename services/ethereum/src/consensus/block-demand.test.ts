@@ -15,7 +15,12 @@ async function start(t: TestContext, confirmations: number) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let wanted = 0;
   const want = (height: number): void => void (wanted = height);
-  const demand = new BlockDemand(client, { confirmations, want, wallMs: () => 0, onError: assert.ifError });
+  const demand = new BlockDemand(client, {
+    confirmations: () => confirmations,
+    want,
+    wallMs: () => 0,
+    onError: assert.ifError,
+  });
   t.after(() => demand.close());
   const send = (nonce: number, maxFeePerGas = 10n ** 11n) => {
     const fields = { nonce, to: addresses[1]!, gasLimit: 21_000, maxFeePerGas };

@@ -9,8 +9,8 @@ import type { ExecutionClient } from "../execution-client.ts";
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 
 export interface DemandOptions {
-  /** How many blocks should follow a transaction promptly, for clients that wait for confirmations. */
-  readonly confirmations: number;
+  /** Returns how many blocks should follow a transaction promptly, for clients that wait for confirmations. */
+  readonly confirmations: () => number;
   /** Tells the engine that the block of this height is wanted. */
   readonly want: (height: number) => void;
   readonly wallMs: () => number;
@@ -102,7 +102,7 @@ export class BlockDemand {
   /** Whether one of the last blocks has transactions, or is the genesis block. */
   private async lacksConfirmations(): Promise<boolean> {
     const { next } = this;
-    for (let height = next - 1; height >= next - this.options.confirmations; height--) {
+    for (let height = next - 1; height >= next - this.options.confirmations(); height--) {
       if (height === 0) return true;
       if (height < this.client.chain.historyFrom) return false;
       const executed = await this.client.chain.at(height);

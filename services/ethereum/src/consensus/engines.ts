@@ -11,11 +11,12 @@ import {
   type Signer,
   stakeGenesis,
   type StakeState,
+  type Transition,
   workGenesis,
 } from "@quorate/blockchain";
 import { invariant } from "@quorate/kernel";
 
-import type { BlockTiming } from "../genesis/parameters.ts";
+import type { BlockTiming, ChainTransition } from "../genesis/parameters.ts";
 import { FOUNDERS_POWER } from "../staking/contract.ts";
 import { crypto } from "./identity.ts";
 import { paceOf } from "./pace.ts";
@@ -35,6 +36,8 @@ export interface EngineOptions {
   readonly signer: Signer | undefined;
   readonly first: First;
   readonly timing?: BlockTiming | undefined;
+  /** Only `bft` has transitions. */
+  readonly transitions?: readonly ChainTransition[] | undefined;
   /**
    * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
    * on every node.
@@ -44,10 +47,11 @@ export interface EngineOptions {
 
 export interface CreatedEngine {
   readonly engine: ProofOfAuthority | ProofOfStake | ProofOfWork;
+  readonly genesis: Block;
   readonly genesisHash: string;
   /** Under proof of stake, returns the consensus state at the head, which says who is admitted and who was expelled. */
   readonly stakeState: () => StakeState | undefined;
-  /** Under `bft` and proof of stake, returns the consensus state at the head. It must not be called otherwise. */
+  /** Under `bft` and proof of stake, returns the consensus state that governs the next block. It must not be called otherwise. */
   readonly byzantineState: () => StakeState;
   /** The timestamp of the head, in Unix milliseconds. */
   readonly headMs: () => number;
@@ -73,7 +77,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   };
   const difficulty = { ...DIFFICULTY, blockMs: periodS * 1000 };
   const engines = {
-    bft: () => new ProofOfStake({ ...byzantine, hasStakes: false }),
+    bft: () =>
+      new ProofOfStake({ ...byzantine, hasStakes: false, transitions: (options.transitions ?? []).map(transitionOf) }),
     "proof-of-authority": () => new ProofOfAuthority(signed),
     "proof-of-stake": () => new ProofOfStake(byzantine),
     "proof-of-work": () => new ProofOfWork({ ...config, work: workOf, difficulty }),
@@ -83,10 +88,16 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
   const byzantineState = (): StakeState => {
     invariant(engine instanceof ProofOfStake, "only Byzantine consensus has this state");
-    return engine.tree.head.state;
+    return engine.state;
   };
   const headMs = () => engine.tree.head.block.timestamp * 1000;
-  return { engine, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
+  return { engine, genesis, genesisHash: hashOf(crypto, genesis), stakeState, byzantineState, headMs };
+}
+
+function transitionOf(transition: ChainTransition): Transition {
+  const { block: height, validators } = transition;
+  const { periodS, emptyPeriodS } = paceOf("bft", transition);
+  return { height, periodMs: periodS * 1000, emptyPeriodMs: emptyPeriodS * 1000, ...(validators && { validators }) };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {

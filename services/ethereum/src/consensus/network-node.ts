@@ -6,11 +6,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import {
+  type Block,
   CHAIN_DEFAULTS,
   type Engine,
   type EngineVocabulary,
   type Hash,
   messageCodec,
+  ProofOfStake,
   recordCodec,
   type Signer,
   type StakeState,
@@ -27,7 +29,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
-import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
+import { type BlockTiming, type ChainTransition, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
@@ -45,8 +47,11 @@ import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
 import { Miner } from "./miner.ts";
 import { Overlay, type Peering } from "./overlay.ts";
+import { Oversight } from "./oversight.ts";
 import { OwnTransactions } from "./own-transactions.ts";
-import { isByzantine, overdueS, type Pace, paceOf } from "./pace.ts";
+import { isByzantine, overdueS, type Pace, paceAt } from "./pace.ts";
+import { qbftMethods } from "./qbft-methods.ts";
+import { Schedule } from "./schedule.ts";
 
 export interface NetworkOptions {
   /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
@@ -59,6 +64,8 @@ export interface NetworkOptions {
   readonly chain: ChainSettings;
   /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming;
+  /** Under `bft`, the later changes of the periods and the validators. They must be the same on every node. */
+  readonly transitions?: readonly ChainTransition[];
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   /** The only accounts whose transactions this node takes. By default, it takes everybody's. */
@@ -127,7 +134,10 @@ export class NetworkNode {
   /** The Ethereum address of this node's validator key, if it has one. */
   private readonly address: string | undefined;
   private readonly stakeState: () => StakeState | undefined;
-  private readonly pace: Pace;
+  private readonly genesisBlock: Block;
+  private readonly schedule: Schedule;
+  /** It exists only under Byzantine consensus, once the chain is open. */
+  private oversight: Oversight | undefined;
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
@@ -152,7 +162,7 @@ export class NetworkNode {
   private awaitingClock: NodeJS.Timeout | undefined;
 
   constructor(options: NetworkOptions) {
-    const { node, ids, kind, validators, key, downtimeBlocks } = options;
+    const { node, ids, kind, validators, key, downtimeBlocks, transitions = [] } = options;
     const chain = chainOf(options);
     this.options = { ...options, chain };
     this.metrics = new SampledMetrics(node.metrics.registry);
@@ -160,18 +170,20 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, stakeState, byzantineState, headMs } = createEngine({
+    const { engine, genesis, genesisHash, stakeState, byzantineState, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
       timing: options.timing,
+      transitions,
       signer,
       first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
     });
     this.engine = engine;
     this.genesis = genesisHash;
     this.stakeState = stakeState;
-    this.pace = paceOf(kind, options.timing);
+    this.genesisBlock = genesis;
+    this.schedule = new Schedule({ transitions, osakaTime: chain.osakaTime });
     this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
     this.link = new ConsensusLink({
       execution: this.execution,
@@ -200,6 +212,7 @@ export class NetworkNode {
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
+        if (note.type === "equivocated" && !this.isClosed) this.oversight?.onDoubleVote();
       },
       onError,
       stopped: "refused",
@@ -222,6 +235,7 @@ export class NetworkNode {
       peering: options.peering,
       signer,
       state,
+      claim: this.schedule.claim,
       onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
       engine: this.consensus,
@@ -266,8 +280,9 @@ export class NetworkNode {
     const { stateHistory, senders, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, senders, ...(history && { history }) };
-    this.open = await openExecution(dataDir, settings, this.genesis);
+    this.open = await openExecution(dataDir, settings, this.genesis, this.schedule);
     const { client } = this.open;
+    this.oversight = await this.oversee(this.open);
     const storedHeight = numberOf(client.chain.head);
     await this.sync.start(this.open);
     this.onOpen(this.open);
@@ -284,7 +299,7 @@ export class NetworkNode {
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
       node,
-      methods: hardhatMethods(node),
+      methods: { ...hardhatMethods(node), ...(kind === "bft" && qbftMethods(this.open, this.oversight!)) },
       origins,
       tls,
       warnings: host.warnings,
@@ -295,7 +310,7 @@ export class NetworkNode {
     this.inform();
     this.repeating = setInterval(() => {
       this.inform();
-      this.endpoint?.setFault(this.consensus.fault);
+      this.endpoint?.setFault(this.split || this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
     if (!this.isClosed) this.peerAddress = await this.overlay.listen();
@@ -305,12 +320,30 @@ export class NetworkNode {
     return bound;
   }
 
+  private async oversee(open: OpenStore): Promise<Oversight | undefined> {
+    const { engine, schedule, genesisBlock: genesis } = this;
+    if (!(engine instanceof ProofOfStake)) return undefined;
+    const { node, onFatal } = this.options;
+    return Oversight.open({ ...open, node, engine, genesis, schedule, claims: () => this.overlay.claims, onFatal });
+  }
+
+  /** Says why this node's transitions may have put it on a chain of its own, or is "". It then answers no clients. */
+  get split(): string {
+    return this.oversight?.split ?? "";
+  }
+
+  /** The pace for the next block. */
+  private get pace(): Pace {
+    const { kind, timing, transitions = [] } = this.options;
+    return paceAt(kind, timing, transitions, this.engine.head.height + 1);
+  }
+
   private demandOf(client: ExecutionClient): BlockDemand | undefined {
-    const { periodS, emptyPeriodS, confirmations } = this.pace;
-    if (emptyPeriodS === periodS) return undefined;
+    const { periodS, emptyPeriodS } = this.pace;
+    if (emptyPeriodS === periodS && (this.options.transitions ?? []).length === 0) return undefined;
     const { clock, logger } = this.options.node;
     return new BlockDemand(client, {
-      confirmations,
+      confirmations: () => this.pace.confirmations,
       want: (height) => this.consensus.request({ type: "wanted", height }, () => {}),
       wallMs: () => clock.wallMs(),
       onError: (error) => logger.warn({ err: error }, "cannot tell whether a block is needed"),
@@ -380,6 +413,7 @@ export class NetworkNode {
         return isAbstaining;
       },
       validators: () => this.validators(),
+      conduct: () => this.oversight?.conduct,
       stake: async (change, wei) => this.stake?.change(change, wei),
     });
   }
@@ -415,6 +449,7 @@ export class NetworkNode {
       ...this.powers(),
       ...(this.options.peering && { neighbours: this.overlay.neighbours.length }),
       ...this.links(),
+      ...(this.oversight?.differing.length && { differingPeers: this.oversight.differing.length }),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
@@ -449,6 +484,7 @@ export class NetworkNode {
     if (this.open === undefined) return;
     await this.sync.close();
     await this.link.close();
+    await this.oversight?.close();
     await this.open.client.close();
   }
 
@@ -491,6 +527,7 @@ export class NetworkNode {
   private inform(): void {
     this.sendTime();
     this.overlay.updatePeers();
+    this.overlay.compareSchedules();
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
@@ -545,13 +582,21 @@ function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
 
 /**
  * Opens the chain's store and its execution client.
- * @throws HostError if the disk cannot be used, or ForeignChain if it holds a different chain.
+ * @throws HostError if the disk cannot be used, ForeignChain if it holds a different chain, or ServerError if the
+ * schedule contradicts its blocks.
  */
-async function openExecution(dataDir: string, chain: ChainSettings, genesis: Hash): Promise<OpenStore> {
+async function openExecution(
+  dataDir: string,
+  chain: ChainSettings,
+  genesis: Hash,
+  schedule: Schedule,
+): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkOrigin(store, genesis);
-    return { store, client: await ExecutionClient.open(store, chain) };
+    const client = await ExecutionClient.open(store, chain);
+    await schedule.adopt(store, client.chain.head);
+    return { store, client };
   } catch (error) {
     await store.close();
     throw error;
@@ -568,9 +613,9 @@ function flagsOf({ kind, chain, validators }: NetworkOptions): string {
 
 /**
  * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
- * with different settings get different hashes.
+ * with different settings get different hashes. A later hardfork is left out, because it is scheduled while the chain runs.
  */
-function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
+function fingerprintOf({ genesis, osakaTime: _, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
   const text = JSON.stringify({ ...rules, ...timing, ...genesis, accounts }, (_key, value: unknown) => {
     return typeof value === "bigint" ? value.toString() : value;

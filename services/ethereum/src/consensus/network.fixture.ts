@@ -39,7 +39,8 @@ export class Network {
   readonly running = new Map<string, Running>();
   readonly problems: unknown[] = [];
   private readonly directory: string;
-  private readonly settings: Settings;
+  /** The settings of the nodes that start from now on. */
+  settings: Settings;
   private readonly host = ownAddress();
   private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, ANY_PORT]));
   /** Nodes get their peer ports one after another, because each must know those of the nodes before it. */

@@ -13,8 +13,10 @@ import type { ListedPeer } from "../peers/listed-peer.ts";
 import { validatorName } from "../peers/peer-links.ts";
 import { Overlay, type OverlayOptions } from "./overlay.ts";
 
+const CLAIM = { all: "0".repeat(16), validators: "" };
+
 /** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
-async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[]) {
+async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], claim = CLAIM) {
   const received: string[] = [];
   /** What the gossip process and the relay for downloads have received. */
   const others: unknown[] = [];
@@ -42,6 +44,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
     peering: { listenAt: ANY_PORT, host: "127.0.0.1", listed, acceptsFollowers: true, consortium },
     signer,
     state: () => state,
+    claim,
     onFounded: () => {},
     onTransactions: () => {},
     onDownload: () => {},
@@ -91,4 +94,23 @@ test("a validator takes a bounded number of transactions from a stranger's messa
   overlay.send(a.address, { type: "gossip", message: { type: "transactions", transactions } });
   const message = { type: "transactions", transactions: transactions.slice(1) };
   assert.deepEqual(await until("they arrive", () => a.others[0]), { from, message });
+});
+
+test("a node learns the schedules of validators and listed peers, but keeps no stranger's and no oversized one", async (t) => {
+  const other = { ...CLAIM, all: "1".repeat(16) };
+  const a = await start(t, A, [], other);
+  const oversized = { ...CLAIM, validators: "1".repeat(1000) };
+  for (const [signer, claim] of [
+    [OUTSIDER, CLAIM],
+    [C, oversized],
+    [B, CLAIM],
+  ] as const) {
+    const { overlay } = await start(t, signer, [a], claim);
+    await until("it has the answer", () => (overlay.compareSchedules(), overlay.claims.size > 0));
+    assert.deepEqual([...overlay.claims], [[A.address, other]]);
+  }
+  assert.deepEqual([...a.overlay.claims], [[B.address, CLAIM]]);
+  a.state.admitted = [A.address];
+  await a.overlay.close();
+  await until("the claim ends with the link", () => a.overlay.claims.size === 0);
 });

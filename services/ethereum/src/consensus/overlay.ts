@@ -24,6 +24,7 @@ import type { ListedPeer } from "../peers/listed-peer.ts";
 import { PeerLinks, type Sender, validatorName } from "../peers/peer-links.ts";
 import { downloadCodec, type DownloadMessage, Relay, type RelayVocabulary } from "../sync/downloads.ts";
 import { crypto } from "./identity.ts";
+import { claimCodec, isBoundedClaim, type ScheduleClaim } from "./schedule.ts";
 
 /** How a node connects to nodes outside of a cluster. */
 export interface Peering {
@@ -49,6 +50,8 @@ export interface OverlayOptions {
   readonly signer: Signer | undefined;
   /** Under Byzantine consensus, returns the consensus state at the head. */
   readonly state: () => Pick<StakeState, "height" | "validators" | "admitted">;
+  /** What this node says about the changes that its genesis file schedules. */
+  readonly claim: ScheduleClaim;
   /** Called when a consortium's founders have agreed that the chain is new. */
   readonly onFounded: () => void;
   readonly tls: PortTls | undefined;
@@ -63,13 +66,18 @@ type Packet =
   | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] }
   | { readonly type: "download"; readonly message: DownloadMessage }
   /** The sender's operator has said that the chain is new, and the sender has no blocks. */
-  | { readonly type: "founding" };
+  | { readonly type: "founding" }
+  /** The sender's schedule. A `schedule` packet asks for the receiver's in a `scheduled` one. */
+  | { readonly type: "schedule"; readonly claim: ScheduleClaim }
+  | { readonly type: "scheduled"; readonly claim: ScheduleClaim };
 
 const PACKET: Codec<Packet> = union<Packet>({
   engine: [1, { message: messageCodec }],
   gossip: [2, { message: gossipCodec }],
   download: [3, { message: downloadCodec }],
   founding: [4, {}],
+  schedule: [5, { claim: claimCodec }],
+  scheduled: [6, { claim: claimCodec }],
 });
 
 const NO_RECORDS: Codec<never> = {
@@ -103,6 +111,8 @@ export class Overlay {
   private readonly relay: Driver<RelayVocabulary>;
   /** In a consortium, the keys of the other validators. It is empty unless this node is a validator itself. */
   private others: readonly string[] = [];
+  /** The last claims of validators and listed peers, by the name of the link on which they came. */
+  private readonly claimed = new Map<NodeId, readonly [peer: string, claim: ScheduleClaim]>();
   private awaitingInit: NodeJS.Timeout | undefined;
 
   constructor(options: OverlayOptions) {
@@ -210,6 +220,26 @@ export class Overlay {
     ]);
   }
 
+  /** What the connected validators and listed peers say about their schedules, by their keys or else their addresses. */
+  get claims(): ReadonlyMap<string, ScheduleClaim> {
+    for (const name of this.claimed.keys()) if (this.links?.senderAt(name) === undefined) this.claimed.delete(name);
+    return new Map(this.claimed.values());
+  }
+
+  /** In a consortium, exchanges schedules over the links that are kept open anyway. */
+  compareSchedules(): void {
+    const { links, options } = this;
+    if (links === undefined || this.founding === undefined) return;
+    const kept = links.listed.filter(
+      ({ key, address }) => (options.signer && key) || this.neighbours.includes(address),
+    );
+    const names = [...this.others.map(validatorName), ...kept.map(({ address }) => this.nameAt(address))];
+    for (const name of new Set(names)) {
+      if (links.senderAt(name) !== undefined)
+        links.send(name, () => encode(PACKET, { type: "schedule", claim: options.claim }));
+    }
+  }
+
   /** Sends a request or an answer of a download, to a member or to a node outside the cluster. */
   sendDownload(node: NodeId, message: DownloadMessage): void {
     this.relay.request({ node, message }, () => {});
@@ -278,6 +308,10 @@ export class Overlay {
 
   /** Handles a packet from outside the cluster. Returns an estimate in milliseconds of the work that follows later. */
   private receive(sender: Sender, given: Packet): number {
+    if (given.type === "schedule" || given.type === "scheduled") {
+      this.onClaim(sender, given.claim, given.type === "schedule");
+      return 0;
+    }
     // A follower has nothing more important to do than to serve other followers.
     const isCharged = sender.validator === undefined && (this.others.length > 0 || !this.isIndependent);
     const packet = isCharged ? shortened(given) : given;
@@ -290,6 +324,20 @@ export class Overlay {
       this.options.engine.receive(from, packet.message);
     }
     return isCharged ? laterWorkOf(packet) : 0;
+  }
+
+  private onClaim({ address, validator }: Sender, claim: ScheduleClaim, isQuestion: boolean): void {
+    const { node, claim: own } = this.options;
+    const name = validator === undefined ? address : validatorName(validator);
+    if (isQuestion) this.links!.send(name, () => encode(PACKET, { type: "scheduled", claim: own }));
+    // An address that is listed with a key carries only that key's link, also after the key has stopped validating.
+    const listed = this.links!.listed.find((each) => each.address === address);
+    const peer = validator ?? listed?.key ?? listed?.address;
+    if (peer === undefined || !isBoundedClaim(claim)) return;
+    for (const [other, [known]] of this.claimed) if (known === peer) this.claimed.delete(other);
+    this.claimed.set(name, [peer, claim]);
+    if (claim.all === own.all) return;
+    node.warnings.warn(peer, `${peer} has other transitions or another osakaTime in its genesis file than this node`);
   }
 
   /** Whether a packet names the other node by its address even if that is a peer, as neighbours and sources do. */
@@ -313,13 +361,16 @@ export class Overlay {
   }
 }
 
-function shortened(packet: Packet): Packet {
+/** The packets for the processes that this node hosts. */
+type Routed = Exclude<Packet, { readonly claim: ScheduleClaim }>;
+
+function shortened(packet: Routed): Routed {
   if (packet.type !== "gossip" || packet.message.type !== "transactions") return packet;
   const transactions = packet.message.transactions.slice(0, TRANSACTIONS_MAX);
   return { type: "gossip", message: { type: "transactions", transactions } };
 }
 
-function laterWorkOf(packet: Packet): number {
+function laterWorkOf(packet: Routed): number {
   if (packet.type === "founding") return 0;
   if (packet.type === "download") return DOWNLOAD_MS;
   if (packet.message.type === "fetch") return FETCH_MS;

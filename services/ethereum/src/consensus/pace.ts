@@ -3,7 +3,7 @@
 import { CHAIN_DEFAULTS } from "@quorate/blockchain";
 
 import type { ChainPlan } from "../genesis/chain-plan.ts";
-import type { BlockTiming } from "../genesis/parameters.ts";
+import type { BlockTiming, ChainTransition } from "../genesis/parameters.ts";
 
 type ChainKind = ChainPlan["kind"];
 
@@ -40,6 +40,16 @@ export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
   const emptyPeriodS = isAutomatic ? EMPTY_PERIOD_S : (timing.emptyBlockPeriodSeconds ?? periodS);
   const confirmations = isByzantine(kind) ? CONFIRMATIONS : CHAIN_DEFAULTS.finalityDepth;
   return { periodS, emptyPeriodS: Math.max(periodS, emptyPeriodS), confirmations: isAutomatic ? confirmations : 0 };
+}
+
+/** Returns the pace for the block of this height, on a chain whose transitions may have changed the periods. */
+export function paceAt(
+  kind: ChainKind,
+  first: BlockTiming | undefined,
+  later: readonly ChainTransition[],
+  height: number,
+): Pace {
+  return paceOf(kind, later.findLast(({ block }) => block <= height) ?? first);
 }
 
 /** Whether more than two thirds of the validators decide on each block, which is then final at once. */

@@ -5,6 +5,7 @@ import type { EngineVocabulary, Vote } from "@quorate/blockchain";
 import { until } from "@quorate/testkit/wait";
 
 import { alice, call } from "../clients/node.fixture.ts";
+import type { Hex } from "../execution/transactions.ts";
 import { readGenesisFile } from "../genesis/genesis-file.ts";
 import { addressOf } from "./identity.ts";
 import { CHAIN_MS, keyOf, type Network, type Running, startNetwork, transfer } from "./network.fixture.ts";
@@ -145,5 +146,55 @@ test("an absent validator is jailed, and returns when its node runs again", asyn
   await becomes(founder, address, "jailed");
   await network.start("n4");
   await becomes(founder, address, "active");
+  assert.deepEqual(network.problems, []);
+});
+
+test("a consortium sees votes, double votes and missed rounds, and replaces lost keys by a transition", async (t) => {
+  const network = await startNetwork(t, {
+    kind: "bft",
+    ...consortium,
+    timing: { ...timing, requestTimeoutSeconds: 1 },
+  });
+  const [n1, n2, n3, n4] = ["n1", "n2", "n3", "n4"].map((name) => addressOf(keyOf(name))) as [Hex, Hex, Hex, Hex];
+  const node = () => network.running.get("n1")!;
+  const conduct = () => node().chain.inspection!.conduct!()!;
+  const ask = async (method: string, ...params: unknown[]) => (await call(node().url, method, ...params)).result;
+  const stop = (...names: string[]) => Promise.all(names.map((name) => network.running.get(name)!.stop()));
+  voteTwice(t, network.running.get("n4")!);
+  await vote(network, ["n2", "n3"], n4, false);
+  await vote(network, ["n4"], "\u001b[2J", true);
+  await until("both votes are open", () => conduct().openVotes.some(({ voters }) => voters.length === 2), CHAIN_MS);
+  await until("n4 has had its turn", () => conduct().turns[n4]!.proposed > 1, CHAIN_MS);
+  assert.deepEqual(await ask("qbft_getPendingVotes"), { [n4]: false });
+  await stop("n4");
+  const since = node().chain.engine.head.height;
+  await until("n4 misses a round", () => conduct().turns[n4]!.lastMissed > since, CHAIN_MS);
+  assert.match(JSON.stringify(await ask("qbft_getSignerMetrics")), new RegExp(`"${n4}","proposedBlockCount":"0x[1-9]`));
+
+  await stop("n3");
+  const running = [...network.running.values()];
+  await stop("n1", "n2");
+  const block = 1 + Math.max(...running.map(({ chain }) => chain.engine.head.height));
+  const validators = [n1, n2].toSorted();
+  const original = network.settings;
+  network.settings = { ...original, transitions: [{ block, validators, ...timing }] };
+  await Promise.all([network.start("n1"), network.start("n2")]);
+  assert.ok((await pay(node(), 0)) >= block);
+  assert.deepEqual(await ask("qbft_getValidatorsByBlockNumber", String(block - 1)), [n1, n2, n3, n4].toSorted());
+  assert.deepEqual(await ask("qbft_getValidatorsByBlockNumber", "latest"), validators);
+  assert.deepEqual(await ask("qbft_getPendingVotes"), {});
+  assert.deepEqual(
+    conduct().doubleVotes.map(({ second }) => second.voter),
+    [n4],
+  );
+
+  // The keys were not lost after all. One node that disagrees is named, and two may be the other side of a split.
+  network.settings = original;
+  const returning = [network.start("n3")];
+  await until("n3 is named", () => conduct().differing.includes(n3), CHAIN_MS);
+  assert.equal(node().chain.split, "");
+  returning.push(network.start("n4"));
+  await until("n1 reports a split", () => node().chain.split.includes("may have split"), CHAIN_MS);
+  await Promise.all(returning);
   assert.deepEqual(network.problems, []);
 });

@@ -14,7 +14,7 @@ import { Bloom, encodeReceipt, runTx, type RunTxOpts, type RunTxResult, type VM 
 import type { ExecutedBlock, Receipt } from "../chain/executed-block.ts";
 import { listRoot } from "./tries.ts";
 import { beginBlock, endBlock } from "./system-contracts.ts";
-import { blobGasOf } from "./transactions.ts";
+import { blobGasOf, underRules } from "./transactions.ts";
 
 /** The header fields that are decided before the block's transactions are known. */
 export type BlockStart = Pick<
@@ -90,8 +90,9 @@ export class BlockExecution {
    * @param options - Overrides for blocks that are only simulated.
    * @throws an EthereumJS error if the transaction is not valid in this block.
    */
-  async include(tx: TypedTransaction, options: Pick<RunTxOpts, "block" | "skipNonce"> = {}): Promise<RunTxResult> {
+  async include(given: TypedTransaction, options: Pick<RunTxOpts, "block" | "skipNonce"> = {}): Promise<RunTxResult> {
     const { vm, block } = this;
+    const tx = underRules(given, this.rules);
     const result = await runTx(vm, { tx, block, blockGasUsed: this.gasUsed, ...options });
     const { totalGasSpent, createdAddress, execResult, receipt } = result;
     this.gasUsed += totalGasSpent;

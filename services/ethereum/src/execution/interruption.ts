@@ -7,6 +7,8 @@ import { createContext, Script } from "node:vm";
 
 import type { VM } from "@ethereumjs/vm";
 
+import { isFast } from "./curves.ts";
+
 /**
  * The time limit for precompiled contracts is enforced only on inputs of at least this size. Shorter inputs finish
  * quickly, and enforcing the limit means starting a thread.
@@ -48,6 +50,7 @@ export function interruptPrecompiles({ evm }: VM, leftMs: () => number, timeout:
 }
 
 function isLong(address: string, data: Uint8Array): boolean {
+  if (isFast(address, data)) return false;
   if (address !== BLAKE2F || data.length < 4) return data.length >= LONG_BYTES;
   return new DataView(data.buffer, data.byteOffset).getUint32(0) >= MANY_ROUNDS;
 }

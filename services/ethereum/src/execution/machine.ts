@@ -16,6 +16,7 @@ import { createVM, type VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
 import type { TrieNodes } from "../storage/trie-nodes.ts";
+import { speedUpCurves } from "./curves.ts";
 import { instructionRuns } from "./instruction-runs.ts";
 import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
@@ -44,6 +45,8 @@ export interface MachineOptions {
 export interface Base {
   readonly hash: Hex;
   readonly stateRoot: Uint8Array;
+  /** The rules for this piece of work, if they may differ from the machine's. */
+  readonly rules?: Common;
 }
 
 /** Thrown when an execution exceeds its time limit. */
@@ -119,8 +122,9 @@ export class Machine {
     }
   }
 
-  private async prepare({ hash, stateRoot }: Base): Promise<VM> {
-    const { vm, precompiles } = (this.running ??= await this.create());
+  private async prepare({ hash, stateRoot, rules = this.options.rules }: Base): Promise<VM> {
+    if (this.running?.vm.common !== rules) this.running = undefined;
+    const { vm, precompiles } = (this.running ??= await this.create(rules));
     await vm.stateManager.setStateRoot(stateRoot);
     precompiles.restore();
     this.head = hash;
@@ -129,8 +133,8 @@ export class Machine {
     return vm;
   }
 
-  private async create(): Promise<Running> {
-    const { rules: common, nodes } = this.options;
+  private async create(common: Common): Promise<Running> {
+    const { nodes } = this.options;
     const customOpcodes = instructionRuns({
       rules: common,
       isTraced: (): boolean => vm.evm.events!.listenerCount("step") > 0,
@@ -150,6 +154,7 @@ export class Machine {
     });
     if (this.options.onMessage !== undefined) vm.evm.events?.on("beforeMessage", this.options.onMessage);
     const leftMs = (): number => this.limitMs - this.work.spentMs - this.work.sliceMs;
+    speedUpCurves(vm);
     interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
     return { vm, precompiles: new Precompiles(vm) };
   }

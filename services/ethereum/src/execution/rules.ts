@@ -1,9 +1,9 @@
 /**
- * A chain's rules: its id, and a single hardfork that applies from the genesis block on.
+ * A chain's rules: its id, and one hardfork. A chain that changes its hardfork has one such object for each.
  *
  * EthereumJS copies the rules and merges all hardforks' parameters again for each transaction, which takes longer than
- * decoding the transaction. It also searches lists at each instruction. Our rules never change, so all blocks and
- * transactions share one object that answers from precomputed sets.
+ * decoding the transaction. It also searches lists at each instruction. Our rules never change, so all of a hardfork's
+ * blocks and transactions share one object that answers from precomputed sets.
  */
 
 import { paramsBlock } from "@ethereumjs/block";
@@ -33,6 +33,11 @@ export class Rules extends Common {
   readonly freeGas: boolean;
   /** The most gas that a block's transactions may use, whatever its header says. */
   readonly usableGas: bigint;
+  /** The Unix time in seconds from which these rules apply, or 0 for those with which the chain begins. */
+  readonly activationTime: number;
+  /** The rules of the hardfork that follows this one, if one is scheduled. */
+  readonly next: Rules | undefined;
+  private readonly previous: Rules | undefined;
   private readonly isComplete: boolean = false;
   // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
   // `super`.
@@ -42,9 +47,14 @@ export class Rules extends Common {
   /** The names of all hardforks up to and including this chain's. */
   private readonly passed: ReadonlySet<string> | undefined;
 
-  constructor(parameters: ExecutionParameters) {
-    const { chainId, hardfork, codeSizeLimit, transactionGasLimit } = parameters;
-    super({ chain: chainOf(chainId, hardfork), hardfork, customCrypto });
+  /** Creates the rules with which a chain begins. `previous` is given only for those of a later hardfork. */
+  constructor(parameters: ExecutionParameters, previous?: Rules) {
+    const { chainId, hardfork, osakaTime, codeSizeLimit, transactionGasLimit } = parameters;
+    super({ chain: chainOf(chainId, hardfork, osakaTime), hardfork, customCrypto });
+    this.previous = previous;
+    this.activationTime = previous === undefined ? 0 : osakaTime!;
+    const isLast = osakaTime === undefined || hardfork === "osaka";
+    this.next = isLast ? undefined : new Rules({ ...parameters, hardfork: "osaka" }, this);
     for (const params of [paramsBlock, paramsTx, paramsEVM, paramsVM]) this.updateParams(params);
     this.freeGas = parameters.freeGas ?? false;
     this.usableGas = parameters.usableGas ?? MAX_UINT64;
@@ -61,6 +71,12 @@ export class Rules extends Common {
     const hardforks = this.hardforks().map(({ name }) => name);
     this.passed = new Set(hardforks.filter((name) => super.gteHardfork(name)));
     this.isComplete = true;
+  }
+
+  /** Returns the chain's rules for a block with this timestamp, in Unix seconds. */
+  at(timestamp: number | bigint): Rules {
+    if (timestamp < this.activationTime) return this.previous!.at(timestamp);
+    return this.next !== undefined && timestamp >= this.next.activationTime ? this.next.at(timestamp) : this;
   }
 
   override copy(): this {
@@ -84,13 +100,14 @@ export class Rules extends Common {
   }
 }
 
-function chainOf(chainId: number, last: HardforkName): ChainConfig {
+function chainOf(chainId: number, last: HardforkName, osakaTime: number = 0): ChainConfig {
   const names = Mainnet.hardforks.map(({ name }) => name);
   const hardforks = Mainnet.hardforks
     .slice(0, names.indexOf(last) + 1)
     .filter(({ name }) => name !== Hardfork.Dao)
     .map(({ name, timestamp }): HardforkTransitionConfig => {
-      return timestamp === undefined ? { name, block: 0 } : { name, block: null, timestamp: 0 };
+      if (timestamp === undefined) return { name, block: 0 };
+      return { name, block: null, timestamp: name === Hardfork.Osaka ? osakaTime : 0 };
     });
   return {
     name: "quorate",

@@ -1,5 +1,6 @@
 /** Decodes signed transactions, caches their derived values, and computes their fees. */
 
+import type { Common } from "@ethereumjs/common";
 import { RLP } from "@ethereumjs/rlp";
 import { createTxFromBlockBodyData, createTxFromRLP, isBlob4844Tx, type TypedTransaction } from "@ethereumjs/tx";
 import { type Address, bytesToHex, type PrefixedHexString } from "@ethereumjs/util";
@@ -30,6 +31,16 @@ export type BlockItem = Uint8Array | Uint8Array[];
 export function decodeInBlock(item: BlockItem, rules: Rules, sender?: Address): TypedTransaction {
   const tx = createTxFromBlockBodyData(item, { common: rules, freeze: false });
   return withSender(tx, sender ?? tx.getSenderAddress());
+}
+
+/**
+ * Returns a transaction that was decoded under another hardfork as one under these rules. EthereumJS would instead switch
+ * the transaction's rules to the block's hardfork, and all other transactions share those.
+ * @throws an EthereumJS error if these rules do not allow the transaction.
+ */
+export function underRules(tx: TypedTransaction, rules: Common): TypedTransaction {
+  if (tx.common.hardfork() === rules.hardfork()) return tx;
+  return withSender(createTxFromRLP(tx.serialize(), { common: rules, freeze: false }), tx.getSenderAddress());
 }
 
 /** The hash of a transaction in a block, without decoding it. */

@@ -1,14 +1,17 @@
 /** Reads the `config` object of a genesis file: the chain's id, its hardfork, its limits and its consensus protocol. */
 
-import { type BlockTiming, RANGES } from "./parameters.ts";
+import { type BlockTiming, type ChainTransition, LATEST_TIME, RANGES } from "./parameters.ts";
 import type { Section } from "./section.ts";
 
 export interface ChainConfig {
   readonly chainId: number | undefined;
-  /** The latest hardfork that the file names, if it is one that this node can run. */
+  /** The latest hardfork that applies from block 0, if it is one that this node can run. */
   readonly hardfork: "prague" | "osaka" | undefined;
-  /** The key of the latest hardfork that the file names, such as `londonBlock`. */
+  /** The key of that hardfork, such as `londonBlock`. */
   readonly lastFork: string | undefined;
+  /** The Unix time in seconds at which Osaka begins, if that is after block 0. */
+  readonly osakaTime: number | undefined;
+  readonly transitions: readonly ChainTransition[];
   readonly freeGas: boolean | undefined;
   readonly codeSizeLimit: number | undefined;
   /** The kind of chain that the file's consensus section maps to. */
@@ -63,11 +66,13 @@ const FIXED: readonly (readonly [key: string, value: number | boolean | string, 
 
 /** @param timestamp - The time of block 0. A hardfork that is scheduled no later than this applies from the start. */
 export function readConfig(config: Section, timestamp: number): ChainConfig {
-  const lastFork = readForks(config, timestamp);
+  const { lastFork, osakaTime } = readForks(config, timestamp);
   const result = {
     chainId: config.number("chainId", ...RANGES.chainId),
     hardfork: lastFork === "osakaTime" ? "osaka" : lastFork === "pragueTime" ? "prague" : undefined,
     lastFork,
+    osakaTime,
+    transitions: readTransitions(config.section("transitions")),
     freeGas: config.flag("zeroBaseFee"),
     codeSizeLimit: config.number("contractSizeLimit", ...RANGES.codeSize),
     ...readEngine(config),
@@ -78,24 +83,49 @@ export function readConfig(config: Section, timestamp: number): ChainConfig {
   config.flag("daoForkSupport");
   config.bytes("eip150Hash", 32);
   config.never("ethash", "remove it, and pass --chain proof-of-work if you want mining");
-  config.never("transitions", "a chain keeps the parameters with which it began");
   config.never("discovery", "nodes find each other through --join or --peers");
   config.never("maxCodeSizeConfig", "use contractSizeLimit, in bytes");
   config.end();
   return result;
 }
 
-/** Checks that every hardfork applies from block 0, and returns the key of the latest one. */
-function readForks(config: Section, timestamp: number): string | undefined {
-  let last;
+/** Checks that every hardfork before Osaka applies from block 0. */
+function readForks(config: Section, timestamp: number): Pick<ChainConfig, "lastFork" | "osakaTime"> {
+  let lastFork;
   for (const key of FORKS) {
-    const start = config.bigint(key);
+    const start = config.number(key, 0, LATEST_TIME);
     if (start === undefined) continue;
-    last = key;
-    if (start <= (key.endsWith("Time") ? timestamp : 0)) continue;
-    config.refuse(key, "must be 0, because a chain runs one hardfork from its first block on");
+    const isLater = start > (key.endsWith("Time") ? timestamp : 0);
+    if (isLater && key === "osakaTime") return { lastFork, osakaTime: start };
+    if (isLater) config.refuse(key, "must be 0, because only Osaka can begin after a chain's first block");
+    lastFork = key;
   }
-  return last;
+  return { lastFork, osakaTime: undefined };
+}
+
+function readTransitions(section: Section | undefined): readonly ChainTransition[] {
+  const entries = section?.sections("qbft") ?? section?.sections("ibft2") ?? [];
+  section?.end();
+  let last = 0;
+  return entries.map((entry) => {
+    if (!entry.keys.some((key) => key.toLowerCase() === "block")) entry.refuse("block", "is missing");
+    const block = entry.number("block", 1, Number.MAX_SAFE_INTEGER);
+    if (block !== undefined && block <= last) entry.refuse("block", "must be higher than that of the entry before");
+    last = block ?? last;
+    const transition = { block: last, ...readPeriods(entry), validators: entry.addresses("validators") };
+    entry.end();
+    return transition;
+  });
+}
+
+/** Reads the block periods. As in Besu, an empty block period of 0 means that empty blocks come as often as others. */
+function readPeriods(section: Section): Omit<ChainTransition, "block" | "validators"> {
+  const [, longest] = RANGES.seconds;
+  return {
+    blockPeriodSeconds: section.number("blockperiodseconds", ...RANGES.seconds),
+    emptyBlockPeriodSeconds:
+      section.number("emptyblockperiodseconds", 0, longest) ?? section.number("xemptyblockperiodseconds", 0, longest),
+  };
 }
 
 function checkBlobSchedule(schedule: Section | undefined): void {
@@ -137,13 +167,9 @@ function readBft(section: Section): BlockTiming {
   for (const key of ["ceil2Nby3Block", "testQBFTBlock"]) section.only(key, 0, "the protocol never changes");
   section.never("miningbeneficiary", "a block's tips go to its proposer");
   section.never("validatorcontractaddress", "validators are chosen with quorate chain vote");
-  const blockPeriodSeconds = section.number("blockperiodseconds", ...RANGES.seconds);
-  const [, longest] = RANGES.seconds;
-  const empty =
-    section.number("emptyblockperiodseconds", 0, longest) ?? section.number("xemptyblockperiodseconds", 0, longest);
+  const { blockPeriodSeconds, emptyBlockPeriodSeconds: empty } = readPeriods(section);
   return {
     blockPeriodSeconds,
-    // In Besu, 0 means that empty blocks come as often as other blocks.
     emptyBlockPeriodSeconds: empty === 0 ? (blockPeriodSeconds ?? 1) : empty,
     requestTimeoutSeconds: section.number("requesttimeoutseconds", ...RANGES.seconds),
     epochBlocks: readEpoch(section),

@@ -43,6 +43,7 @@ test("a QBFT file of Besu sets the chain's rules, timing, validators and account
   const storage = { [pad("0x01")]: pad("0x02") };
   assert.deepEqual(plan, {
     kind: "bft",
+    transitions: [],
     validators: VALIDATORS,
     rules: {
       chainId: 1337,
@@ -87,7 +88,13 @@ test("a key that cannot be honoured is refused by its name", () => {
     [{ config: { chainID: 1, chainId: 2 } }, /config\.chainId appears twice/],
     [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*--hardfork prague/],
     [{ config: { londonBlock: 5, osakaTime: 0 } }, /config\.londonBlock must be 0/],
-    [{ config: { osakaTime: 9 }, timestamp: 8 }, /config\.osakaTime must be 0/],
+    [{ config: { osakaTime: 9 }, timestamp: 8 }, /must begin with Prague/],
+    [{ config: { pragueTime: 0, osakaTime: 9, clique: {} } }, /need --chain bft/],
+    [{ config: { transitions: { qbft: [{ blockperiodseconds: 2 }] } } }, /qbft\[0\]\.block is missing/],
+    [{ config: { transitions: { qbft: [{ block: 5 }, { block: 5 }] } } }, /qbft\[1\]\.block must be higher/],
+    [{ config: { transitions: { qbft: [{ block: 5, validators: [] }] } } }, /must list one or more/],
+    [{ config: { transitions: { qbft: [{ block: 5, blockreward: 1 }] } } }, /blockreward is not supported/],
+    [{ config: { transitions: { clique: [] } } }, /transitions\.clique is not supported/],
     [{ config: { bpo1Time: 0, isQuorum: true } }, /config\.bpo1Time is not .*config\.isQuorum is not/],
     [{ config: { ethash: {} } }, /config\.ethash .*proof-of-work/],
     [{ config: { clique: {}, qbft: {} } }, /config\.qbft is a second/],
@@ -153,4 +160,27 @@ test("members compare every parameter of the chain", () => {
     assert.equal(Object.keys(usual).filter((name) => usual[name] !== fixed[name]).length, 1);
     assert.deepEqual(Object.keys(fixed), Object.keys(usual));
   }
+});
+
+test("a consortium can add transitions and a later hardfork to its file without changing what is fixed", () => {
+  const flags = { validators: VALIDATORS };
+  const config = { pragueTime: 0, qbft: { blockperiodseconds: 5 } };
+  const qbft = [
+    { block: 10, blockperiodseconds: 2 },
+    { block: 20, xemptyblockperiodseconds: 60 },
+    { block: 30, validators: [VALIDATORS[1], VALIDATORS[0]] },
+  ];
+  const later = { config: { ...config, osakaTime: 2_000_000_000, transitions: { qbft } } };
+  const fixed = fixedSettings(given({ config }, flags), 1);
+  assert.equal(fixed["--hardfork"], "prague");
+  assert.deepEqual(fixedSettings(given(later, flags), 1), fixed);
+  const { rules, transitions } = planOf(later, flags);
+  assert.deepEqual([rules.hardfork, rules.osakaTime], ["prague", 2_000_000_000]);
+  assert.deepEqual(transitions, [
+    { block: 10, validators: undefined, blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 2 },
+    { block: 20, validators: undefined, blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 60 },
+    { block: 30, validators: VALIDATORS.slice(0, 2), blockPeriodSeconds: 2, emptyBlockPeriodSeconds: 60 },
+  ]);
+  const development = planOf(later, { chain: "dev" });
+  assert.deepEqual([development.rules.hardfork, development.transitions], ["osaka", []]);
 });

@@ -10,8 +10,10 @@ import { reasonOf, ServerError } from "@quorate/service/settings";
 import type { Genesis } from "../execution/genesis-state.ts";
 import { chainKindOf, type EthereumSettings } from "../settings.ts";
 import { type GenesisFile, readGenesisFile } from "./genesis-file.ts";
+import { isObject } from "./section.ts";
 import {
   type BlockTiming,
+  type ChainTransition,
   DEFAULT_CHAIN_ID,
   type ExecutionParameters,
   LOWEST_BASE_FEE,
@@ -24,6 +26,8 @@ export interface ChainPlan {
   readonly validators: readonly string[];
   readonly rules: ExecutionParameters;
   readonly timing: BlockTiming;
+  /** The later changes of a `bft` chain. Each has the periods that apply from its block on, changed or not. */
+  readonly transitions: readonly ChainTransition[];
   /** The parts of block 0 that differ from the defaults. */
   readonly genesis: GenesisFile["genesis"];
 }
@@ -36,16 +40,19 @@ export function chainPlanOf(given: EthereumSettings, founderCount: number): Chai
   const chain = isDevelopment ? "dev" : agreed("--chain", given.chain, "config", file.kind);
   const validators = validatorsOf(given, file);
   const gasLimit = given.blockGasLimit === "" ? "" : BigInt(given.blockGasLimit);
+  const timing = timingOf(given, file, isDevelopment);
   const plan = {
     kind: chainKindOf({ chain: chain ?? "", validators }, founderCount),
     validators,
     rules: rulesOf(given, file),
-    timing: timingOf(given, file, isDevelopment),
+    timing,
+    transitions: isDevelopment ? [] : completed(file.transitions, timing),
     genesis: { ...file.genesis, gasLimit: agreed("--block-gas-limit", gasLimit, "gasLimit", file.genesis.gasLimit) },
   };
   checkBaseFee(plan);
   checkTiming(plan);
   checkGas(plan);
+  checkLaterChanges(plan);
   return plan;
 }
 
@@ -90,12 +97,29 @@ export function fixedSettings(given: EthereumSettings, founderCount: number): Re
       "--block-gas-limit": String(genesis.gasLimit ?? ""),
       "--block-period": String(timing.blockPeriodSeconds ?? ""),
       "--empty-block-period": String(timing.emptyBlockPeriodSeconds ?? ""),
-      "--genesis-file": text.replaceAll(/\s/g, ""),
+      "--genesis-file": isConsortium({ kind, validators })
+        ? withoutLaterChanges(text, rules)
+        : text.replaceAll(/\s/g, ""),
     };
   } catch {
     // Settings that cannot be used define no chain. The service reports the reason when it starts.
     return {};
   }
+}
+
+/**
+ * Returns the part of a consortium's genesis file that can never change. The keys that schedule later changes are left
+ * out, and so is `blobSchedule`, which has fixed values but gains an entry with each hardfork.
+ */
+function withoutLaterChanges(text: string, { osakaTime }: ExecutionParameters): string {
+  const later = ["transitions", "blobschedule", ...(osakaTime === undefined ? [] : ["osakatime"])];
+  const fixed = JSON.stringify(JSON.parse(text || "{}"), (key, value: unknown) => {
+    if (key.toLowerCase() !== "config" || !isObject(value)) return value;
+    const kept = Object.entries(value).filter(([name]) => !later.includes(name.toLowerCase()));
+    return kept.length === 0 ? undefined : Object.fromEntries(kept);
+  });
+  // A chain that was founded with flags alone gets its first file when it schedules a change.
+  return fixed === "{}" ? "" : fixed;
 }
 
 function fileOf(path: string): GenesisFile {
@@ -121,13 +145,19 @@ function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameter
         'add "pragueTime": 0 to config, or pass --hardfork prague; osaka works too, and limits a transaction to 16.7 million gas',
     );
   }
+  if (file.osakaTime !== undefined && hardfork !== "prague") {
+    refuse('config.osakaTime is after block 0, so the chain must begin with Prague: add "pragueTime": 0 to config');
+  }
   if (hardfork === "prague" && given.transactionGasLimit !== "") {
     refuse("--transaction-gas-limit needs the hardfork osaka: under prague, only --block-gas-limit applies");
   }
   const { chainId, codeSizeLimit, transactionGasLimit } = given;
   return {
     chainId: agreed("--chain-id", chainId, "config.chainId", file.chainId) ?? DEFAULT_CHAIN_ID,
-    hardfork: hardfork ?? "osaka",
+    // A development chain tests contracts under the rules that the network will have.
+    ...(given.chain === "dev" && file.osakaTime !== undefined
+      ? { hardfork: "osaka" }
+      : { hardfork: hardfork ?? "osaka", ...(file.osakaTime !== undefined && { osakaTime: file.osakaTime }) }),
     freeGas: agreed("--free-gas", given.freeGas || "", "config.zeroBaseFee", file.freeGas) ?? false,
     codeSizeLimit: agreed("--code-size-limit", codeSizeLimit, "config.contractSizeLimit", file.codeSizeLimit),
     transactionGasLimit: transactionGasLimit === "" ? undefined : transactionGasLimit,
@@ -144,6 +174,24 @@ function timingOf(given: EthereumSettings, { timing }: GenesisFile, isDevelopmen
     requestTimeoutSeconds: timing.requestTimeoutSeconds,
     epochBlocks: timing.epochBlocks,
   };
+}
+
+/** Gives each transition both periods. Empty blocks that had the same period as the others keep following it. */
+function completed(transitions: readonly ChainTransition[], first: BlockTiming): readonly ChainTransition[] {
+  let { blockPeriodSeconds: period = 1, emptyBlockPeriodSeconds: empty } = first;
+  return transitions.map(({ block, validators, blockPeriodSeconds = period, emptyBlockPeriodSeconds }) => {
+    const wanted = emptyBlockPeriodSeconds ?? (empty === period ? 0 : empty);
+    period = blockPeriodSeconds;
+    empty = wanted === 0 ? period : wanted;
+    return { block, validators, blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty };
+  });
+}
+
+function checkLaterChanges(plan: ChainPlan): void {
+  const { kind, rules, transitions } = plan;
+  for (const timing of transitions) checkTiming({ ...plan, timing });
+  if (kind === "bft" || (transitions.length === 0 && rules.osakaTime === undefined)) return;
+  refuse(`config.transitions and a later config.osakaTime need --chain bft, but this chain is ${kind}`);
 }
 
 function checkBaseFee({ rules: { freeGas }, genesis: { baseFeePerGas: fee } }: ChainPlan): void {

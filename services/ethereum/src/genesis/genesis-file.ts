@@ -9,7 +9,7 @@
 import type { Genesis, GenesisAccount } from "../execution/genesis-state.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { type ChainConfig, readConfig } from "./chain-config.ts";
-import { RANGES } from "./parameters.ts";
+import { LATEST_TIME, RANGES } from "./parameters.ts";
 import { hexOf, isObject, Section } from "./section.ts";
 
 /** What a genesis file says. A value that the file leaves out is undefined. */
@@ -20,8 +20,6 @@ export interface GenesisFile extends ChainConfig {
 }
 
 const MAX_UINT64 = 2n ** 64n - 1n;
-/** The last second of the year 9999. A larger timestamp was probably meant as milliseconds. */
-const LATEST_TIME = 253_402_300_799;
 /** Clique's `extraData` has 32 free bytes, the signers' addresses, and 65 bytes for a signature (EIP-225). */
 const CLIQUE_SIGNERS = /^0x.{64}((?:.{40})*).{130}$/;
 /** The `extraData` of QBFT and IBFT 2.0 is an RLP list that begins with 32 free bytes and the list of addresses. */

@@ -19,10 +19,20 @@ export interface BlockTiming {
   readonly epochBlocks?: number | undefined;
 }
 
+/** A change of a `bft` chain from a given block on. It is an entry of `config.transitions` in Besu's genesis files. */
+export interface ChainTransition extends Pick<BlockTiming, "blockPeriodSeconds" | "emptyBlockPeriodSeconds"> {
+  readonly block: number;
+  /** The validators from that block on, sorted. */
+  readonly validators?: readonly string[] | undefined;
+}
+
 /** How blocks are executed. */
 export interface ExecutionParameters {
   readonly chainId: number;
+  /** The hardfork with which the chain begins. */
   readonly hardfork: HardforkName;
+  /** For a chain that begins with Prague, the Unix time in seconds from which its blocks follow Osaka. */
+  readonly osakaTime?: number | undefined;
   /** Keeps the base fee at 0, so that an account needs no ether to send transactions. */
   readonly freeGas?: boolean | undefined;
   /** The largest contract in bytes (EIP-170). Its creation code may be twice as large (EIP-3860). Default: 24,576. */
@@ -47,6 +57,9 @@ export const RANGES: Readonly<Record<"chainId" | "seconds" | "codeSize" | "gas",
   codeSize: [1, 2 ** 31 - 1],
   gas: [21_000, Number.MAX_SAFE_INTEGER],
 };
+
+/** The last second of the year 9999. A larger timestamp was probably meant as milliseconds. */
+export const LATEST_TIME = 253_402_300_799;
 
 /** The chain id of Hardhat and anvil, which their tools expect of a local chain. */
 export const DEFAULT_CHAIN_ID = 31_337;

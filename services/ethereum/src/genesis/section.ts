@@ -44,6 +44,24 @@ export class Section {
     return new Section(value, `${this.path}${key}.`, this.faults);
   }
 
+  /** Reads an array of objects. */
+  sections(key: string): readonly Section[] | undefined {
+    const value = this.take(key);
+    if (value === undefined) return undefined;
+    if (!Array.isArray(value) || !value.every(isObject)) return this.refuse(key, "must be an array of objects");
+    return value.map((each, i) => new Section(each, `${this.path}${key}[${i}].`, this.faults));
+  }
+
+  /** Reads an array of different addresses, and sorts it. */
+  addresses(key: string): readonly Hex[] | undefined {
+    const value = this.take(key);
+    if (value === undefined) return undefined;
+    const given: readonly unknown[] = Array.isArray(value) ? value : [];
+    const found = new Set(given.flatMap((each) => hexOf(each) ?? []).filter(({ length }) => length === 42));
+    if (found.size > 0 && found.size === given.length) return [...found].toSorted();
+    return this.refuse(key, "must list one or more different addresses of 40 hex digits");
+  }
+
   /** Reads a whole number, which a file may write as a JSON number, a decimal string or a hex string. */
   bigint(key: string, least: bigint = 0n, most: bigint = 2n ** 256n - 1n): bigint | undefined {
     const value = this.take(key);

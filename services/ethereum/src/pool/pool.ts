@@ -17,7 +17,17 @@ import { BoundedMap } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import type { HeadChange } from "../chain/chain.ts";
-import { blobFeeCapOf, feeCapOf, hashOf, type Hex, maximumCost, tipCapOf, tipOf } from "../execution/transactions.ts";
+import type { Rules } from "../execution/rules.ts";
+import {
+  blobFeeCapOf,
+  feeCapOf,
+  hashOf,
+  type Hex,
+  maximumCost,
+  tipCapOf,
+  tipOf,
+  underRules,
+} from "../execution/transactions.ts";
 import { checkAccount, checkTransaction } from "./admission.ts";
 import { type Authorization, authorizationsOf } from "./authorizations.ts";
 import { type Drop, EVICTED, REMOVED, replaced, UNPAYABLE } from "./drop.ts";
@@ -211,6 +221,17 @@ export class TransactionPool {
     // Skip the balance check after a chain reorganisation, because it could drop good transactions. A sender's funds
     // may come from a transaction that was just undone, and that the next block will include again.
     if (change.removed.length === 0) await this.dropUnpayable(change.added);
+  }
+
+  /** Drops the transactions that a new hardfork does not allow. Other nodes would take them for malformed ones. */
+  onHardfork(rules: Rules): void {
+    for (const tx of this.byHash.values()) {
+      try {
+        underRules(tx, rules);
+      } catch {
+        this.remove(tx, { reason: "invalid", message: `the hardfork ${rules.hardfork()} does not allow it` });
+      }
+    }
   }
 
   private follow({ removed, added }: HeadChange): void {

@@ -18,8 +18,8 @@ export function callMethods({ client }: RpcNode): Methods {
   return {
     eth_call: async ([message, ...context]) => {
       const given = readMessage(message);
-      const { callRules: rules, onMessage } = client;
-      const result = await onBlock(client, given, context, (vm, block) => {
+      const { onMessage } = client;
+      const result = await onBlock(client, given, context, (vm, block, rules) => {
         return runForOutput(vm, given, { block, gas: gasOf(given), rules, onMessage });
       });
       return bytesToHex(outputOf(result));

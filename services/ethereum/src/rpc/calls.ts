@@ -15,6 +15,7 @@ import {
   runMessage,
 } from "../execution/message.ts";
 import { applyOverrides } from "../execution/overrides.ts";
+import type { Rules } from "../execution/rules.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
 import { refused, reverted } from "./errors.ts";
@@ -50,7 +51,7 @@ export async function onBlock<T>(
   client: ExecutionClient,
   message: Message,
   context: Context,
-  work: (vm: VM, block: Block) => Promise<T>,
+  work: (vm: VM, block: Block, rules: Rules) => Promise<T>,
 ): Promise<T> {
   const executed = await stateBlock(client, context[0]);
   return inContext(client, message, { executed }, context, work);
@@ -62,16 +63,18 @@ export async function inContext<T>(
   message: Message,
   { executed, block = executed.block }: CallContext,
   [, overrides, blockOverrides]: Context,
-  work: (vm: VM, block: Block) => Promise<T>,
+  work: (vm: VM, block: Block, rules: Rules) => Promise<T>,
 ): Promise<T> {
   const accounts = readOverrides(overrides);
   const changes = readBlockOverrides(blockOverrides);
-  const isChanged = Object.keys(changes).length > 0;
-  const changed = isChanged ? emptyBlock(block, changes, client.callRules) : block;
+  // The call follows the hardfork of the block whose state it reads, whatever time it pretends to run at.
+  const rules = client.callRulesIn(executed.block);
+  const isChanged = Object.keys(changes).length > 0 || block.common.hardfork() !== rules.hardfork();
+  const changed = isChanged ? emptyBlock(block, changes, rules) : block;
   try {
     return await client.call(executed, async (vm) => {
       await applyOverrides(vm, accounts);
-      return work(vm, blockFor(message, changed, client.callRules));
+      return work(vm, blockFor(message, changed, rules), rules);
     });
   } catch (error) {
     throw asRpcError(error);
@@ -94,9 +97,8 @@ export function runCall(
   context: Context,
   options: Pick<MessageRun, "reportAccessList"> = {},
 ): Promise<RunTxResult> {
-  const { callRules: rules } = client;
   const gas = gasOf(message);
-  return onBlock(client, message, context, (vm, block) => {
+  return onBlock(client, message, context, (vm, block, rules) => {
     return runMessage(vm, message, { block, gas, rules, ...options });
   });
 }

@@ -2,7 +2,9 @@
 
 import { hexToBytes } from "@ethereumjs/util";
 
+import type { Rules } from "../execution/rules.ts";
 import { BEACON_ROOTS_CONTRACT, HISTORY_CONTRACT } from "../execution/system-contracts.ts";
+import type { Hex } from "../execution/transactions.ts";
 import { hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 
@@ -34,25 +36,29 @@ export function configMethod({ client }: RpcNode): Methods {
   return {
     eth_config: () => {
       const { rules, chain } = client;
-      const schedule = rules.getBlobGasSchedule();
-      const numbered = PRECOMPILES.map((name, i): [string, number] => [name, i + 1]);
-      if (rules.isActivatedEIP(7951)) numbered.push(["P256VERIFY", P256VERIFY]);
-      const current = {
-        // The chain has a single hardfork, which is active from the genesis block.
-        activationTime: 0,
-        blobSchedule: {
-          target: Number(schedule.targetBlobGasPerBlock / BLOB_GAS),
-          max: Number(schedule.maxBlobGasPerBlock / BLOB_GAS),
-          baseFeeUpdateFraction: Number(schedule.blobGasPriceUpdateFraction),
-        },
-        chainId: hex(rules.chainId()),
-        forkId: rules.forkHash(undefined, hexToBytes(chain.genesis.hash)),
-        precompiles: Object.fromEntries(
-          numbered.map(([name, number]) => [name, `0x${number.toString(16).padStart(40, "0")}`]),
-        ),
-        systemContracts: { BEACON_ROOTS_ADDRESS: BEACON_ROOTS_CONTRACT, HISTORY_STORAGE_ADDRESS: HISTORY_CONTRACT },
-      };
-      return { current, next: null, last: null };
+      // Only Osaka can be scheduled, so the next hardfork is also the last.
+      const next = rules.next === undefined ? null : describe(rules.next, chain.genesis.hash);
+      return { current: describe(rules, chain.genesis.hash), next, last: next };
     },
+  };
+}
+
+function describe(rules: Rules, genesis: Hex) {
+  const schedule = rules.getBlobGasSchedule();
+  const numbered = PRECOMPILES.map((name, i): [string, number] => [name, i + 1]);
+  if (rules.isActivatedEIP(7951)) numbered.push(["P256VERIFY", P256VERIFY]);
+  return {
+    activationTime: rules.activationTime,
+    blobSchedule: {
+      target: Number(schedule.targetBlobGasPerBlock / BLOB_GAS),
+      max: Number(schedule.maxBlobGasPerBlock / BLOB_GAS),
+      baseFeeUpdateFraction: Number(schedule.blobGasPriceUpdateFraction),
+    },
+    chainId: hex(rules.chainId()),
+    forkId: rules.forkHash(undefined, hexToBytes(genesis)),
+    precompiles: Object.fromEntries(
+      numbered.map(([name, number]) => [name, `0x${number.toString(16).padStart(40, "0")}`]),
+    ),
+    systemContracts: { BEACON_ROOTS_ADDRESS: BEACON_ROOTS_CONTRACT, HISTORY_STORAGE_ADDRESS: HISTORY_CONTRACT },
   };
 }

@@ -25,7 +25,8 @@ export async function estimate(client: ExecutionClient, message: Message, contex
   const searchAt = (place: CallContext) => {
     return inContext(client, message, place, context, async (vm, block) => {
       if (place.block !== undefined) await beginBlock(vm, block.header, []);
-      return search(client, message, vm, block);
+      const rules = client.rules.at(place.executed.block.header.timestamp);
+      return search({ rules, onMessage: client.onMessage }, message, vm, block);
     });
   };
   const [first, later] = await placesOf(client, message, context[0]);
@@ -73,11 +74,9 @@ async function placesOf(
 const nextBlocks = new WeakMap<ExecutedBlock, { readonly key: string; readonly block: Block }>();
 
 function nextBlock(client: ExecutionClient): Block {
-  const {
-    chain: { head },
-    rules,
-  } = client;
+  const { head } = client.chain;
   const proposal = client.proposal();
+  const rules = client.rules.at(proposal.timestamp);
   const key = Object.values(proposal).join(" ");
   const known = nextBlocks.get(head);
   if (known?.key === key) return known.block;
@@ -91,7 +90,7 @@ function nextBlock(client: ExecutionClient): Block {
 }
 
 async function search(
-  { rules, onMessage }: ExecutionClient,
+  { rules, onMessage }: Pick<ExecutionClient, "rules" | "onMessage">,
   message: Message,
   vm: VM,
   block: Block,

@@ -17,7 +17,7 @@ const PERCENTILES = 100;
 
 export function feeMethods({ client }: RpcNode): Methods {
   const { chain, rules } = client;
-  const nextBlobFee = ({ block }: ExecutedBlock) => block.header.calcNextBlobGasPrice(rules);
+  const nextBlobFee = ({ block }: ExecutedBlock) => block.header.calcNextBlobGasPrice(rules.at(block.header.timestamp));
   return {
     eth_gasPrice: () => hex(client.baseFee + suggestedTip(client)),
     eth_maxPriorityFeePerGas: () => hex(suggestedTip(client)),

@@ -17,10 +17,10 @@ const LONGEST_RECEIPT_MS = 60_000;
 const NOT_YET = 4;
 
 export function sendMethods({ client, send }: RpcNode): Methods {
-  const { pool, rules } = client;
+  const { pool } = client;
   const sendRaw = (params: readonly unknown[]): Promise<Hex> => {
     const given = bytes(required(params, 0), "transaction");
-    return send(readTransaction(withoutBlobs(given), rules));
+    return send(readTransaction(withoutBlobs(given), client.rules));
   };
   const poolContent = (show: (tx: TypedTransaction) => unknown) => {
     const pending: Record<string, unknown> = {};

@@ -40,8 +40,8 @@ export function traceMethods({ client }: RpcNode): Methods {
       const traced = readTraceOptions(options, ["stateOverrides", "blockOverrides"]);
       const context = [reference, traced.given["stateOverrides"], traced.given["blockOverrides"]];
       const gas = gasOf(message);
-      return onBlock(client, message, context, (vm, block) => {
-        const run = { block, gas, rules: client.callRules };
+      return onBlock(client, message, context, (vm, block, rules) => {
+        const run = { block, gas, rules };
         return record(vm, traced, gas, () => runMessage(vm, message, run));
       });
     },

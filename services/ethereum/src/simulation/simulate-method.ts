@@ -39,7 +39,7 @@ async function simulate(
   const planned = planBlocks(payload["blockStateCalls"], base.block.header);
   const hashes = new Map<number, Hex>([[numberOf(base), base.hash]]);
   const chosen = {
-    rules: client.callRules,
+    rules: client.callRulesIn(base.block),
     validation: payload["validation"] === true,
     traceTransfers: payload["traceTransfers"] === true,
     gas: CALL_GAS,

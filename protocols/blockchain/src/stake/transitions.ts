@@ -1,0 +1,59 @@
+/**
+ * Changes that the operators of all nodes have agreed on outside the chain, and that apply from a given height. They are
+ * the only way to replace validators once too many keys are lost for a vote.
+ */
+
+import { checkOptionNames, type OptionNames } from "@quorate/kernel";
+
+import { checkNumbers } from "../config.ts";
+import type { Address } from "../crypto.ts";
+import { equalPower } from "../rules.ts";
+import type { StakeState } from "../state.ts";
+import { updated } from "./validators.ts";
+
+export interface Transition {
+  /** The first block to which the change applies. */
+  readonly height: number;
+  /** The validators that decide on that block, in place of those before. Open votes on validators are discarded. */
+  readonly validators?: readonly Address[];
+  /** Replace the settings with these names. */
+  readonly periodMs?: number;
+  readonly emptyPeriodMs?: number;
+}
+
+const FIELDS: OptionNames<Transition> = { height: true, validators: true, periodMs: true, emptyPeriodMs: true };
+
+/** @throws TypeError or RangeError if no chain can have these transitions. */
+export function checkTransitions(transitions: readonly Transition[], hasStakes: boolean): void {
+  for (const [i, transition] of transitions.entries()) {
+    checkOptionNames(transition, FIELDS);
+    checkNumbers(transition);
+    const { height, validators } = transition;
+    if (!(height > (transitions[i - 1]?.height ?? 0))) {
+      throw new RangeError("the heights of blockchain.transitions must increase");
+    }
+    if (validators !== undefined && (hasStakes || validators.length === 0)) {
+      throw new RangeError("a transition can name validators only with hasStakes: false, and must name at least one");
+    }
+  }
+}
+
+/**
+ * Returns the state that governs the block after `state` (stake-R8). A transition is applied here, and not to the stored
+ * state after the block before, because a chain that has stopped has stored that state before anybody wrote the transition.
+ */
+export function entering(transitions: readonly Transition[], state: StakeState): StakeState {
+  const named = transitions.find(({ height }) => height === state.height + 1)?.validators;
+  if (named === undefined) return state;
+  const validators = updated([], equalPower(named));
+  return { ...state, validators, admitted: validators.map(({ address }) => address), ballots: [] };
+}
+
+/** Returns the latest value that a transition has given to a period, for the block of this height. */
+export function periodAt(
+  transitions: readonly Transition[],
+  height: number,
+  name: "periodMs" | "emptyPeriodMs",
+): number | undefined {
+  return transitions.findLast((each) => each.height <= height && each[name] !== undefined)?.[name];
+}

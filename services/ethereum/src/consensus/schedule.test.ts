@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { extend, open } from "../execution-client.fixture.ts";
+import { MemoryStore } from "../storage/store.ts";
+import { Schedule } from "./schedule.ts";
+
+test("a schedule may change only for the blocks that a node does not have yet", async () => {
+  const client = await open();
+  const head = await extend(client, client.chain.genesis);
+  const time = Number(head.block.header.timestamp);
+  const store = new MemoryStore();
+  const first = { block: 1, blockPeriodSeconds: 2 };
+  await new Schedule({ transitions: [first] }).adopt(store, client.chain.genesis);
+  await new Schedule({ transitions: [first, { block: 2, validators: ["a"] }], osakaTime: time + 1 }).adopt(store, head);
+  await new Schedule({ transitions: [first] }).adopt(store, head);
+  const rewritten = [
+    { transitions: [] },
+    { transitions: [{ ...first, validators: ["a"] }] },
+    { transitions: [first], osakaTime: time },
+  ];
+  for (const changes of rewritten) await assert.rejects(new Schedule(changes).adopt(store, head), /changes the past/);
+});
+
+test("a node reports a split once a third of the validators that it has replaced lack the transition", () => {
+  const transitions = [{ block: 10, validators: ["a"] }];
+  const own = new Schedule({ transitions });
+  const without = new Schedule({ transitions: [] }).claim;
+  const further = new Schedule({ transitions: [...transitions, { block: 99, validators: ["b"] }] }).claim;
+  const splitAt = (height: number, claims: Record<string, typeof without>) => {
+    return own.split(height, new Map(Object.entries(claims)), () => ["a", "b", "c", "d"]);
+  };
+  assert.match(splitAt(9, { b: without, c: without }), /at block 10, but b, c lack that transition/);
+  assert.equal(splitAt(8, { b: without, c: without }), "");
+  assert.equal(splitAt(9, { b: without, c: further, d: own.claim, stranger: without }), "");
+});
