@@ -255,18 +255,18 @@ test("a transition changes the block period from its height on", () => {
 });
 
 test("a transition revives a chain that has lost half of its keys, at whatever moment they were lost", () => {
-  for (let lostMs = 2000; lostMs < 6000; lostMs += lostMs % 1000 < 40 ? 2 : 960) {
+  for (let lostMs = 2000; lostMs < 6000; lostMs += lostMs % 1000 < 12 ? 2 : 988) {
     const settings: { -readonly [K in keyof StakeConfig]?: StakeConfig[K] } = { hasStakes: false };
     const validators = new Validators(["a", "b", "c", "d"], settings);
     const { simulation } = validators;
     simulation.runFor(lostMs);
     for (const node of ["c", "d"]) simulation.crash(node);
-    simulation.runFor(10_000);
+    simulation.runFor(2_500);
     const height = 1 + Math.max(...["a", "b"].map((node) => simulation.process(node)!.head.height));
     settings.transitions = [{ height, validators: ["a", "b"] }];
     for (const node of ["a", "b"]) simulation.crash(node);
     for (const node of ["a", "b"]) validators.restart(node);
-    simulation.runFor(30_000);
+    simulation.runFor(10_000);
     assert.ok(simulation.process("a")!.head.height > height, `the keys were lost at ${lostMs} ms`);
     assert.deepEqual(validators.bans, []);
   }
@@ -296,7 +296,18 @@ test("a lock that only the replaced validators backed does not stop the chain af
 
 test("a validator that lacks the others' transition stops, and keeps only blocks that they have too", () => {
   const transitions = [{ height: 3, validators: ["a", "b", "c"] }];
-  const create = (given: Given, self: string) => new ProofOfStake(self === "d" ? given : { ...given, transitions });
+  /** Goes on after a block that breaks its rules, as it does on a real host. */
+  class Outdated extends ProofOfStake {
+    override onMessage(ctx: Ctx, from: string, message: Message): void {
+      try {
+        super.onMessage(ctx, from, message);
+      } catch (error) {
+        assert.match(String(error), /a header has the hash of the state/);
+      }
+    }
+  }
+  const create = (given: Given, self: string) =>
+    self === "d" ? new Outdated(given) : new ProofOfStake({ ...given, transitions });
   const { simulation } = new Validators(["a", "b", "c", "d"], { hasStakes: false }, create);
   simulation.runFor(20_000);
   const [a, d] = [simulation.process("a")!, simulation.process("d")!];

@@ -615,10 +615,13 @@ function flagsOf({ kind, chain, validators }: NetworkOptions): string {
  * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
  * with different settings get different hashes. A later hardfork is left out, because it is scheduled while the chain runs.
  */
-function fingerprintOf({ genesis, osakaTime: _, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
+function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
-  const text = JSON.stringify({ ...rules, ...timing, ...genesis, accounts }, (_key, value: unknown) => {
-    return typeof value === "bigint" ? value.toString() : value;
-  });
+  const text = JSON.stringify(
+    { ...rules, osakaTime: undefined, ...timing, ...genesis, accounts },
+    (_key, value: unknown) => {
+      return typeof value === "bigint" ? value.toString() : value;
+    },
+  );
   return Buffer.from(text);
 }

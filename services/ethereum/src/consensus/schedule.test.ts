@@ -5,15 +5,15 @@ import { extend, open } from "../execution-client.fixture.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { Schedule } from "./schedule.ts";
 
-test("a schedule may change only for the blocks that a node does not have yet", async () => {
+test("validators and hardforks may be scheduled only for the blocks that a node does not have yet", async () => {
   const client = await open();
   const head = await extend(client, client.chain.genesis);
   const time = Number(head.block.header.timestamp);
   const store = new MemoryStore();
-  const first = { block: 1, blockPeriodSeconds: 2 };
+  const first = { block: 1, validators: ["b"] };
   await new Schedule({ transitions: [first] }).adopt(store, client.chain.genesis);
   await new Schedule({ transitions: [first, { block: 2, validators: ["a"] }], osakaTime: time + 1 }).adopt(store, head);
-  await new Schedule({ transitions: [first] }).adopt(store, head);
+  await new Schedule({ transitions: [{ ...first, blockPeriodSeconds: 2 }] }).adopt(store, head);
   const rewritten = [
     { transitions: [] },
     { transitions: [{ ...first, validators: ["a"] }] },

@@ -42,21 +42,22 @@ export class Schedule {
 
   constructor({ transitions, osakaTime }: Changes) {
     this.changes = { transitions, osakaTime };
-    this.replacements = transitions.filter(({ validators }) => validators !== undefined);
+    this.replacements = replacementsIn(transitions);
     const validators = this.replacements.slice(-CLAIMED_MAX).map(digestOf).join(" ");
     this.claim = { all: digestOf(this.changes), validators };
   }
 
   /**
    * Records this schedule in the store, in place of the one from the last start.
-   * @throws ServerError if the two differ for a block up to `head`.
+   * @throws ServerError if the two give a block up to `head` different validators or hardforks. Periods may differ, because
+   * they never decide whether a block is valid.
    */
   async adopt(store: Store, { block: { header } }: ExecutedBlock): Promise<void> {
     const [stored, own] = [await store.get(STORED), JSON.stringify(this.changes)];
     const last = stored === undefined ? undefined : Buffer.from(stored).toString();
     if (last === own) return;
     const pastOf = ({ transitions, osakaTime = Infinity }: Changes): string => {
-      const passed = transitions.filter(({ block }) => block <= header.number);
+      const passed = replacementsIn(transitions).filter(({ block }) => block <= header.number);
       return JSON.stringify({ transitions: passed, ...(osakaTime <= header.timestamp && { osakaTime }) });
     };
     // The cast is safe because this method wrote the text.
@@ -97,6 +98,10 @@ export class Schedule {
 /** Whether a peer's claim is no larger than an honest one can be. */
 export function isBoundedClaim({ all, validators }: ScheduleClaim): boolean {
   return all.length === DIGEST_LENGTH && validators.length < CLAIMED_MAX * (DIGEST_LENGTH + 1);
+}
+
+function replacementsIn(transitions: readonly ChainTransition[]): readonly ChainTransition[] {
+  return transitions.flatMap(({ block, validators }) => (validators === undefined ? [] : [{ block, validators }]));
 }
 
 function digestOf(value: object): string {

@@ -28,12 +28,7 @@ async function call({ evm }: VM, address: number, input: string) {
   const to = createAddressFromString(`0x${words(20, BigInt(address))}`);
   const { execResult } = await evm.runCall({ to, data: Buffer.from(input, "hex"), gasLimit: 1_000_000n });
   const { exceptionError, executionGasUsed, returnValue } = execResult;
-  return [
-    exceptionError?.error === "revert",
-    exceptionError === undefined,
-    executionGasUsed,
-    bytesToUnprefixedHex(returnValue),
-  ];
+  return [exceptionError === undefined, executionGasUsed, bytesToUnprefixedHex(returnValue)];
 }
 
 test("WebAssembly gives the results of the library's JavaScript, also for points that are not valid", async () => {
@@ -87,7 +82,7 @@ test("WebAssembly gives the results of the library's JavaScript, also for points
 test("only short inputs reach WebAssembly", async (t) => {
   const [sum, pairing] = [t.mock.method(MCLBLS.prototype, "msmG1"), t.mock.method(RustBN254.prototype, "pairing")];
   await machineRun(async (vm) => {
-    for (const terms of [25, 26]) assert.equal((await call(vm, 12, TERM.repeat(terms)))[1], true);
+    for (const terms of [25, 26]) assert.equal((await call(vm, 12, TERM.repeat(terms)))[0], true);
     await call(vm, 8, "");
   });
   assert.deepEqual([sum.mock.callCount(), pairing.mock.callCount()], [1, 1]);

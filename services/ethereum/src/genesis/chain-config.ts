@@ -112,9 +112,10 @@ function readTransitions(section: Section | undefined): readonly ChainTransition
     const block = entry.number("block", 1, Number.MAX_SAFE_INTEGER);
     if (block !== undefined && block <= last) entry.refuse("block", "must be higher than that of the entry before");
     last = block ?? last;
-    const transition = { block: last, ...readPeriods(entry), validators: entry.addresses("validators") };
+    const { blockPeriodSeconds, emptyBlockPeriodSeconds } = readPeriods(entry);
+    const validators = entry.addresses("validators");
     entry.end();
-    return transition;
+    return { block: last, blockPeriodSeconds, emptyBlockPeriodSeconds, validators };
   });
 }
 

@@ -112,10 +112,10 @@ export function fixedSettings(given: EthereumSettings, founderCount: number): Re
  * out, and so is `blobSchedule`, which has fixed values but gains an entry with each hardfork.
  */
 function withoutLaterChanges(text: string, { osakaTime }: ExecutionParameters): string {
-  const later = ["transitions", "blobschedule", ...(osakaTime === undefined ? [] : ["osakatime"])];
+  const later = new Set(["transitions", "blobschedule", ...(osakaTime === undefined ? [] : ["osakatime"])]);
   const fixed = JSON.stringify(JSON.parse(text || "{}"), (key, value: unknown) => {
     if (key.toLowerCase() !== "config" || !isObject(value)) return value;
-    const kept = Object.entries(value).filter(([name]) => !later.includes(name.toLowerCase()));
+    const kept = Object.entries(value).filter(([name]) => !later.has(name.toLowerCase()));
     return kept.length === 0 ? undefined : Object.fromEntries(kept);
   });
   // A chain that was founded with flags alone gets its first file when it schedules a change.
