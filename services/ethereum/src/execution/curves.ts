@@ -7,8 +7,9 @@
  * Long inputs, which are the only ones that are interrupted, therefore stay with JavaScript.
  */
 
-import { MCLBLS, RustBN254 } from "@ethereumjs/evm";
 import type { VM } from "@ethereumjs/vm";
+
+import type { BackEnds } from "./curve-modules.ts";
 
 /** The longest input of a pairing or a sum of products that WebAssembly gets. It takes about 0.1 s. */
 const WASM_BYTES = 4096;
@@ -16,8 +17,7 @@ const WASM_BYTES = 4096;
 const FIXED_SIZE: ReadonlySet<number> = new Set([0x06, 0x07]);
 const VARIABLE_SIZE: ReadonlySet<number> = new Set([0x08, 0x0b, 0x0c, 0x0d, 0x0e, 0x0f, 0x10, 0x11]);
 
-/** The fields in which the library's precompiled contracts look for their back ends. */
-let backEnds: Promise<{ readonly _bls: MCLBLS; readonly _bn254: RustBN254 }> | undefined;
+let backEnds: Promise<BackEnds> | undefined;
 
 /** Whether a call of the precompiled contract at this address, in hex without `0x`, runs in WebAssembly. */
 export function isFast(address: string, data: Uint8Array): boolean {
@@ -33,16 +33,9 @@ export function speedUpCurves({ evm }: VM): void {
   for (const [address, contract] of evm.precompiles) {
     evm.precompiles.set(address, (input) => {
       if (!isFast(address, input.data)) return contract(input);
+      backEnds ??= import("./curve-modules.ts").then(({ loadBackEnds }) => loadBackEnds());
       // The cast is safe because these contracts read nothing else from the EVM.
-      return (backEnds ??= load()).then((fast) => contract({ ...input, _EVM: fast as unknown as typeof evm }));
+      return backEnds.then((fast) => contract({ ...input, _EVM: fast as unknown as typeof evm }));
     });
   }
-}
-
-async function load(): NonNullable<typeof backEnds> {
-  const [{ default: mcl }, { initRustBN }] = await Promise.all([import("mcl-wasm"), import("rustbn-wasm")]);
-  await mcl.init(mcl.BLS12_381);
-  const bls = new MCLBLS(mcl);
-  bls.init();
-  return { _bls: bls, _bn254: new RustBN254(await initRustBN()) };
 }
