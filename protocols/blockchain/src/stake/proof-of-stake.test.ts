@@ -314,3 +314,26 @@ test("a validator that lacks the others' transition stops, and keeps only blocks
   assert.ok(a.head.height > 10 && d.head.height <= 3);
   assert.ok(a.tree.get(d.head.hash) !== undefined);
 });
+
+test("a validator does not resend its proposal for a round that a transition has given to another", () => {
+  const settings: { -readonly [K in keyof StakeConfig]?: StakeConfig[K] } = { hasStakes: false };
+  const sent: string[] = [];
+  class Watched extends ProofOfStake {
+    protected override broadcast(ctx: Ctx, message: Message): void {
+      sent.push(message.type);
+      super.broadcast(ctx, message);
+    }
+  }
+  const validators = new Validators(["a", "b", "c", "d"], settings, (given) => new Watched(given));
+  const { simulation } = validators;
+  simulation.runFor(1500);
+  for (const node of ["a", "c", "d"]) simulation.crash(node);
+  simulation.runFor(1500);
+  assert.equal(simulation.process("b")!.proposals.of(0)?.isOwn, true);
+  simulation.crash("b");
+  settings.transitions = [{ height: 2, validators: ["a", "b"] }];
+  sent.length = 0;
+  validators.restart("b");
+  simulation.runFor(5000);
+  assert.deepEqual([...new Set(sent)], ["votes"]);
+});
