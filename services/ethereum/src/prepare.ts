@@ -19,6 +19,7 @@ import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings, isConsortium } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
+import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 import { chainDirectory, type Founding } from "./sync/backup.ts";
@@ -67,9 +68,13 @@ function peeringFault(
 
 function prepareDevelopment(
   { node, logger, tls, listenAt }: ThreadHost,
-  { ethereumOrigins: origins }: EthereumSettings,
+  { ethereumOrigins: origins, permissionsAccountsConfigFile }: EthereumSettings,
   { rules, timing, genesis }: ChainPlan,
 ): ThreadService {
+  if (permissionsAccountsConfigFile !== "") {
+    const reason = "--permissions-accounts-config-file cannot protect a development chain: choose another --chain";
+    throw new ServerError({ code: "settings", reason });
+  }
   let chain: DevelopmentNode | undefined;
   return {
     listen: async () => {
@@ -120,8 +125,10 @@ async function prepareNetwork(
     kind,
     chain: networkChain(plan),
     timing: plan.timing,
+    transitions: plan.transitions,
     stateHistory: historyOf(settings),
     trusted: trustedOf(settings),
+    senders: sendersOf(settings),
     validators: isDerived ? names.map((name) => addressOf(derivedKey(KEY_SEED, name))) : validators,
     key: isDerived && names.includes(node.name) ? derivedKey(KEY_SEED, node.name) : await keyOf(settings),
     peering: isIndependent || acceptsFollowers ? peering : undefined,
@@ -168,8 +175,10 @@ function networkService(
     linkProblems: () => chain.linkProblems,
     stall: () => {
       if (chain.fault !== "") return chain.fault;
-      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0 } = chain.stats();
-      return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+      const { secondsSinceBlock: seconds = 0, secondsOverdue = 0, differingPeers = 0 } = chain.stats();
+      const hint =
+        differingPeers > 0 ? `, and ${differingPeers} of its peers have other transitions or another osakaTime` : "";
+      return secondsOverdue > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s${hint}` : "";
     },
     operations: ethereumOperations(() => chain.inspection),
   };
@@ -186,8 +195,8 @@ function networkService(
 /** Collects the settings that a restored node must be given again. */
 function foundingOf(settings: EthereumSettings, founderCount: number): Founding {
   const flags = Object.entries(fixedSettings(settings, founderCount)).flatMap(([flag, value]) => {
+    if (flag === "--genesis-file") return settings.genesisFile === "" ? [] : `${flag} FILE`;
     if (value === "" || value === "false") return [];
-    if (flag === "--genesis-file") return `${flag} FILE`;
     return value === "true" ? flag : `${flag} ${value}`;
   });
   const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
@@ -207,6 +216,19 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
   if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
   const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
+}
+
+/**
+ * Reads the list of permitted senders, if there is one.
+ * @throws ServerError if the file is wrong.
+ */
+function sendersOf({ permissionsAccountsConfigFile: file }: EthereumSettings): ReadonlySet<string> | undefined {
+  try {
+    return file === "" ? undefined : readAllowlist(readFileSync(file, "utf8"));
+  } catch (error) {
+    const reason = `--permissions-accounts-config-file: ${file} cannot be used: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
 }
 
 /**

@@ -137,7 +137,8 @@ export class Executor {
     candidates: readonly TypedTransaction[],
     { signal, beginMs = Infinity, largeMs }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
-    const { rules, machine, impersonation } = this.options;
+    const { machine, impersonation } = this.options;
+    const rules = this.options.rules.at(proposal.timestamp);
     const start = startOf(parent, proposal, rules);
     let accepted = candidates;
     for (;;) {
@@ -153,7 +154,7 @@ export class Executor {
         return execution.seal();
       };
       try {
-        this.built = await machine.run(parent, work, signal);
+        this.built = await machine.run({ ...parent, rules }, work, signal);
         return this.built;
       } catch (error) {
         signal?.throwIfAborted();
@@ -183,7 +184,8 @@ export class Executor {
    * @throws ReadFailure if the disk cannot be read. That is no verdict, because the block may be valid.
    */
   async execute(bytes: Uint8Array, parent: ExecutedBlock, proposal: Proposal): Promise<Verdict> {
-    const { rules, machine, get, waiting } = this.options;
+    const { machine, get, waiting } = this.options;
+    const rules = this.options.rules.at(proposal.timestamp);
     const decoded = decodePayload(bytes, rules, proposal.gasLimit ?? parent.block.header.gasLimit);
     if (typeof decoded === "string") return { type: "invalid", reason: decoded };
     const { header, items } = decoded;
@@ -202,7 +204,7 @@ export class Executor {
     if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join())
       return verdictOn(bytes, known);
     try {
-      const block = await machine.run(parent, async (vm) => {
+      const block = await machine.run({ ...parent, rules }, async (vm) => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         for (const item of items) {
           // Decode each transaction only when its turn comes, so that an invalid block costs no more than a valid one.

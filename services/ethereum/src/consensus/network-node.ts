@@ -11,6 +11,7 @@ import {
   type EngineVocabulary,
   type Hash,
   messageCodec,
+  ProofOfStake,
   recordCodec,
   type Signer,
   type StakeState,
@@ -27,7 +28,7 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
-import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
+import { type BlockTiming, type ChainTransition, NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import type { TrustedBlock } from "../settings.ts";
 import { withStakes } from "../staking/contract.ts";
@@ -46,8 +47,11 @@ import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
 import { Miner } from "./miner.ts";
 import { Overlay, type Peering } from "./overlay.ts";
+import { Oversight } from "./oversight.ts";
 import { OwnTransactions } from "./own-transactions.ts";
-import { isByzantine, overdueS, type Pace, paceOf } from "./pace.ts";
+import { isByzantine, overdueS, type Pace, paceAt } from "./pace.ts";
+import { qbftMethods } from "./qbft-methods.ts";
+import { Schedule } from "./schedule.ts";
 
 export interface NetworkOptions {
   /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
@@ -60,10 +64,14 @@ export interface NetworkOptions {
   readonly chain: ChainSettings;
   /** When the engine creates blocks. It must be the same on every node. */
   readonly timing?: BlockTiming;
+  /** Under `bft`, the later changes of the periods and the validators. They must be the same on every node. */
+  readonly transitions?: readonly ChainTransition[];
   /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   /** A block that the operator knows to be in the true chain. The node serves no history that lacks it. */
   readonly trusted?: TrustedBlock | undefined;
+  /** The only accounts whose transactions this node takes. By default, it takes everybody's. */
+  readonly senders?: ChainSettings["senders"];
   /** The addresses of the initial validators. They must be the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
@@ -128,7 +136,10 @@ export class NetworkNode {
   /** The Ethereum address of this node's validator key, if it has one. */
   private readonly address: string | undefined;
   private readonly stakeState: () => StakeState | undefined;
-  private readonly pace: Pace;
+  private readonly genesisBlock: Block;
+  private readonly schedule: Schedule;
+  /** It exists only under Byzantine consensus, once the chain is open. */
+  private oversight: Oversight | undefined;
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
@@ -153,7 +164,7 @@ export class NetworkNode {
   private awaitingClock: NodeJS.Timeout | undefined;
 
   constructor(options: NetworkOptions) {
-    const { node, ids, kind, validators, key, downtimeBlocks } = options;
+    const { node, ids, kind, validators, key, downtimeBlocks, transitions = [] } = options;
     const chain = chainOf(options);
     this.options = { ...options, chain };
     this.metrics = new SampledMetrics(node.metrics.registry);
@@ -166,13 +177,15 @@ export class NetworkNode {
       validators,
       downtimeBlocks,
       timing: options.timing,
+      transitions,
       signer,
       first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
     });
     this.engine = engine;
     this.genesis = genesisHash;
     this.stakeState = stakeState;
-    this.pace = paceOf(kind, options.timing);
+    this.genesisBlock = genesis;
+    this.schedule = new Schedule({ transitions, osakaTime: chain.osakaTime });
     this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
     this.link = new ConsensusLink({
       execution: this.execution,
@@ -201,6 +214,7 @@ export class NetworkNode {
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
+        if (note.type === "equivocated" && !this.isClosed) this.oversight?.onDoubleVote();
       },
       onError,
       stopped: "refused",
@@ -223,6 +237,7 @@ export class NetworkNode {
       peering: options.peering,
       signer,
       state,
+      claim: this.schedule.claim,
       onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
       engine: this.consensus,
@@ -268,11 +283,12 @@ export class NetworkNode {
    */
   async listen(address: Address): Promise<Address> {
     const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
-    const { stateHistory, onFatal: onError } = this.options;
+    const { stateHistory, senders, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
-    const settings = { ...chain, ...(history && { history }) };
-    this.open = await openExecution(dataDir, settings, this.genesis);
+    const settings = { ...chain, senders, ...(history && { history }) };
+    this.open = await openExecution(dataDir, settings, this.genesis, this.schedule);
     const { client } = this.open;
+    this.oversight = await this.oversee(this.open);
     const storedHeight = numberOf(client.chain.head);
     await this.sync.start(this.open);
     this.onOpen(this.open);
@@ -289,7 +305,7 @@ export class NetworkNode {
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
       node,
-      methods: hardhatMethods(node),
+      methods: { ...hardhatMethods(node), ...(kind === "bft" && qbftMethods(this.open, this.oversight!)) },
       origins,
       tls,
       warnings: host.warnings,
@@ -307,12 +323,30 @@ export class NetworkNode {
     return bound;
   }
 
+  private async oversee(open: OpenStore): Promise<Oversight | undefined> {
+    const { engine, schedule, genesisBlock: genesis } = this;
+    if (!(engine instanceof ProofOfStake)) return undefined;
+    const { node, onFatal } = this.options;
+    return Oversight.open({ ...open, node, engine, genesis, schedule, claims: () => this.overlay.claims, onFatal });
+  }
+
+  /** Says why this node's transitions may have put it on a chain of its own, or is "". It then answers no clients. */
+  get split(): string {
+    return this.oversight?.split ?? "";
+  }
+
+  /** The pace for the next block. */
+  private get pace(): Pace {
+    const { kind, timing, transitions = [] } = this.options;
+    return paceAt(kind, timing, transitions, this.engine.head.height + 1);
+  }
+
   private demandOf(client: ExecutionClient): BlockDemand | undefined {
-    const { periodS, emptyPeriodS, confirmations } = this.pace;
-    if (emptyPeriodS === periodS) return undefined;
+    const { periodS, emptyPeriodS } = this.pace;
+    if (emptyPeriodS === periodS && (this.options.transitions ?? []).length === 0) return undefined;
     const { clock, logger } = this.options.node;
     return new BlockDemand(client, {
-      confirmations,
+      confirmations: () => this.pace.confirmations,
       want: (height) => this.consensus.request({ type: "wanted", height }, () => {}),
       wallMs: () => clock.wallMs(),
       onError: (error) => logger.warn({ err: error }, "cannot tell whether a block is needed"),
@@ -321,7 +355,7 @@ export class NetworkNode {
 
   /** Why this node answers no clients, or "" if it has a state that it can vouch for. */
   get fault(): string {
-    return this.sync.fault;
+    return this.sync.fault || this.split;
   }
 
   private showFault(): void {
@@ -384,6 +418,7 @@ export class NetworkNode {
         return isAbstaining;
       },
       validators: () => this.validators(),
+      conduct: () => this.oversight?.conduct,
       stake: async (change, wei) => this.stake?.change(change, wei),
     });
   }
@@ -419,6 +454,7 @@ export class NetworkNode {
       ...this.powers(),
       ...(this.options.peering && { neighbours: this.overlay.neighbours.length }),
       ...this.links(),
+      ...(this.oversight?.differing.length && { differingPeers: this.oversight.differing.length }),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
@@ -453,6 +489,7 @@ export class NetworkNode {
     if (this.open === undefined) return;
     await this.sync.close();
     await this.link.close();
+    await this.oversight?.close();
     await this.open.client.close();
   }
 
@@ -497,6 +534,7 @@ export class NetworkNode {
     this.sendTime();
     this.showFault();
     this.overlay.updatePeers();
+    this.overlay.compareSchedules();
     this.own?.sendAgain();
     // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
@@ -551,13 +589,21 @@ function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
 
 /**
  * Opens the chain's store and its execution client.
- * @throws HostError if the disk cannot be used, or ForeignChain if it holds a different chain.
+ * @throws HostError if the disk cannot be used, ForeignChain if it holds a different chain, or ServerError if the
+ * schedule contradicts its blocks.
  */
-async function openExecution(dataDir: string, chain: ChainSettings, genesis: Hash): Promise<OpenStore> {
+async function openExecution(
+  dataDir: string,
+  chain: ChainSettings,
+  genesis: Hash,
+  schedule: Schedule,
+): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkOrigin(store, genesis);
-    return { store, client: await ExecutionClient.open(store, chain) };
+    const client = await ExecutionClient.open(store, chain);
+    await schedule.adopt(store, client.chain.head);
+    return { store, client };
   } catch (error) {
     await store.close();
     throw error;
@@ -574,12 +620,15 @@ function flagsOf({ kind, chain, validators }: NetworkOptions): string {
 
 /**
  * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
- * with different settings get different hashes.
+ * with different settings get different hashes. A later hardfork is left out, because it is scheduled while the chain runs.
  */
 function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];
-  const text = JSON.stringify({ ...rules, ...timing, ...genesis, accounts }, (_key, value: unknown) => {
-    return typeof value === "bigint" ? value.toString() : value;
-  });
+  const text = JSON.stringify(
+    { ...rules, osakaTime: undefined, ...timing, ...genesis, accounts },
+    (_key, value: unknown) => {
+      return typeof value === "bigint" ? value.toString() : value;
+    },
+  );
   return Buffer.from(text);
 }
