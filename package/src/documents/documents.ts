@@ -84,7 +84,7 @@ export class Documents {
     this.calls = new Calls(
       this.node.timeoutMs,
       () => {},
-      "check that a majority of the members is running and connected",
+      () => "check that a majority of the members is running and connected",
     );
   }
 

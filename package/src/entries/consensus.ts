@@ -33,4 +33,13 @@ export type { Log as Logger } from "@quorate/net/log";
 
 export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
 export { open, type OpenOptions } from "../open/open.ts";
-export type { MemberInfo, ReadOptions, ReplicaEvents, RunningReplica } from "../open/running-replica.ts";
+export type {
+  AddMemberOptions,
+  BackupOptions,
+  MemberInfo,
+  ReadOptions,
+  ReplicaEvents,
+  ReplicaStatus,
+  RunningReplica,
+  UpdateMemberOptions,
+} from "../open/running-replica.ts";

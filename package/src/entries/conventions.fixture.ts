@@ -209,6 +209,11 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       execute: (replica, options) => replica.execute(1, options),
       read: (replica, options) => replica.read(work, options),
       addMember: (replica, options) => replica.addMember("c", "127.0.0.1:1", options),
+      updateMember: (replica, options) => replica.updateMember("b", { isVoter: false, ...options }),
+      snapshot: (replica, options) => replica.snapshot(options),
+      backup: (replica, options) => replica.backup(options),
+      restore: (replica, options) =>
+        replica.restore({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(work) }) }, options),
       removeMember: (replica, options) => replica.removeMember("b", options),
       transferLeadership: (replica, options) => replica.transferLeadership("b", options),
     },

@@ -22,6 +22,7 @@ function transfer(source: SnapshotSource, to: Applier<Journal>): void {
 
 test("a snapshot of a machine that is ahead of its log makes its receiver skip the commands in between", async () => {
   const ahead = new Applier<Journal>(new StoredJournal(["1", "2", "3"]), memorySpool);
+  await ahead.drained();
   const receiver = new Applier(new Journal(), memorySpool);
   commit(ahead, "1");
   const snapshot = ahead.snapshot();

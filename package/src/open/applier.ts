@@ -2,34 +2,21 @@
  * Connects an application's asynchronous machine to the replica, whose steps must be synchronous (kernel K1).
  *
  * To the replica, the applier is a state machine that merely counts commands: it puts each one into a queue, and its result is
- * the command's position. Reads, snapshots and restores join the same queue. Outside the replica's steps, a loop works through
- * the queue, one job at a time. So every job sees exactly the commands that were committed before it, and never half of one,
- * and heartbeats go on however long a job takes. When the queue is full, the replica holds further entries back (replica-S23).
+ * the command's position. Reads, digests, snapshots and restores join the same queue, which {@link Jobs} works through outside
+ * the replica's steps. So every job sees exactly the commands that were committed before it, and never half of one, and
+ * heartbeats go on however long a job takes. When the queue is full, the replica holds further entries back (replica-S23).
  */
 
-import { detached, QuorateError } from "@quorate/calls";
-import type { SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
-import { soon } from "@quorate/host/portable";
-import { type Codec, uint } from "@quorate/kernel";
+import { QuorateError } from "@quorate/calls";
+import type { Applied, ExternalState, PendingDigest, SnapshotSink, StateMachine } from "@quorate/consensus";
+import { type Codec, crc32c, invariant, uint } from "@quorate/kernel";
 
+import { type Contents, type Control, readControl, REFUSED } from "./control.ts";
+import { type Caller, type CommandJob, isThenable, Jobs } from "./jobs.ts";
 import { jsonCommands } from "./json-commands.ts";
 import { checkMachine, type Chunks, type CommandCodec, type Machine, Refusal, type SomeMachine } from "./machine.ts";
-import { IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
-import { ChunkReader, ChunkWriter, type Spool } from "./spool.ts";
-
-/** The job queue counts as full at this many bytes. A job's size is that of its command plus {@link JOB_BYTES}. */
-const QUEUE_BYTES = 1 << 20;
-const JOB_BYTES = 128;
-/** Above this queue size, reads are refused. It leaves room for the largest command, plus 100,000 reads. */
-const OVERLOAD_BYTES = 32 << 20;
-/** After working for this long, the applier lets the event loop send heartbeats and handle messages. */
-const SLICE_MS = 5;
-
-/** A caller on this member that is waiting for a command's result. */
-export interface Caller {
-  resolve(result: unknown): void;
-  reject(error: unknown): void;
-}
+import { type Header, IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
+import { ChunkReader, ChunkWriter, type SharedSpool, type Spool, Spools } from "./spool.ts";
 
 export interface ApplierListener {
   onApplied(command: unknown, result: unknown, position: number): void;
@@ -38,45 +25,39 @@ export interface ApplierListener {
   onFailure(error: Error): void;
 }
 
-interface CommandJob {
-  readonly position: number;
-  readonly bytes: Uint8Array;
-  caller: Caller | undefined;
-}
-
-/** A job other than a command, such as a read or a snapshot. If it throws or rejects, the machine has failed. */
-type Task = () => unknown;
-
-export class Applier<M extends SomeMachine = SomeMachine> implements StateMachine<number> {
+export class Applier<M extends SomeMachine = SomeMachine> implements StateMachine<number>, ExternalState {
   readonly results: Codec<number> = uint;
+  readonly external: ExternalState = this;
   readonly machine: M;
   readonly codec: CommandCodec<unknown>;
+  readonly version: number;
+  readonly jobs: Jobs = new Jobs(this);
+  readonly spools: Spools;
   listener: ApplierListener | undefined;
   /** Position of the last command that is reflected in the application's state. */
   position = 0;
+  /** Position of the last command that the replica has handed over, and the version of `apply` for it. */
+  committed = 0;
+  private committedVersion = 1;
+  /**
+   * A stored state gets a checkpoint at once, because the log does not have the data with which it was founded. A backup
+   * gets one so that a restart need not restore it again.
+   */
+  wantsCheckpoint: boolean;
+  snapshotBytes = 0;
 
   /** `machine` without its command type. Commands are type-checked where they enter, in `execute`. */
   private readonly untyped: Machine<unknown, unknown>;
-  private readonly newSpool: () => Spool;
-  /** Position of the last command that the replica has handed over. */
-  private committed = 0;
-  /** The position that the machine reported from its own disk at startup. */
+  /** The position that the machine reported from its own disk at startup, or 0 once that state is being replaced. */
   private storedPosition = 0;
-  /** The jobs (commands, reads, snapshots and restores) that are waiting for their turn. */
-  private queue: (CommandJob | Task)[] = [];
-  private queuedBytes = 0;
   private lastCommand: CommandJob | undefined;
-  /** The received snapshot that is waiting to be loaded into the application's state machine, if any. */
-  private nextRestore: { readonly spool: Spool; readonly position: number } | undefined;
-  /** The promise of the loop that works through the queue, or undefined while the loop is idle. */
-  private working: Promise<void> | undefined;
-  /**
-   * Copies of snapshots that are in progress. With `hasIsolatedSnapshots`, commands keep being applied during a copy.
-   */
-  private readonly copies = new Set<Promise<void>>();
-  private readonly spools = new Set<Spool>();
-  private sliceEndMs = 0;
-  private isStopped = false;
+  /** The snapshot or the backup that is waiting to be loaded into the application's state machine, if any. */
+  private nextRestore: ({ readonly spool: SharedSpool } & Contents) | undefined;
+  /** How many restores of a backup have begun, and the pieces of the last one while it is unfinished. */
+  private attempt = 0;
+  private backup: SharedSpool | undefined;
+  /** How many snapshots are queued or running, during which no command is applied. */
+  private pauses = 0;
   private failure: Error | undefined;
 
   /** @throws TypeError if the machine lacks a method. */
@@ -85,51 +66,126 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.machine = machine;
     this.untyped = machine;
     this.codec = machine.codec ?? jsonCommands;
-    this.newSpool = newSpool;
-    if (machine.position !== undefined) this.schedule(() => this.readPosition());
+    this.version = machine.version ?? 1;
+    this.spools = new Spools(newSpool);
+    this.wantsCheckpoint = this.isStored;
+    if (this.isStored) this.jobs.add({ type: "task", run: () => this.readPosition() });
   }
 
   // The state machine, as the replica sees it.
 
   get isBusy(): boolean {
-    return this.queuedBytes >= QUEUE_BYTES;
+    return this.jobs.isFull;
   }
 
-  apply(bytes: Uint8Array): number {
-    this.lastCommand = { position: ++this.committed, bytes, caller: undefined };
-    this.schedule(this.lastCommand);
-    return this.committed;
+  get isStored(): boolean {
+    return this.machine.position !== undefined;
   }
 
-  snapshot(): SnapshotSource {
-    const [snapshot, committed] = [new OutgoingSnapshot(), this.committed];
-    this.schedule(() => this.takeSnapshot(snapshot, committed));
+  get isAhead(): boolean {
+    return this.committed < this.storedPosition;
+  }
+
+  get pausesForSnapshots(): boolean {
+    return this.machine.hasIsolatedSnapshots !== true;
+  }
+
+  get isPaused(): boolean {
+    return this.pauses > 0;
+  }
+
+  get progress(): number | undefined {
+    return this.jobs.progress;
+  }
+
+  apply(bytes: Uint8Array, at?: Applied): number {
+    const control = readControl(bytes);
+    const version = at?.version ?? 1;
+    if (control !== undefined && control.type !== "command") return this.applyControl(control, version);
+    if (this.isRestoring) return REFUSED;
+    const position = ++this.committed;
+    this.committedVersion = version;
+    if (position <= this.storedPosition) return position;
+    this.lastCommand = { type: "command", position, version, bytes: control?.bytes ?? bytes, caller: undefined };
+    this.jobs.add(this.lastCommand);
+    return position;
+  }
+
+  snapshot(): OutgoingSnapshot {
+    const { committed, committedVersion: version, attempt, backup } = this;
+    const snapshot = new OutgoingSnapshot();
+    const header = { committed, position: 0, version, attempt, isRestoring: this.isRestoring };
+    if (backup !== undefined) {
+      this.snapshotBytes = backup.length;
+      snapshot.complete(header, backup.share());
+      return snapshot;
+    }
+    const pause = Number(this.pausesForSnapshots);
+    this.pauses += pause;
+    this.jobs.add({
+      type: "task",
+      run: () => this.takeSnapshot(snapshot, header).finally(() => (this.pauses -= pause)),
+    });
     return snapshot;
   }
 
-  receive(): SnapshotSink {
-    return new IncomingSnapshot(({ position }) => (this.contains(position) ? undefined : this.openSpool()));
+  /**
+   * The machine's position counts only against this member's own checkpoint, which was taken of that machine. Another
+   * member's snapshot is always restored, because the machine may hold the data of another cluster, or a wrong state.
+   */
+  receive(isOwn: boolean = false): SnapshotSink {
+    return new IncomingSnapshot(isOwn, ({ position }) => {
+      // Position 0 does not tell the state with which the cluster was founded from an empty one.
+      const isContained = isOwn && position > 0 && position <= this.storedPosition;
+      return isContained ? undefined : this.spools.open();
+    });
   }
 
   install(sink: SnapshotSink): void {
     // The cast is safe because `receive` created the sink, and its `finish` has checked that there is a header.
-    const { header, spool } = sink as IncomingSnapshot;
-    this.committed = header!.committed;
+    const { header, spool, length, isOwn } = sink as IncomingSnapshot;
+    const { committed, position, version, attempt, isRestoring } = header!;
+    this.committed = committed;
+    this.committedVersion = version;
+    this.attempt = attempt;
     this.lastCommand = undefined;
-    if (spool === undefined) return;
-    // If snapshots arrive faster than the application can restore them, the newest replaces the one that is waiting, so
-    // that they do not pile up.
-    if (this.nextRestore === undefined) this.schedule(() => this.restore());
-    this.nextRestore?.spool.close();
-    this.nextRestore = { spool, position: header!.position };
+    this.snapshotBytes = length;
+    this.wantsCheckpoint = !isOwn;
+    this.backup?.close();
+    this.backup = isRestoring ? spool : undefined;
+    if (spool !== undefined && !isRestoring) this.replaceState({ spool, position, version, commands: 0 });
   }
 
-  /** The applier cannot look into the application's state, so members compare only the number of commands. */
+  /** The replica asks {@link beginDigest} instead, because only the machine can look into its state. */
   digest(): number {
     return this.committed;
   }
 
+  beginDigest(): PendingDigest | undefined {
+    if (this.machine.digest === undefined || this.isRestoring) return undefined;
+    const { committed, committedVersion } = this;
+    const pending: { value: number | undefined } = { value: undefined };
+    const run = async (): Promise<void> => {
+      // The machine may be ahead of the log, after a restart or a snapshot.
+      if (this.position !== committed) return;
+      const digest: unknown = await this.untyped.digest!(committedVersion);
+      if (typeof digest !== "number" && typeof digest !== "string") {
+        throw new TypeError(
+          `digest() returned a value of the type ${typeof digest}, but must return a number or a string`,
+        );
+      }
+      pending.value = crc32c(new TextEncoder().encode(String(digest)));
+    };
+    this.jobs.add({ type: "query", run });
+    return pending;
+  }
+
   // The interface for the running replica.
+
+  /** Whether the restore of a backup has begun and not ended. The cluster has no state to serve meanwhile. */
+  get isRestoring(): boolean {
+    return this.backup !== undefined;
+  }
 
   /**
    * Arranges for `caller` to get the result of the command that was queued last. That is the caller's own command,
@@ -148,78 +204,42 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * that the application's own disk is not ahead of the log.
    */
   onCaughtUp(): void {
-    if (this.committed < this.storedPosition) this.failAsForeign(this.committed);
-  }
-
-  /**
-   * Whether new reads must be refused because the job queue is too long. The replica stops delivering commands by
-   * itself, but reads would keep piling up if the application's state machine hangs.
-   */
-  get isOverloaded(): boolean {
-    return this.queuedBytes >= OVERLOAD_BYTES;
-  }
-
-  /**
-   * Adds a job to the queue. The job never runs synchronously, because the caller may be in the middle of a protocol
-   * step.
-   */
-  schedule(job: CommandJob | Task): void {
-    if (this.isStopped) return;
-    this.queue.push(job);
-    this.queuedBytes += sizeOf(job);
-    // The loop also runs the jobs of later callers, so it must not inherit this one's async context.
-    this.working ??= detached(() => this.work());
+    if (this.isAhead) this.failAsForeign(this.committed);
   }
 
   /** Resolves when the jobs so far are done. @throws Error if the machine has failed. */
   async drained(): Promise<void> {
-    await Promise.race([new Promise<void>((resolve) => this.schedule(resolve)), this.working]);
+    await this.jobs.drained();
     if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Drops the waiting jobs. Resolves when no method of the machine is running any more. */
-  async stop(): Promise<void> {
-    this.isStopped = true;
-    await this.working;
-    await Promise.all(this.copies);
-  }
+  // Backups. These steps depend only on the log, so they are the same on every member.
 
-  /**
-   * Frees the snapshots that are still open. Call it only after the replica has stopped too, because the replica may be
-   * reading one until then.
-   */
-  release(): void {
-    for (const spool of this.spools) spool.close();
-  }
-
-  // The loop.
-
-  private async work(): Promise<void> {
-    await Promise.resolve();
-    this.sliceEndMs = performance.now() + SLICE_MS;
-    while (this.queue.length > 0) {
-      const jobs = this.queue;
-      this.queue = [];
-      for (const job of jobs) {
-        if (this.isStopped) break;
-        try {
-          // Await only real promises, so that a synchronous state machine does not pay for a microtask per job.
-          const running = typeof job === "function" ? job() : this.applyCommand(job);
-          if (isThenable(running)) await running;
-        } catch (error) {
-          this.fail(error, typeof job === "function" ? "" : ` at command ${job.position}`);
-        }
-        this.queuedBytes -= sizeOf(job);
-        if (performance.now() > this.sliceEndMs) await this.pause();
-      }
+  private applyControl(control: Exclude<Control, { type: "command" }>, version: number): number {
+    if (control.type === "begin") {
+      if (this.committed > 0 || control.version > version) return REFUSED;
+      this.backup?.close();
+      this.backup = this.spools.open();
+      return ++this.attempt;
     }
-    this.working = undefined;
+    const { backup: spool, attempt } = this;
+    if (spool === undefined || control.attempt !== attempt) return REFUSED;
+    if (control.type === "piece") {
+      spool.write(control.bytes);
+      return attempt;
+    }
+    if (control.length !== spool.length) return REFUSED;
+    // The positions continue those of the backup's cluster. They begin at 1, because the cluster has a state from now on.
+    const position = Math.max(control.position, 1);
+    this.backup = undefined;
+    this.committed = position + control.commands;
+    this.committedVersion = control.version;
+    this.wantsCheckpoint = true;
+    this.replaceState({ spool, position, version: control.version, commands: control.commands });
+    return attempt;
   }
 
-  private async pause(): Promise<void> {
-    await new Promise<void>((resolve) => soon(resolve));
-    this.sliceEndMs = performance.now() + SLICE_MS;
-  }
+  // The jobs.
 
   private async readPosition(): Promise<void> {
     const position = await this.untyped.position!();
@@ -230,15 +250,16 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.storedPosition = position;
   }
 
-  private applyCommand(job: CommandJob): Promise<void> | undefined {
+  applyCommand(job: CommandJob): Promise<void> | undefined {
     if (job.position <= this.position) {
       job.caller?.reject(resultLost());
       return undefined;
     }
+    invariant(job.position === this.position + 1, "the machine gets every command, or a snapshot that contains it");
     const command = this.codec.decode(job.bytes);
     let result: unknown;
     try {
-      result = this.untyped.apply(command, job.position);
+      result = this.untyped.apply(command, job.position, job.version);
     } catch (error) {
       this.onThrown(job, error);
       return undefined;
@@ -265,81 +286,69 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     caller?.reject(error);
   }
 
-  // Snapshots.
-
-  private async takeSnapshot(snapshot: OutgoingSnapshot, committed: number): Promise<void> {
+  private async takeSnapshot(snapshot: OutgoingSnapshot, header: Header): Promise<void> {
     if (snapshot.isClosed) return;
-    const { position } = this;
-    const copy = this.copy(await this.untyped.snapshot(), snapshot)
-      .then((spool) =>
-        snapshot.isClosed || this.isStopped ? spool.close() : snapshot.complete({ committed, position }, spool),
-      )
-      .catch((error: unknown) => this.fail(error, " in a snapshot"))
-      .finally(() => this.copies.delete(copy));
-    this.copies.add(copy);
-    if (this.machine.hasIsolatedSnapshots !== true) await copy;
+    const { position, jobs } = this;
+    const copied = this.copy(await this.untyped.snapshot(), snapshot).then((spool) => {
+      if (snapshot.isClosed || jobs.isStopped) return spool.close();
+      this.snapshotBytes = spool.length;
+      snapshot.complete({ ...header, position }, spool);
+    });
+    const tracked = jobs.track(copied, " in a snapshot");
+    if (this.pausesForSnapshots) await tracked;
   }
 
-  private async copy(chunks: Chunks, snapshot: OutgoingSnapshot): Promise<Spool> {
+  private async copy(chunks: Chunks, snapshot: OutgoingSnapshot): Promise<SharedSpool> {
     const wrongType = "snapshot() must return a stream of Uint8Array, such as [bytes]";
-    if (ArrayBuffer.isView(chunks) || !isIterable(chunks)) throw new TypeError(wrongType);
-    const spool = this.openSpool();
+    if (!isChunks(chunks)) throw new TypeError(wrongType);
+    const spool = this.spools.open();
     const writer = new ChunkWriter(spool);
     for await (const chunk of chunks) {
-      if (snapshot.isClosed || this.isStopped) break;
+      if (snapshot.isClosed || this.jobs.isStopped) break;
       if (!ArrayBuffer.isView(chunk)) throw new TypeError(wrongType);
       writer.write(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
-      if (performance.now() > this.sliceEndMs) await this.pause();
+      await this.jobs.step(this.pausesForSnapshots);
     }
     writer.end();
     return spool;
   }
 
-  private async restore(): Promise<void> {
-    const { spool, position } = this.nextRestore!;
-    this.nextRestore = undefined;
-    if (!this.contains(position)) {
-      await this.untyped.restore(this.chunksOf(spool), position);
-      this.position = position;
-      this.listener?.onRestored(position);
-    }
-    spool.close();
+  private replaceState(next: NonNullable<Applier["nextRestore"]>): void {
+    this.storedPosition = 0;
+    // If snapshots arrive faster than the application can restore them, the newest replaces the one that is waiting, so
+    // that they do not pile up.
+    if (this.nextRestore === undefined) this.jobs.add({ type: "task", run: () => this.restore() });
+    this.nextRestore?.spool.close();
+    this.nextRestore = next;
   }
 
-  private async *chunksOf(spool: Spool): AsyncGenerator<Uint8Array> {
+  private async restore(): Promise<void> {
+    const { spool, position, version, commands: length } = this.nextRestore!;
+    this.nextRestore = undefined;
     const reader = new ChunkReader(spool);
+    const commands = Array.from({ length }, () => reader.next()!);
+    await this.untyped.restore(this.chunksOf(reader), position);
+    spool.close();
+    this.position = position;
+    this.listener?.onRestored(position);
+    for (const bytes of commands) {
+      if (this.jobs.isStopped) return;
+      await this.applyCommand({ type: "command", position: this.position + 1, version, bytes, caller: undefined });
+      await this.jobs.step();
+    }
+  }
+
+  private async *chunksOf(reader: ChunkReader): AsyncGenerator<Uint8Array> {
     for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
       yield chunk;
-      if (performance.now() > this.sliceEndMs) await this.pause();
+      await this.jobs.step();
     }
-  }
-
-  /**
-   * Whether the application keeps its state on its own disk, and that state already includes `position`. It then does
-   * not need to restore a snapshot of that position.
-   */
-  private contains(position: number): boolean {
-    return this.machine.position !== undefined && position <= this.position;
-  }
-
-  /**
-   * Opens a temporary store for a snapshot, and remembers it so that {@link release} can close it. A replica does not
-   * close its snapshots when it stops.
-   */
-  private openSpool(): Spool {
-    const spool = this.newSpool();
-    this.spools.add(spool);
-    const close = (): void => {
-      this.spools.delete(spool);
-      spool.close();
-    };
-    return { ...spool, close };
   }
 
   // Failures.
 
   /**
-   * Fails because the application's stored state belongs to another cluster. If we went on, this cluster's first
+   * Fails because the application's stored state belongs to another cluster. If we went on, this cluster's next
    * commands would look already applied, and would be skipped silently.
    */
   private failAsForeign(committed: number): void {
@@ -347,11 +356,11 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.fail(new Error(reason), "");
   }
 
-  private fail(cause: unknown, where: string): void {
+  fail(cause: unknown, where: string): void {
     if (this.failure !== undefined) return;
     const reason = cause instanceof Error ? cause.message : String(cause);
     this.failure = new Error(`the state machine has failed${where}: ${reason}`, { cause });
-    this.isStopped = true;
+    this.jobs.isStopped = true;
     this.listener?.onFailure(this.failure);
   }
 }
@@ -361,15 +370,8 @@ export function resultLost(): QuorateError {
   return new QuorateError("unavailable", reason, "unknown");
 }
 
-function sizeOf(job: CommandJob | Task): number {
-  return typeof job === "function" ? JOB_BYTES : JOB_BYTES + job.bytes.length;
-}
-
-function isIterable(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return false;
+/** Whether a value is a stream. A `Uint8Array` is iterable too, but yields numbers. */
+export function isChunks(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return false;
   return Symbol.iterator in value || Symbol.asyncIterator in value;
-}
-
-function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
 }

@@ -2,7 +2,7 @@
 
 import { atMost, type CallOptions, cancelled, QuorateError } from "@quorate/calls";
 
-import type { Caller } from "./applier.ts";
+import type { Caller } from "./jobs.ts";
 
 /** Interval at which deadlines are checked. A timer for each call would cost as much as replicating its command. */
 const SWEEP_MS = 50;
@@ -48,6 +48,15 @@ export class Call implements Caller {
     return this.index >= 0;
   }
 
+  /** Calls `listener` when the call ends, in whatever way. */
+  onEnd(listener: () => void): void {
+    const { detach } = this;
+    this.detach = () => {
+      detach?.();
+      listener();
+    };
+  }
+
   resolve(result: unknown): void {
     this.leave();
     // The cast is safe because the types of `execute` and `read` are derived from the functions that produce their
@@ -77,15 +86,19 @@ export class Calls {
   private readonly waiting: Call[] = [];
   private readonly timeoutMs: number;
   private readonly withdraw: (request: number) => void;
-  private readonly advice: string;
+  private readonly advice: () => string | undefined;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
    * @param timeoutMs - The timeout of a call that has none of its own.
    * @param withdraw - Stops repeating a command whose caller has given up.
-   * @param advice - What the error of a call that has timed out tells the user to check.
+   * @param advice - Returns what the error of a call that has timed out tells the user, or undefined for the usual advice.
    */
-  constructor(timeoutMs: number, withdraw: (request: number) => void, advice: string = ADVICE) {
+  constructor(
+    timeoutMs: number,
+    withdraw: (request: number) => void,
+    advice: () => string | undefined = () => undefined,
+  ) {
     this.timeoutMs = timeoutMs;
     this.withdraw = withdraw;
     this.advice = advice;
@@ -107,10 +120,7 @@ export class Calls {
   /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. */
   async drained(timeoutMs: number): Promise<void> {
     if (this.waiting.length === 0 || timeoutMs === 0) return;
-    const ended = this.waiting.map((call) => {
-      const { detach } = call;
-      return new Promise<void>((resolve) => (call.detach = () => resolve(detach?.())));
-    });
+    const ended = this.waiting.map((call) => new Promise<void>((resolve) => call.onEnd(resolve)));
     await atMost(timeoutMs, Promise.all(ended));
   }
 
@@ -130,7 +140,7 @@ export class Calls {
     const nowMs = performance.now();
     const overdue = this.waiting.filter((call) => (call.deadlineMs ??= nowMs + call.timeoutMs) <= nowMs);
     for (const call of overdue) {
-      const reason = `no result within ${call.timeoutMs} ms: ${this.advice}`;
+      const reason = `no result within ${call.timeoutMs} ms: ${this.advice() ?? ADVICE}`;
       this.giveUp(call, new QuorateError("unavailable", reason, call.outcome));
     }
     this.timer = this.waiting.length > 0 ? setTimeout(() => this.sweep(), SWEEP_MS) : undefined;

@@ -16,18 +16,22 @@ export function fileSpool(directory: string): Spool {
   const name = path.join(directory, "snapshot.tmp");
   let file: number | undefined = openSync(name, "w+", 0o600);
   unlinkSync(name);
-  let [written, offset] = [0, 0];
+  let written = 0;
   return {
     write(piece) {
       writeFileSync(stillOpen(file), piece);
       written += piece.length;
     },
-    read() {
-      if (offset === written) return undefined;
-      const piece = new Uint8Array(Math.min(PIECE_BYTES, written - offset));
-      const length = readSync(stillOpen(file), piece, 0, piece.length, offset);
-      offset += length;
-      return piece.subarray(0, length);
+    reader() {
+      const end = written;
+      let offset = 0;
+      return () => {
+        if (offset === end) return undefined;
+        const piece = new Uint8Array(Math.min(PIECE_BYTES, end - offset));
+        const length = readSync(stillOpen(file), piece, 0, piece.length, offset);
+        offset += length;
+        return piece.subarray(0, length);
+      };
     },
     close() {
       if (file !== undefined) closeSync(file);

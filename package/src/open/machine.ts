@@ -1,11 +1,14 @@
 /** The state machine that an application passes to `open`. */
 
+import { checkWholeNumber } from "@quorate/kernel";
+
 /** A stream of bytes, such as an array, a generator, a `Readable` of Node or a `ReadableStream`. */
 export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
  * Your state, and the code that changes it. Every member has its own instance, and applies the same commands in the same order
  * (state machine replication, Schneider 1990). The replica calls one method at a time, and waits for the promise if it returns one.
+ * Only `digest` and the functions that you pass to `read` may run side by side.
  *
  * @example
  * const counter = {
@@ -18,12 +21,13 @@ export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 export interface Machine<Command, Result> {
   /**
    * Applies a committed command, and returns the result for its caller. It must be deterministic: put times and random numbers
-   * into the command. `position` counts the commands of the cluster, from 1 and without gaps.
+   * into the command. `position` counts the commands of the cluster, from 1 and without gaps. `version` says which of your
+   * rules hold for this command: see {@link version}.
    *
    * To reject a command, throw a {@link Refusal} and leave the state unchanged. Any other error stops this member, because it
    * may not have happened on the others (a full disk, for example). The command is applied again after the restart.
    */
-  apply(command: Command, position: number): Result | Promise<Result>;
+  apply(command: Command, position: number, version: number): Result | Promise<Result>;
 
   /**
    * Returns the whole state as a stream, which may be larger than memory. The replica uses snapshots to shorten its log and to
@@ -44,10 +48,33 @@ export interface Machine<Command, Result> {
    * its start, and continues after that command. Store the position in the same transaction as the changes of `apply` and of
    * `restore`, and you never get a command twice. Without this method, the machine must be empty at the start.
    *
+   * The position counts only beside the log that it came from. A member with an empty log replaces its state by another member's
+   * snapshot, and does not help to found a cluster unless its position is 0.
+   *
    * @example
    * const machine = { apply, snapshot, restore, position: () => db.prepare("SELECT position FROM applied").get().position };
    */
   position?(): number | Promise<number>;
+
+  /**
+   * Returns a checksum of the state, which the members compare. A member that differs from the majority stops serving, and
+   * restores another member's snapshot. The replica calls this about once a second, and commands wait for it, so keep a running
+   * checksum if the state is large. If a release computes it differently, let that depend on `version`, as in `apply`.
+   *
+   * @example
+   * const machine = { apply, snapshot, restore, digest: () => JSON.stringify(balances) };
+   */
+  digest?(version: number): number | string | Promise<number | string>;
+
+  /**
+   * The latest version of the rules that this code has, a whole number. Default 1. Raise it when a release changes what a command
+   * does. Once all members run that release, the cluster switches at one position, and passes the new number to `apply` from
+   * there on. Earlier commands keep their version when they are replayed, and a member with older code stops.
+   *
+   * @example
+   * const machine = { version: 2, apply: (amount, position, version) => amount - (version >= 2 ? 5 : 3), snapshot, restore };
+   */
+  readonly version?: number;
 
   /**
    * Set this if the stream that `snapshot` returns is not affected by later commands, as with an immutable state or a
@@ -102,6 +129,10 @@ export function checkMachine(machine: SomeMachine | undefined): void {
   if (machine?.position !== undefined && typeof machine.position !== "function") {
     throw new TypeError("machine.position must be a function that returns the last applied position");
   }
+  if (machine?.digest !== undefined && typeof machine.digest !== "function") {
+    throw new TypeError("machine.digest must be a function that returns a checksum of the state");
+  }
+  checkWholeNumber("machine.version", machine?.version, 1);
   // Check the codec now. A missing `decode` would otherwise show only after the first command is committed, and would
   // then stop every member.
   const codec = machine?.codec;

@@ -1,6 +1,6 @@
 /** Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md. */
 
-import { checkCall, detached } from "@quorate/calls";
+import { checkCall, detached, QuorateError } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, logLimits } from "@quorate/consensus";
 import { createHost, HOST_OPTIONS, HostError, type HostOptions, publicError } from "@quorate/host/portable";
 import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
@@ -60,7 +60,7 @@ const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
  *
  * @throws TypeError or RangeError that names a wrong option.
  * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
- *   cluster does not accept this member, or `cancelled`.
+ *   cluster does not accept this member or a lone member's machine has data without a log, or `cancelled`.
  * @throws Error if the machine fails while it restores its state. The machine's own error is the `cause`.
  * @example
  * const lines = [];
@@ -83,9 +83,11 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
   const report = fatalReporter(logger, options.onFatal);
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
   // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
-  await started(applier.drained(), { signal }, () => applier.stop());
-  // The host reports no failure before it starts, and by then `replica` exists.
-  const host = await createHost(options, (error) => replica.fail(error));
+  await started(applier.drained(), { signal }, () => applier.jobs.stop());
+  const stored = applier.position;
+  // A machine with data founds no cluster, because that data may be the last copy of an earlier one. The host reports no
+  // failure before it starts, and by then `replica` exists.
+  const host = await createHost({ ...options, mayFound: stored === 0 }, (error) => replica.fail(error));
   const group = host.replicate({
     id: 1,
     name: "machine",
@@ -94,16 +96,16 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     log: electionMs === undefined ? LEADER_TIMES : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
     replica: { ...APPLIER_SETTINGS, ...(checkpointBytes !== undefined && logLimits(checkpointBytes)) },
   });
+  const isAlone = Object.keys(options.members).length === 1;
   let isOpen = false;
   const replica: RunningReplica<M> = new RunningReplica({
     name: options.name,
     group,
     applier,
     timeoutMs,
-    checkAddition(name, address) {
-      checkAddress(options, name, address);
-      if (Object.keys(options.members).length > 1) return;
-      throw publicError(new HostError({ code: "foundsAlone", node: options.name }));
+    checkAddress: (name, address) => checkAddress(options, name, address),
+    checkGrowth() {
+      if (isAlone) throw publicError(new HostError({ code: "foundsAlone", node: options.name }));
     },
     stop: (graceMs) => host.stop({ graceMs }),
     logger,
@@ -115,6 +117,9 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     await host.start().catch((error: unknown) => Promise.reject(replica.failure ?? (error as Error)));
     await applier.drained();
     if (replica.failure !== undefined) throw replica.failure;
+    if (stored === 0 || group.members.length > 0) return;
+    if (isAlone) throw new QuorateError("refused", withoutLog(stored));
+    logger.warn(`${withoutLog(stored)}. If its cluster is running, this member replaces the data by a snapshot`);
   };
   await started(detached(start), { signal }, () => replica.close());
   isOpen = true;
@@ -129,13 +134,17 @@ function checkOptions(options: OpenOptions<SomeMachine>): void {
   checkWholeNumber("checkpointBytes", checkpointBytes, 1);
 }
 
-/**
- * Rejects a new member's address if nobody could connect to it. Such a member would have to be removed again, and a
- * removed member's name can never be reused.
- */
+function withoutLog(position: number): string {
+  return `the machine is at position ${position}, but the log is empty, so this member founds no cluster. To begin one with this data, give all founders a copy of it with position 0`;
+}
+
+/** Rejects a member's address if nobody could connect to it. */
 function checkAddress(options: HostOptions, name: string, address: string | undefined): void {
   // Only a transport of the application knows what its addresses look like.
-  if (options.transport !== undefined) return;
+  if (options.transport !== undefined) {
+    const listed = Object.entries(options.members).find(([member]) => member === name)?.[1];
+    return options.transport.checkAddress?.(address ?? listed ?? "");
+  }
   const isReachable =
     address === undefined ? Object.hasOwn(options.members, name) : parseAddress(address) !== undefined;
   if (isReachable) return;

@@ -8,21 +8,21 @@ import {
   type CloseOptions,
   closeTimeout,
   inCallerContext,
-  LONGEST_TIMER_MS,
   notify,
-  pause,
   QuorateError,
-  waitFor,
 } from "@quorate/calls";
-import type { ReplicaConfig, ReplicaOutput, ReplicaResponse } from "@quorate/consensus";
+import type { ReplicaConfig, ReplicaOutput } from "@quorate/consensus";
 import { type Group, publicError, soon } from "@quorate/host/portable";
 import { checkFlag, checkFunction, type OptionNames, refuseOptions } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
-import { type Applier, resultLost } from "./applier.ts";
-import { type Call, Calls } from "./calls.ts";
+import { Administration } from "./administration.ts";
+import { type Applier, isChunks } from "./applier.ts";
+import { type BackupParts, openBackup, restoreBackup, storeSnapshot } from "./backups.ts";
+import { escaped } from "./control.ts";
 import { CALL_MS, CLOSE_MS } from "./lifetime.ts";
-import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
+import type { Chunks, CommandOf, ResultOf, SomeMachine } from "./machine.ts";
+import { overloaded, Requests } from "./requests.ts";
 
 /**
  * Overrides a replica's defaults when it runs an application's state machine. The queue limit is lower than for a
@@ -31,8 +31,8 @@ import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
  */
 export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
 
-/** Pause before a membership change or a leadership transfer is retried. */
-const RETRY_MS = 100;
+/** How long `close` waits for a running method of the machine, unless an option says otherwise. */
+const MACHINE_CLOSE_MS = 5000;
 
 export interface ReadOptions extends CallOptions {
   /**
@@ -44,10 +44,54 @@ export interface ReadOptions extends CallOptions {
 
 const READ_OPTIONS: OptionNames<ReadOptions> = { ...CALL_OPTIONS, stale: true };
 
+export interface BackupOptions extends CallOptions {
+  /**
+   * Takes the backup without a majority, from this member's state and the rest of its log. Use it only if the other members are
+   * lost for good. The backup lacks the commands that never reached this member, and may have some whose outcome was unknown.
+   */
+  readonly survivor?: boolean | undefined;
+}
+
+const BACKUP_OPTIONS: OptionNames<BackupOptions> = { ...CALL_OPTIONS, survivor: true };
+
+export interface AddMemberOptions extends CallOptions {
+  /** False for a member that has the state and serves calls, but never votes or leads, such as a read replica. Default true. */
+  readonly isVoter?: boolean | undefined;
+}
+
+export interface UpdateMemberOptions extends AddMemberOptions {
+  /** The member's new address. */
+  readonly address?: string | undefined;
+}
+
+const ADD_OPTIONS: OptionNames<AddMemberOptions> = { ...CALL_OPTIONS, isVoter: true };
+const UPDATE_OPTIONS: OptionNames<UpdateMemberOptions> = { ...ADD_OPTIONS, address: true };
+
 export interface MemberInfo {
   readonly name: string;
-  /** False for a new member that is still catching up, and does not count towards the majority yet. */
+  /** False for a member that does not count towards the majority: one that never votes, or a new one that is still catching up. */
   readonly isVoter: boolean;
+}
+
+/** A member's metrics and health, from what it knows without asking the others. */
+export interface ReplicaStatus {
+  /** Why this member serves no calls, for example because its state differs from the others'. Undefined if it knows no reason. */
+  readonly fault: string | undefined;
+  /** The version of `apply` that is in force in the cluster: see `Machine.version`. */
+  readonly version: number;
+  /** How many committed commands are queued for this member's machine. */
+  readonly queuedCommands: number;
+  /** Bytes of further committed commands, which wait in the log because that queue is full. */
+  readonly backlogBytes: number;
+  /** Bytes of commands in the log since the last snapshot. */
+  readonly logBytes: number;
+  /** Size of the last snapshot in bytes, or 0 if there is none. */
+  readonly snapshotBytes: number;
+  /**
+   * On the leader, the other members: whether each answers, and how many entries of the log it lacks. An entry is a batch of
+   * commands. On any other member, the list is empty.
+   */
+  readonly followers: readonly { readonly name: string; readonly isReachable: boolean; readonly lagEntries: number }[];
 }
 
 /** The events of a replica, with the value that their listeners get. */
@@ -69,8 +113,10 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly group: Group<number>;
   readonly applier: Applier<M>;
   readonly timeoutMs?: number | undefined;
-  /** Throws if the cluster may not grow, or if the transport could not reach a new member at this address. */
-  readonly checkAddition?: (name: string, address: string | undefined) => void;
+  /** Throws if the transport could not reach a member at this address. */
+  readonly checkAddress?: (name: string, address: string | undefined) => void;
+  /** Throws if the cluster may not grow. */
+  readonly checkGrowth?: () => void;
   /** Stops the host of the group, after spending up to `graceMs` on handing over the leadership. */
   readonly stop: (graceMs: number) => Promise<void>;
   readonly logger: Log;
@@ -87,8 +133,8 @@ export interface ReplicaParts<M extends SomeMachine> {
 export class RunningReplica<M extends SomeMachine> {
   readonly name: string;
   private readonly parts: ReplicaParts<M>;
-  private readonly timeoutMs: number;
-  private readonly calls: Calls;
+  private readonly requests: Requests;
+  private readonly administration: Administration;
   private readonly listeners: {
     readonly [Name in keyof ReplicaEvents<M>]: Set<(value: ReplicaEvents<M>[Name]) => unknown>;
   } = { applied: new Set(), restored: new Set(), leader: new Set(), members: new Set() };
@@ -107,8 +153,8 @@ export class RunningReplica<M extends SomeMachine> {
     const { name, group, applier, timeoutMs = CALL_MS } = parts;
     this.name = name;
     this.parts = parts;
-    this.timeoutMs = timeoutMs;
-    this.calls = new Calls(timeoutMs, (request) => group.withdraw(request));
+    this.requests = new Requests(group, applier, timeoutMs);
+    this.administration = new Administration(group, this.requests);
     group.listen((output) => this.onOutput(output));
     applier.listener = {
       onApplied: (command, result, position) => {
@@ -158,23 +204,19 @@ export class RunningReplica<M extends SomeMachine> {
   execute(command: CommandOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
     return new Promise((resolve, reject) => {
       if (options !== undefined) checkCall(options);
-      if (this.closing !== undefined) throw this.closedError("never");
-      const { group, applier } = this.parts;
-      const bytes = applier.codec.encode(command);
+      const { requests } = this;
+      requests.checkOpen();
+      const bytes = this.parts.applier.codec.encode(command);
       if (!ArrayBuffer.isView(bytes)) throw new TypeError("codec.encode must return a Uint8Array");
-      const call = this.calls.add("unknown", options, resolve, reject);
-      call.request = group.submit(bytes, (response) => {
-        call.request = undefined;
-        if (response.type !== "executed") this.onRejected(call, response);
-        else if (!applier.claim(response.result, call)) call.reject(resultLost());
-      });
+      requests.submit(requests.calls.add("never", options, resolve, reject), escaped(bytes));
     });
   }
 
   /**
    * Calls `query` with this member's machine, and resolves to its result. The read is linearizable: the machine contains every
-   * command that was acknowledged before the call, on any member. No command is applied until `query` has finished, so it must
-   * not wait for another call of this replica. It must not change the state, and should return a copy of anything mutable.
+   * command that was acknowledged before the call, on any member. Other reads may run beside it, but no command is applied
+   * until `query` has finished or the call has timed out. So it must not wait for another call of this replica. It must not change
+   * the state, and should return a copy of anything mutable.
    *
    * @throws QuorateError `unavailable` after the timeout, `cancelled` or `closed`. Errors of `query` are passed on.
    * @example
@@ -185,28 +227,104 @@ export class RunningReplica<M extends SomeMachine> {
       if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
       if (options !== undefined) checkCall(options, READ_OPTIONS);
       checkFlag("stale", options?.stale);
-      if (this.closing !== undefined) throw this.closedError("never");
-      const { group, applier } = this.parts;
-      if (applier.isOverloaded) throw overloaded();
-      const call = this.calls.add("never", options, resolve, reject);
-      const isStale = options?.stale === true;
-      const run = inCallerContext(async (): Promise<void> => {
+      const { requests } = this;
+      requests.checkOpen();
+      const { applier } = this.parts;
+      if (applier.jobs.isOverloaded) throw overloaded();
+      const call = requests.calls.add("never", options, resolve, reject);
+      const ask = inCallerContext(async (): Promise<void> => {
         try {
-          if (call.isWaiting) call.resolve(await query(applier.machine));
+          call.resolve(await query(applier.machine));
         } catch (error) {
           call.reject(error);
         }
       });
-      const onResponse = (response: ReplicaResponse<number>): void => {
-        if (response.type !== "readable") return this.onRejected(call, response);
-        if (!isStale) applier.onCaughtUp();
-        applier.schedule(run);
+      const run = async (leave: () => void): Promise<void> => {
+        if (!call.isWaiting) return;
+        // Once the caller has given up, nobody sees the result, so commands need not wait for the query any longer.
+        call.onEnd(leave);
+        await ask();
       };
+      const onReadable = (): void => applier.jobs.add({ type: "query", run });
       // Defer a stale read to the next event loop iteration. It would otherwise finish without yielding, and a loop
       // that polls the state would starve the replica.
-      if (isStale) soon(() => group.whenReadable("local", onResponse));
-      else group.whenReadable("linearizable", onResponse);
+      if (options?.stale === true) soon(() => requests.whenReadable(call, "local", onReadable));
+      else requests.whenReadable(call, "linearizable", onReadable);
     });
+  }
+
+  /**
+   * Returns this member's metrics and health. It does not wait, so it also works without a majority.
+   *
+   * @example
+   * const { fault, logBytes, followers } = replica.status();
+   */
+  status(): ReplicaStatus {
+    const { group, applier } = this.parts;
+    const { version, lastIndex } = group.status();
+    const { appliedBytes, queuedBytes } = group.logSizes;
+    return {
+      fault: this.requests.closedError?.("never").message ?? this.requests.fault,
+      version,
+      queuedCommands: Math.max(0, applier.committed - applier.position),
+      backlogBytes: queuedBytes,
+      logBytes: appliedBytes + queuedBytes,
+      snapshotBytes: applier.snapshotBytes,
+      followers: (this.isLeader ? group.peers : []).map(({ node, active, match }) => {
+        return { name: node, isReachable: active, lagEntries: Math.max(0, lastIndex - match) };
+      }),
+    };
+  }
+
+  /**
+   * Takes a snapshot now, and resolves when it has replaced the log on this member's disk. This member then never applies a command
+   * again that was acknowledged before the call. The default of `timeoutMs` is an hour, because the state may be large.
+   *
+   * @throws QuorateError `unavailable` after the timeout or without a majority, `cancelled` or `closed`.
+   * @example
+   * await replica.snapshot();
+   */
+  async snapshot(options: CallOptions = {}): Promise<void> {
+    checkCall(options);
+    await storeSnapshot(this.backupParts, options);
+  }
+
+  /**
+   * Takes a snapshot with every command that was acknowledged before the call, and resolves to a stream of bytes for {@link restore}.
+   * Read the stream once, to its end, because a temporary file holds the snapshot until then. The default of `timeoutMs` is an
+   * hour, and it does not limit the reading.
+   *
+   * @throws QuorateError `unavailable` after the timeout or without a majority, `refused` if a survivor has no state, `cancelled` or
+   *   `closed`.
+   * @example
+   * await writeFile("seats.backup", await replica.backup(), { flush: true });
+   */
+  async backup(options: BackupOptions = {}): Promise<AsyncIterable<Uint8Array>> {
+    checkCall(options, BACKUP_OPTIONS);
+    checkFlag("survivor", options.survivor);
+    return openBackup(this.backupParts, options, options.survivor === true);
+  }
+
+  /**
+   * Makes a backup the state of a new cluster, on all of its members. Call it on one member, before the cluster executes its first
+   * command. From then on, the cluster serves nothing until a restore has succeeded. The default of `timeoutMs` is an hour.
+   *
+   * @param backup - The bytes that {@link backup} has produced, in chunks of any size.
+   * @throws QuorateError `refused` if the cluster has a state already, if the backup is damaged, or if a later restore replaces this
+   *   one. Otherwise `unavailable`, `cancelled` or `closed`. It is safe to call it again whatever the `outcome` is.
+   * @example
+   * await replica.restore(createReadStream("seats.backup"));
+   */
+  async restore(backup: Chunks, options: CallOptions = {}): Promise<void> {
+    checkCall(options);
+    if (!isChunks(backup))
+      throw new TypeError("restore needs a stream of Uint8Array, such as createReadStream(file) or [bytes]");
+    this.requests.checkOpen();
+    await restoreBackup(this.backupParts, backup, options);
+  }
+
+  private get backupParts(): BackupParts {
+    return { group: this.parts.group, applier: this.parts.applier, requests: this.requests };
   }
 
   /**
@@ -237,29 +355,49 @@ export class RunningReplica<M extends SomeMachine> {
    * A member that was opened alone cannot add one, because it would found a second cluster if it lost its data. Open it
    * again first, with the new member in `members`.
    *
-   * @throws TypeError if TCP needs an address, and it is missing or malformed.
+   * @throws TypeError if the transport needs an address, and it is missing or malformed.
    * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.addMember("d", "10.0.0.4:7001");
    */
-  async addMember(name: string, address?: string, options?: CallOptions): Promise<void> {
-    const change = { type: "add", node: checkedName(name), as: "voter", address } as const;
-    if (address !== undefined && typeof address !== "string")
-      throw new TypeError("the address of a member must be a string");
-    this.parts.checkAddition?.(name, address);
-    await this.administer(options, (timeoutMs) => this.parts.group.reconfigure([change], { timeoutMs }));
+  async addMember(name: string, address?: string, options: AddMemberOptions = {}): Promise<void> {
+    checkCall(options, ADD_OPTIONS);
+    checkMember(name, address, options.isVoter);
+    this.parts.checkAddress?.(name, address);
+    this.parts.checkGrowth?.();
+    await this.administration.add(name, address, options.isVoter !== false, options);
+  }
+
+  /**
+   * Changes a member's address, or whether it votes. What you leave out stays as it is.
+   *
+   * @throws TypeError if the address is malformed, or if there is nothing to change.
+   * @throws QuorateError `refused` with the reason, for example if the other voters have no working majority without this one.
+   *   Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
+   * @example
+   * await replica.updateMember("d", { address: "10.0.0.9:7001" });
+   */
+  async updateMember(name: string, options: UpdateMemberOptions): Promise<void> {
+    checkCall(options, UPDATE_OPTIONS);
+    const { address, isVoter } = options;
+    checkMember(name, address, isVoter);
+    if (address === undefined && isVoter === undefined) throw new TypeError("updateMember needs address or isVoter");
+    if (address !== undefined) this.parts.checkAddress?.(name, address);
+    await this.administration.update(name, address, isVoter, options);
   }
 
   /**
    * Removes a member for good; it may be the leader, or this member. The removed member stops, and its name cannot be used again.
    *
-   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), `cancelled` or `closed`.
+   * @throws QuorateError `refused` with the reason, for example if the other voters have no working majority without this one.
+   *   Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.removeMember("c");
    */
-  async removeMember(name: string, options?: CallOptions): Promise<void> {
-    const change = { type: "remove", node: checkedName(name) } as const;
-    await this.administer(options, (timeoutMs) => this.parts.group.reconfigure([change], { timeoutMs }));
+  async removeMember(name: string, options: CallOptions = {}): Promise<void> {
+    checkName(name);
+    checkCall(options);
+    await this.administration.remove(name, options);
   }
 
   /**
@@ -269,30 +407,24 @@ export class RunningReplica<M extends SomeMachine> {
    * @example
    * await replica.transferLeadership("b");
    */
-  async transferLeadership(to?: string, options?: CallOptions): Promise<string> {
-    if (to !== undefined) checkedName(to);
-    return this.administer(options, (timeoutMs) => {
-      // A member that belongs to no cluster yet knows no members, and cannot tell.
-      const { members } = this;
-      if (to !== undefined && members.length > 0 && !members.some(({ name, isVoter }) => name === to && isVoter)) {
-        throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
-      }
-      return this.parts.group.transfer(to, timeoutMs);
-    });
+  async transferLeadership(to?: string, options: CallOptions = {}): Promise<string> {
+    if (to !== undefined) checkName(to);
+    checkCall(options);
+    return this.administration.transfer(to, options);
   }
 
   /**
    * Lets the waiting calls finish, hands over the leadership, and stops this member. That takes at most `timeoutMs` (default
    * 1000). Calls that are still waiting then reject as `closed`.
    *
-   * Unless you pass `timeoutMs`, it also waits for as long as a method of the machine is running, so that you can close the
-   * machine's database afterwards. For that reason, do not await it inside `apply` or `read`.
+   * It also waits for a running method of the machine, so that you can close the machine's database afterwards. If the method hangs,
+   * `close` logs a warning and resolves after 5 seconds, or after your `timeoutMs`.
    * @throws TypeError or RangeError for a wrong option. An error from closing the transport or the storage is only logged.
    * @example
    * process.once("SIGTERM", () => void replica.close());
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    await this.beginClose(closeTimeout(options, CLOSE_MS), options.timeoutMs ?? Infinity);
+    await this.beginClose(closeTimeout(options, CLOSE_MS), options.timeoutMs ?? MACHINE_CLOSE_MS);
   }
 
   /** The same as {@link close}, for `await using`. */
@@ -302,7 +434,7 @@ export class RunningReplica<M extends SomeMachine> {
 
   /** Resolves when the calls that are waiting now have ended, or after `timeoutMs`. @internal */
   drained(timeoutMs: number): Promise<void> {
-    return this.calls.drained(timeoutMs);
+    return this.requests.calls.drained(timeoutMs);
   }
 
   /** Stops the member because of an error of its machine or its host. @internal */
@@ -311,10 +443,11 @@ export class RunningReplica<M extends SomeMachine> {
     const failure = publicError(cause);
     this.failure = failure;
     const report = (): void => this.parts.onFatal(failure);
-    this.beginClose(CLOSE_MS, Infinity).then(report, report);
+    this.beginClose(CLOSE_MS, MACHINE_CLOSE_MS).then(report, report);
   }
 
   private beginClose(timeoutMs: number, machineMs: number): Promise<void> {
+    this.requests.closedError = (outcome) => this.closedError(outcome);
     // The work begins in a microtask, because a failure may call this from within a step of the replica.
     this.closing ??= Promise.resolve().then(() => this.stop(timeoutMs, machineMs));
     return this.closing;
@@ -324,58 +457,22 @@ export class RunningReplica<M extends SomeMachine> {
   private async stop(timeoutMs: number, machineMs: number): Promise<void> {
     const startMs = performance.now();
     const left = (limitMs: number): number => Math.max(0, startMs + limitMs - performance.now());
-    if (this.failure === undefined) await this.calls.drained(timeoutMs);
-    this.calls.rejectAll((outcome) => this.closedError(outcome));
+    const { calls } = this.requests;
+    if (this.failure === undefined) await calls.drained(timeoutMs);
+    calls.rejectAll((outcome) => this.closedError(outcome));
     this.noteLeader();
-    const { applier, stop } = this.parts;
-    const [machine, host] = [applier.stop(), stop(Math.min(left(timeoutMs), CLOSE_MS))];
-    const released = Promise.allSettled([machine, host]).then(() => applier.release());
+    const { applier, stop, logger } = this.parts;
+    const [machine, host] = [applier.jobs.stop(), stop(Math.min(left(timeoutMs), CLOSE_MS))];
+    const released = Promise.allSettled([machine, host]).then(() => applier.spools.release());
     await host;
-    await atMost(left(machineMs), released);
+    if (await atMost(left(machineMs), released)) return;
+    logger.warn("this member has closed, but a method of its state machine is still running");
   }
 
   private closedError(outcome: QuorateError["outcome"]): QuorateError {
     const { failure: cause } = this;
     if (cause === undefined) return new QuorateError("closed", "the replica is closed", outcome);
     return new QuorateError("closed", `this member has stopped: ${cause.message}`, outcome, { cause });
-  }
-
-  private onRejected(call: Call, response: ReplicaResponse<number>): void {
-    const reason = response.type === "rejected" ? response.reason : response.type;
-    const outcome = response.type === "rejected" && response.definite ? "never" : call.outcome;
-    if (reason === "tooLarge")
-      return call.reject(new QuorateError("refused", "the command is larger than 16 MiB: split it"));
-    if (reason === "overloaded") return call.reject(overloaded());
-    // Wait for a microtask, because a failing host first rejects all requests and only then reports the cause.
-    queueMicrotask(() => {
-      const error = new QuorateError("unavailable", `this member cannot serve the call (${reason})`, outcome);
-      call.reject(this.closing === undefined ? error : this.closedError(outcome));
-    });
-  }
-
-  /**
-   * Sends an administrative request to the leader. It retries while the request is rejected without effect for a
-   * temporary reason, such as an election.
-   */
-  private async administer<T>(options: CallOptions = {}, request: (timeoutMs: number) => Promise<T>): Promise<T> {
-    checkCall(options);
-    const { signal, timeoutMs = this.timeoutMs } = options;
-    const deadlineMs = performance.now() + Math.min(timeoutMs, LONGEST_TIMER_MS);
-    for (;;) {
-      if (this.closing !== undefined) throw this.closedError("never");
-      try {
-        return await waitFor(request(Math.ceil(deadlineMs - performance.now())), { signal }, "no answer", "unknown");
-      } catch (cause) {
-        const error = publicError(cause);
-        if (!(error instanceof QuorateError)) throw error;
-        // oxlint-disable-next-line typescript/no-unnecessary-condition -- `close` may have been called during the request.
-        if (this.closing !== undefined) throw this.closedError(error.outcome);
-        const mayPass = error.code === "unavailable" && error.outcome === "never";
-        if (!mayPass || performance.now() + 2 * RETRY_MS > deadlineMs) throw error;
-      }
-      await pause(RETRY_MS, { signal });
-      checkCall(options);
-    }
   }
 
   private onOutput(output: ReplicaOutput): void {
@@ -404,12 +501,13 @@ export class RunningReplica<M extends SomeMachine> {
   }
 }
 
-function overloaded(): QuorateError {
-  const reason = "too many calls are waiting on this member: await earlier ones before you make more";
-  return new QuorateError("unavailable", reason);
+function checkName(name: string): void {
+  if (typeof name !== "string" || name === "") throw new TypeError("the name of a member must be a non-empty string");
 }
 
-function checkedName(name: string): string {
-  if (typeof name === "string" && name !== "") return name;
-  throw new TypeError("the name of a member must be a non-empty string");
+function checkMember(name: string, address: string | undefined, isVoter: boolean | undefined): void {
+  checkName(name);
+  checkFlag("isVoter", isVoter);
+  if (address !== undefined && typeof address !== "string")
+    throw new TypeError("the address of a member must be a string");
 }

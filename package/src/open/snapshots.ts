@@ -4,9 +4,9 @@
  */
 
 import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
-import { decode, demand, encode, invariant, struct, uint } from "@quorate/kernel";
+import { bool, decode, demand, encode, invariant, struct, uint } from "@quorate/kernel";
 
-import type { Spool } from "./spool.ts";
+import type { SharedSpool, Spool } from "./spool.ts";
 
 export interface Header {
   /** Number of commands in the log up to the snapshot. */
@@ -17,32 +17,58 @@ export interface Header {
    * the commands from `committed` up to this position.
    */
   readonly position: number;
+  /** The version of `apply` for the last of the `committed` commands. */
+  readonly version: number;
+  /** How many restores of a backup have begun. */
+  readonly attempt: number;
+  /** Whether the last of them is unfinished. The snapshot then holds its pieces so far, instead of the machine's. */
+  readonly isRestoring: boolean;
 }
 
-const headerCodec = struct<Header>({ committed: uint, position: uint });
+const headerCodec = struct<Header>({
+  committed: uint,
+  position: uint,
+  version: uint,
+  attempt: uint,
+  isRestoring: bool,
+});
 
 /**
  * A snapshot that the replica wants to store or send. It is ready once the application's stream has been copied into a
  * temporary buffer, the spool.
  */
 export class OutgoingSnapshot implements SnapshotSource {
-  isReady = false;
   /** Whether the replica no longer needs the snapshot, so that copying the stream can stop. */
   isClosed = false;
-  private header: Header | undefined;
+  /** Undefined until the snapshot is ready. */
+  header: Header | undefined;
+  private onReady!: () => void;
+  readonly ready: Promise<void> = new Promise((resolve) => (this.onReady = resolve));
+  private isHeaderRead = false;
   private spool: Spool | undefined;
+  private read: (() => Uint8Array | undefined) | undefined;
+
+  get isReady(): boolean {
+    return this.header !== undefined;
+  }
 
   complete(header: Header, spool: Spool): void {
     this.header = header;
     this.spool = spool;
-    this.isReady = true;
+    this.read = spool.reader();
+    this.onReady();
   }
 
   next(): Uint8Array | undefined {
-    invariant(this.isReady, "replica-S27: a snapshot is read only when it is ready");
-    const { header } = this;
-    this.header = undefined;
-    return header === undefined ? this.spool?.read() : encode(headerCodec, header);
+    invariant(this.header !== undefined, "replica-S27: a snapshot is read only when it is ready");
+    if (this.isHeaderRead) return this.nextOfMachine();
+    this.isHeaderRead = true;
+    return encode(headerCodec, this.header);
+  }
+
+  /** Like {@link next}, but leaves out the header. */
+  nextOfMachine(): Uint8Array | undefined {
+    return this.read!();
   }
 
   close(): void {
@@ -53,19 +79,28 @@ export class OutgoingSnapshot implements SnapshotSource {
 
 /** A snapshot that is being received, either from another member or from this member's own log at startup. */
 export class IncomingSnapshot implements SnapshotSink {
+  /** Whether the snapshot is this member's own checkpoint. */
+  readonly isOwn: boolean;
   header: Header | undefined;
   /** Buffers the snapshot's bytes. It is undefined if the machine does not need the snapshot. */
-  spool: Spool | undefined;
-  private readonly spoolFor: (header: Header) => Spool | undefined;
+  spool: SharedSpool | undefined;
+  /** Bytes that have arrived after the header. */
+  length = 0;
+  private readonly spoolFor: (header: Header) => SharedSpool | undefined;
 
-  constructor(spoolFor: (header: Header) => Spool | undefined) {
+  constructor(isOwn: boolean, spoolFor: (header: Header) => SharedSpool | undefined) {
+    this.isOwn = isOwn;
     this.spoolFor = spoolFor;
   }
 
   write(piece: Uint8Array): void {
-    if (this.header !== undefined) return this.spool?.write(piece);
-    this.header = decode(headerCodec, piece);
-    this.spool = this.spoolFor(this.header);
+    if (this.header === undefined) {
+      this.header = decode(headerCodec, piece);
+      this.spool = this.spoolFor(this.header);
+      return;
+    }
+    this.length += piece.length;
+    this.spool?.write(piece);
   }
 
   finish(): void {

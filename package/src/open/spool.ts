@@ -9,12 +9,12 @@ import { demand, invariant } from "@quorate/kernel";
 /** Size of the pieces that the replica stores and sends. */
 export const PIECE_BYTES: number = 256 << 10;
 
-/** Bytes that are written once, and then read once. */
+/** Bytes that are appended, and can be read any number of times. */
 export interface Spool {
   /** Appends bytes, which the caller does not change afterwards. */
   write(piece: Uint8Array): void;
-  /** The next bytes, at most 1 MiB of them; undefined at the end. */
-  read(): Uint8Array | undefined;
+  /** Returns a function that yields the bytes written so far, in pieces of at most 1 MiB, and then undefined. */
+  reader(): () => Uint8Array | undefined;
   /** Frees the bytes. It may be called twice. */
   close(): void;
 }
@@ -24,9 +24,61 @@ export function memorySpool(): Spool {
   let pieces: Uint8Array[] | undefined = [];
   return {
     write: (piece) => void stillOpen(pieces).push(piece),
-    read: () => stillOpen(pieces).shift(),
+    reader() {
+      const { length } = stillOpen(pieces);
+      let next = 0;
+      return () => (next < length ? stillOpen(pieces)[next++] : undefined);
+    },
     close: () => void (pieces = undefined),
   };
+}
+
+/** A spool that knows its size, and can have several owners. Its bytes are freed when all of them have closed it. */
+export interface SharedSpool extends Spool {
+  readonly length: number;
+  share(): SharedSpool;
+}
+
+/** The spools of one member. It remembers them, because a replica does not close its snapshots when it stops. */
+export class Spools {
+  private readonly create: () => Spool;
+  private readonly all = new Set<Spool>();
+
+  constructor(create: () => Spool) {
+    this.create = create;
+  }
+
+  open(): SharedSpool {
+    const spool = this.create();
+    const owners = new Set<SharedSpool>();
+    let length = 0;
+    this.all.add(spool);
+    const share = (): SharedSpool => {
+      const owner: SharedSpool = {
+        get length() {
+          return length;
+        },
+        write(piece) {
+          spool.write(piece);
+          length += piece.length;
+        },
+        reader: () => spool.reader(),
+        share,
+        close: () => {
+          owners.delete(owner);
+          if (owners.size === 0 && this.all.delete(spool)) spool.close();
+        },
+      };
+      owners.add(owner);
+      return owner;
+    };
+    return share();
+  }
+
+  /** Frees all spools. Call it only after the replica has stopped, because the replica may be reading one until then. */
+  release(): void {
+    for (const spool of this.all) spool.close();
+  }
 }
 
 /**
@@ -43,13 +95,13 @@ export function stillOpen<T>(contents: T | undefined): T {
  * ChunkReader} finds the same boundaries.
  */
 export class ChunkWriter {
-  private readonly spool: Spool;
+  private readonly spool: Pick<Spool, "write">;
   private readonly prefix = new Uint8Array(4);
   private readonly prefixView = new DataView(this.prefix.buffer);
   private piece = new Uint8Array(PIECE_BYTES);
   private used = 0;
 
-  constructor(spool: Spool) {
+  constructor(spool: Pick<Spool, "write">) {
     this.spool = spool;
   }
 
@@ -78,13 +130,13 @@ export class ChunkWriter {
 }
 
 export class ChunkReader {
-  private readonly spool: Spool;
+  private readonly read: () => Uint8Array | undefined;
   /** The part of the current piece that has not been read. */
   private rest: Uint8Array | undefined;
 
   constructor(spool: Spool) {
-    this.spool = spool;
-    this.rest = spool.read();
+    this.read = spool.reader();
+    this.rest = this.read();
   }
 
   /** The next chunk, in a buffer of its own; undefined after the last one. */
@@ -101,7 +153,7 @@ export class ChunkReader {
       const part = rest.subarray(0, length - done);
       bytes.set(part, done);
       done += part.length;
-      this.rest = part.length < rest.length ? rest.subarray(part.length) : this.spool.read();
+      this.rest = part.length < rest.length ? rest.subarray(part.length) : this.read();
     }
     return bytes;
   }

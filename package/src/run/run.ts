@@ -138,7 +138,11 @@ export async function run<V extends Vocabulary, P = Process<V>>(
   if (onNote !== undefined) checkFunction("onNote", onNote);
   const report = fatalReporter(logger, options.onFatal);
   const callbacks = new Callbacks(logger);
-  const calls = new Calls(timeoutMs, (id) => driver.forget(id), "the process has not replied");
+  const calls = new Calls(
+    timeoutMs,
+    (id) => driver.forget(id),
+    () => "the process has not replied",
+  );
   const closedError = (outcome: QuorateError["outcome"]) => new QuorateError("closed", `${name} has stopped`, outcome);
   let closing: Promise<void> | undefined;
   const close = (waitMs: number): Promise<void> => {

@@ -27,7 +27,7 @@ export {
 } from "./membership/changes.ts";
 export type { Hierarchy } from "./membership/hierarchy.ts";
 export { isQuorum, members, reachedByQuorum } from "./membership/quorum.ts";
-export { ComparingReplica } from "./replica/comparing-replica.ts";
+export { ComparingReplica, NEW_DISK } from "./replica/comparing-replica.ts";
 export { logLimits, REPLICA_DEFAULTS, type ReplicaConfig } from "./replica/config.ts";
 export {
   RowSnapshotSink,
@@ -37,11 +37,13 @@ export {
   type RowSink,
   type RowSource,
 } from "./replica/snapshot-format.ts";
+export type { ExternalState, PendingDigest } from "./replica/external-state.ts";
 export { replicaFormat } from "./replica/format.ts";
 export { Replica } from "./replica/replica.ts";
 export type { Applied, SnapshotSink, SnapshotSource, Preview, StateMachine } from "./replica/state-machine.ts";
 export { replicaMessageCodec, replicaRecordCodec, replicaPlaceholder } from "./replica/wire.ts";
 export type {
+  Attendance,
   Once,
   ReplicaNote,
   ReplicaOutput,

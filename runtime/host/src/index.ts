@@ -6,6 +6,7 @@ export { type SharedSetting } from "./server/transport/shared-settings.ts";
 export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./core/driver.ts";
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
 export { StorageError } from "@quorate/storage";
+export { type BackupFormat, type Frame, FrameWriter, readFrames } from "./core/backup-frames.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
 export { publicError } from "./core/public-error.ts";
 export {

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { type EngineName, isEngineName, isValuePiece, omittedBy } from "@quorate/consensus";
-import { firstState, type GroupState, type SavedState } from "@quorate/host";
+import { firstState, type Frame, FrameWriter, type GroupState, readFrames, type SavedState } from "@quorate/host";
 import { type ImportedSnapshot, type Service } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
@@ -15,16 +15,7 @@ import * as v from "valibot";
 import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
 import { type KnownMember, knownMembersSchema } from "../members/known-members.ts";
-import {
-  type BackupStream,
-  damaged,
-  type Frame,
-  FRAME,
-  FrameWriter,
-  hasTitle,
-  readFrames,
-  streamOf,
-} from "./frames.ts";
+import { type BackupStream, damaged, FORMAT, FRAME, hasTitle, streamOf } from "./frames.ts";
 
 const engine = v.pipe(
   v.string(),
@@ -89,7 +80,7 @@ export async function* writeBackup(
   omitsDamaged: boolean = false,
   onComplete?: () => void,
 ): AsyncGenerator<Uint8Array, void> {
-  const writer = new FrameWriter();
+  const writer = new FrameWriter(FORMAT);
   const text = (value: object): Uint8Array => Buffer.from(JSON.stringify(value));
   try {
     yield writer.write(FRAME.cluster, text(cluster));
@@ -153,7 +144,7 @@ export async function readBackup(source: BackupSource): Promise<Backup> {
     return imported ?? readBackup(streamOf(source));
   }
   const file = source.name;
-  const frames = readFrames(source);
+  const frames = readFrames(FORMAT, source.bytes, (what) => damaged(file, what));
   const first = await frames.next();
   const cluster = v.safeParse(clusterSchema, jsonOf(first.done === true ? undefined : first.value));
   if (!cluster.success) throw damaged(file, "is incomplete");

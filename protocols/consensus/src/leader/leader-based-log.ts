@@ -351,6 +351,12 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     if (progress?.state === "snapshot") progress.probeFrom(progress.match + 1);
   }
 
+  recoverCommitted(index: Index): Entry | undefined {
+    if (index > this.knownIndex || this.log.at(index).kind === "seal") return undefined;
+    this.commitIndex = Math.max(this.commitIndex, index);
+    return this.log.at(index);
+  }
+
   entries(first: Index, last: Index): readonly Entry[] {
     return this.log.range(first, last);
   }

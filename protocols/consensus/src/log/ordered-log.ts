@@ -192,6 +192,13 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
    */
   markNew?(): void;
 
+  /**
+   * During recovery, hands over the entry at `index`, which will then not be output. It must be the first entry that the
+   * caller does not have, and the caller must know that it is committed (log-D15). Returns undefined if the disk has lost
+   * the entry, or if it is a seal, which takes effect only after the start.
+   */
+  recoverCommitted?(index: Index): Entry | undefined;
+
   /** Returns the entries `first` to `last`, both included, which must be in this log. */
   entries(first: Index, last: Index): readonly Entry[];
 

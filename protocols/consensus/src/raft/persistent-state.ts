@@ -48,12 +48,13 @@ export class PersistentState {
         this.log.reset(record.index, record.term);
         break;
       case "entries":
-        this.log.replaceFrom(record.index, record.entries);
+      case "damaged": {
+        // A record may repeat committed entries that recovery has dropped already (replica-S32).
+        const from = Math.max(record.index, this.log.firstIndex);
+        this.log.replaceFrom(from, record.type === "entries" ? record.entries.slice(from - record.index) : []);
+        if (record.type === "damaged") this.log.appendLost(record.terms.slice(from - record.index));
         break;
-      case "damaged":
-        this.log.replaceFrom(record.index, []);
-        this.log.appendLost(record.terms);
-        break;
+      }
       case "repaired":
         this.log.repair(record);
         break;

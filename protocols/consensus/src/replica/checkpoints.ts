@@ -34,11 +34,13 @@ const KEPT_ENTRIES = 10_000;
 /** In a group with one member, the in-memory log is dropped whenever it has grown by this many bytes. */
 const ALONE_BYTES = 1 << 20;
 
-type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "replayBytes" | "values">;
+type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "replayBytes" | "values" | "external">;
 
 export class Checkpoints {
   /** Bytes of entries applied since the last checkpoint. */
-  private loggedBytes = 0;
+  loggedBytes = 0;
+  /** Whether the next checkpoint is due whatever the size of the log. */
+  private isHastened = false;
   /** Bytes of entries applied since the log in memory was last shortened. */
   private keptBytes = 0;
   /** Number of entries counted in `loggedBytes`. `keptEntries` counts those in `keptBytes`. */
@@ -99,7 +101,7 @@ export class Checkpoints {
 
   /** Makes a checkpoint due at once. Used when a checkpoint would free much disk space, or one was abandoned. */
   hasten(): void {
-    this.loggedBytes = Infinity;
+    this.isHastened = true;
   }
 
   /**
@@ -110,9 +112,9 @@ export class Checkpoints {
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
   isDue(minBytes: number, machine: Sized = {}): boolean {
-    if (this.requests.length > 0) return true;
+    if (this.requests.length > 0 || this.isHastened || machine.external?.wantsCheckpoint === true) return true;
     if (this.loggedBytes >= minBytes && this.isSlowToReplay(machine)) return true;
-    const lastBytes = this.lastState?.length ?? 0;
+    const lastBytes = this.lastBytes(machine);
     // Large values are stored in a separate file, which can grow fast even while the log stays small. Only a checkpoint
     // frees the space of replaced values, so that growth also triggers one.
     const appendedBytes = (machine.values?.appendedBytes ?? 0) - this.appendedBytes;
@@ -122,6 +124,17 @@ export class Checkpoints {
     // as large as the log that it replaces.
     const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
     return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
+  }
+
+  /** Whether a checkpoint must not wait for its turn any longer, because the log is twice as long as it should be. */
+  isOverdue(minBytes: number, machine: Sized): boolean {
+    const hasMany = this.loggedEntries >= 2 * Math.max(MIN_ENTRIES, this.lastBytes(machine) / ENTRY_BYTES);
+    return hasMany || this.loggedBytes >= 2 * Math.max(minBytes, this.lastBytes(machine));
+  }
+
+  /** Size of the last checkpoint. An external state knows that in full while the driver is still reading the pieces. */
+  private lastBytes({ external }: Sized): number {
+    return external?.snapshotBytes ?? this.lastState?.length ?? 0;
   }
 
   private isSlowToReplay({ replayBytes = 0, sizeBytes = Infinity }: Sized): boolean {
@@ -138,6 +151,8 @@ export class Checkpoints {
     this.appendedBytes = machine.values?.appendedBytes ?? 0;
     const { requests } = this;
     this.requests = [];
+    if (machine.external !== undefined) machine.external.wantsCheckpoint = false;
+    this.isHastened = false;
     this.loggedBytes = 0;
     this.loggedEntries = 0;
     return requests;

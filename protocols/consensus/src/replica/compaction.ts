@@ -11,6 +11,7 @@ import type { Index } from "../log/entry.ts";
 import type { LogVocabulary } from "../log/ordered-log.ts";
 import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
 import type { ReplicaConfig } from "./config.ts";
+import type { Execution } from "./execution.ts";
 import { LaggingMembers } from "./lagging-members.ts";
 import type { ReplicaVocabulary } from "./messages.ts";
 import type { Original } from "./outgoing.ts";
@@ -20,7 +21,7 @@ import type { StateSource } from "./replicated-state.ts";
 export const VALUES_POLL_MS = 2;
 
 /**
- * A snapshot counts as costly to send if its large values add up to at least this multiple of `transferBytes`. The
+ * A snapshot counts as costly to send if its large values, or its external state, add up to at least this multiple of `transferBytes`. The
  * leader then keeps more of its log, so that lagging members can catch up without a snapshot.
  */
 const COSTLY_WINDOWS = 32;
@@ -30,6 +31,10 @@ type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly epoch: numb
 export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
   readonly lagging: LaggingMembers = new LaggingMembers();
+  /** Whether the other members leave it to this one to pause for a checkpoint now (replica-S31). */
+  hasTurn = true;
+  /** Whether a checkpoint is due, but waits for {@link hasTurn}. */
+  wantsTurn = false;
   private readonly config: ReplicaConfig;
   /**
    * The snapshot that will become the next checkpoint. It waits here until the large values that it refers to are on
@@ -67,7 +72,7 @@ export class Compaction {
     const isBehind = execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
     const canOpen = execution.isIdle || (isBehind && execution.applied >= start);
     const isPossible = this.opened === undefined && canOpen && !isReceiving;
-    if (isPossible && checkpoints.isDue(config.checkpointBytes, execution.machine)) {
+    if (this.isTimeFor(execution, isPossible)) {
       this.requests = [...this.requests, ...checkpoints.begin(execution.machine)];
       // A joining node has nothing to checkpoint. It knows no members yet, and gets its first state from the others.
       if (execution.applied === 0 && log.configuration.voters.length === 0) this.answer(ctx, 0);
@@ -80,6 +85,19 @@ export class Compaction {
     if (kept === undefined) return;
     const needed = Math.min(keepAfter, this.neededAfter(parts, ctx.now));
     log.compact(log.snapshotMeta(execution.applied), kept, needed);
+  }
+
+  /** Decides whether to begin a checkpoint, and notes if one only waits for its turn. */
+  private isTimeFor<R>({ machine, applied, stop }: Execution<R>, isPossible: boolean): boolean {
+    const { checkpoints, config } = this;
+    const wanted = this.wantsTurn;
+    // Keep the place in the queue through a short backlog, during which no checkpoint can begin.
+    this.wantsTurn = wanted && !isPossible && stop === undefined;
+    // Before the first entry or snapshot, a stored state may belong to another cluster (replica-S29).
+    if (!isPossible || (applied === 0 && machine.external?.isStored === true)) return false;
+    if (!checkpoints.isDue(config.checkpointBytes, machine)) return false;
+    this.wantsTurn = !this.hasTurn && !checkpoints.isOverdue(config.checkpointBytes, machine);
+    return !this.wantsTurn;
   }
 
   /**
@@ -118,7 +136,8 @@ export class Compaction {
    * if snapshots are cheap.
    */
   private neededAfter<L extends LogVocabulary, R>({ log, execution }: Original<L, R>, nowMs: number): Index {
-    const bytes = execution.machine.values?.sizes().usedBytes ?? 0;
+    const { values, external } = execution.machine;
+    const bytes = values?.sizes().usedBytes ?? external?.snapshotBytes ?? 0;
     const isCostly = bytes >= COSTLY_WINDOWS * this.config.transferBytes;
     return isCostly ? this.lagging.oldestIndex(log.peers, nowMs) : Infinity;
   }

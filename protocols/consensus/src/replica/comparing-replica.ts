@@ -12,6 +12,8 @@
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
 
+import { tagOf } from "../admission/disk-ids.ts";
+import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { members } from "../membership/quorum.ts";
 import type { ValueRef } from "../values/value-disk.ts";
@@ -19,6 +21,7 @@ import { areEqual, laterVersionText, NO_QUOTAS, type Quotas, settingsEntry } fro
 import { CommitMark } from "./commit-mark.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
+import { ProgressWatch } from "./external-state.ts";
 import type {
   PieceMessage,
   ReplicaMessage,
@@ -29,6 +32,8 @@ import type {
 } from "./messages.ts";
 import { Replica } from "./replica.ts";
 import { Reports } from "./reports.ts";
+import { RollCalls } from "./roll-calls.ts";
+import { SnapshotTurns } from "./snapshot-turns.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { ValueRepair } from "./value-repair.ts";
 
@@ -40,6 +45,15 @@ const REPORT_MS = 1000;
  * report intervals.
  */
 const DISPUTE_INTERVALS = 3;
+
+/**
+ * Of the entries that a restart skips, this many bytes stay in memory. A member that lags slightly then needs no
+ * snapshot if this one is elected.
+ */
+const SKIPPED_KEEP_BYTES = 2 << 20;
+
+/** The reason why a new disk serves no client until it has a snapshot (replica-S29). This is no failure. */
+export const NEW_DISK = "the disk is new, and has no state yet";
 
 /** A command whose proposal is delayed, because it needs a large value that this member's disk has lost. */
 interface HeldCommand {
@@ -56,6 +70,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   private readonly commitMark: CommitMark = new CommitMark();
+  private readonly rollCalls: RollCalls = new RollCalls();
+  private readonly turns: SnapshotTurns = new SnapshotTurns();
+  private readonly progress: ProgressWatch = new ProgressWatch();
   /**
    * Whether the driver has reported that this node is slow. `isReportedSlow` is what this replica last told its log.
    */
@@ -91,12 +108,45 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     return leader !== undefined && this.reports.isStalled(leader);
   }
 
+  /** Whether the machine's work outside the replica has made no progress for several seconds (replica-S30). */
+  get isMachineStalled(): boolean {
+    return this.progress.isStalled;
+  }
+
+  /** Whether this member can serve clients now, so that it counts in a roll call. */
+  private get isWorking(): boolean {
+    return this.leader !== undefined && this.hasCaughtUp && this.fault === "" && !this.isMachineStalled;
+  }
+
   // Handlers.
 
   override recover(record: ReplicaRecord<L>): void {
     if (record.type === "discarded") this.execution.stop = record;
-    else if (record.type === "committed") this.commitMark.index = record.index;
+    else if (record.type === "committed") this.recoverCommitted(record.index);
     else super.recover(record);
+  }
+
+  /**
+   * Recovers a commit index. The entries that a stored state contains already are counted and dropped at once, because
+   * the log may be as large as that state, and need not fit into memory (replica-S32).
+   */
+  private recoverCommitted(index: Index): void {
+    this.commitMark.index = index;
+    const { log, execution, machine } = this;
+    // Without a checkpoint, nothing shows that the stored state comes from this log.
+    if (machine.external?.isAhead !== true || this.applied === 0 || !execution.isIdle) return;
+    const { checkpoints } = this.compaction;
+    const step = (): number => Math.floor(checkpoints.loggedBytes / SKIPPED_KEEP_BYTES);
+    const before = step();
+    while (this.applied < index && machine.external.isAhead && execution.isIdle) {
+      const entry = log.recoverCommitted?.(this.applied + 1);
+      if (entry === undefined) break;
+      execution.commit(this.applied + 1, [entry]);
+      checkpoints.logged(entry.data.length);
+      execution.applyNext();
+    }
+    // Compacting takes as long as the kept entries are many, so it is not done for each record.
+    if (step() > before) log.compact(log.snapshotMeta(this.applied), SKIPPED_KEEP_BYTES, Infinity);
   }
 
   override onStart(ctx: Ctx<L, R>): void {
@@ -114,6 +164,12 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { repair, execution } = this;
     if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
+    if (message.type === "turn") return this.turns.onMessage(ctx, from, message);
+    if (message.type === "rollCall") {
+      // Answer without waiting for the disk, because the answer promises nothing.
+      return ctx.sendEagerly(from, { ...message, type: "present", isWorking: this.isWorking });
+    }
+    if (message.type === "present" && message.epoch === this.epoch) return this.rollCalls.onPresent(ctx, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
@@ -131,10 +187,16 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
     if (timer === "commitMark") return this.commitMark.onTimer();
-    if (timer === "retry") this.repair.repeat(ctx);
+    if (timer === "retry") {
+      this.repair.repeat(ctx);
+      this.rollCalls.repeat(ctx, this.epoch);
+    }
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
+    this.progress.onInterval(this.machine.external?.progress);
+    if (this.turns.isActive) this.turns.announce(ctx, members(this.log.configuration));
+    execution.digests?.settle();
     // Replicas can compare checksums only if they were taken at the same index. When no new entries arrive, all
     // replicas stop at the same index, so take a checksum there too.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
@@ -156,6 +218,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
+    if (type === "rollCall") {
+      const voters = this.log.configuration.voters.filter((voter) => voter !== request.without);
+      return this.rollCalls.begin(ctx, this.epoch, id, voters, this.isWorking);
+    }
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);
@@ -171,7 +237,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.repairValues(ctx);
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
-    super.onIdle(ctx);
+    if (this.machine.external?.pausesForSnapshots === true) this.onIdleInTurns(ctx);
+    else super.onIdle(ctx);
     // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
     // checkpoint's state, so it has to be persisted again.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
@@ -179,7 +246,28 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.showFault(ctx);
   }
 
+  /** Runs `onIdle` for a machine that pauses for its snapshots, which the members therefore take in turns (replica-S31). */
+  private onIdleInTurns(ctx: Ctx<L, R>): void {
+    const { compaction, turns, machine, log } = this;
+    this.reportHealth(ctx);
+    compaction.hasTurn = (log.configuration.voters.length === 1 && log.role === "leader") || turns.isOwn(ctx);
+    super.onIdle(ctx);
+    // A machine that hangs would keep its turn for ever.
+    const isDue = compaction.wantsTurn && !this.isMachineStalled;
+    const facts = {
+      isDue,
+      isPaused: machine.external!.isPaused && !this.progress.isGivenUp,
+      isBehind: machine.isBusy === true,
+    };
+    if (turns.update(ctx, facts)) turns.announce(ctx, members(log.configuration));
+  }
+
   override output(ctx: Ctx<L, R>, value: LogOutput): void {
+    // Only the founders' disks have no tag. Any other one must not replay the log on whatever its machine holds (replica-S29).
+    if (value.type === "committed" && value.index === 1 && this.machine.external?.isStored && tagOf(ctx.self) !== "") {
+      this.execution.stop ??= { type: "discarded", reason: NEW_DISK };
+      ctx.setTimer("report", 0);
+    }
     super.output(ctx, value);
     // A new leader should propose settings at once. Use a timer, because the log is still in the middle of its step.
     if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
@@ -246,9 +334,14 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * Tells the log whether this node is slow. A follower also counts as slow while it refuses new entries because it has
    * too many left to apply. Its leader then knows that the follower is what holds up commits, and that stepping down
    * would not help (log-L10).
+   *
+   * A machine that hangs, or whose backlog grows during a snapshot, makes the node slow too. As the leader, it would
+   * soon stop all commands (replica-S23), so it hands over before that (replica-S30).
    */
   private reportHealth(ctx: Ctx<L, R>): void {
-    const slow = this.isSlow || this.isCongested;
+    const isPilingUp =
+      this.machine.external?.isPaused === true && 4 * this.execution.queuedBytes > this.config.queuedBytes;
+    const slow = this.isSlow || this.isCongested || this.isMachineStalled || isPilingUp;
     if (slow === this.isReportedSlow) return;
     this.isReportedSlow = slow;
     this.report(ctx, { type: "health", slow });
@@ -304,7 +397,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
     }
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
-      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or choose with quorate consensus refresh`;
+      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or choose with quorate consensus refresh (with open, recover from the right member)`;
     }
     if (fault === this.fault) return;
     this.fault = fault;

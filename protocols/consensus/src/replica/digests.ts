@@ -7,6 +7,7 @@
  */
 
 import type { Index } from "../log/entry.ts";
+import type { PendingDigest } from "./external-state.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 export interface Digest {
@@ -15,7 +16,7 @@ export interface Digest {
   readonly value: number;
 }
 
-type Digested = Pick<StateMachine<unknown>, "digest">;
+type Digested = Pick<StateMachine<unknown>, "digest" | "external">;
 
 const PERIOD_MS = 1000;
 const PERIOD_ENTRIES = 8192;
@@ -28,6 +29,8 @@ const KEPT = 12;
 export class Digests {
   /** The kept digests, newest first. */
   latest: Digest[] = [];
+  /** The digests that an external state is still computing, oldest first. */
+  private pending: { readonly index: Index; readonly digest: PendingDigest }[] = [];
 
   /**
    * Called after the entry at `index` was applied. Takes a digest if one is due. `beforeMs` and `afterMs` are the log's
@@ -40,7 +43,27 @@ export class Digests {
 
   /** Takes the digest of the present state, which replaces an earlier one with the same index. */
   take(index: Index, machine: Digested): void {
-    const digest = machine.digest();
+    if (machine.external === undefined) return this.add(index, machine.digest());
+    this.settle();
+    // Before the first entry, a new member's machine need not have the state with which the cluster was founded.
+    const digest = index > 0 ? machine.external.beginDigest() : undefined;
+    if (digest !== undefined) this.pending = [...this.pending.slice(1 - KEPT), { index, digest }];
+  }
+
+  /** Takes over the digests that an external state has finished. */
+  settle(): void {
+    for (const { index, digest } of this.pending) if (digest.value !== undefined) this.add(index, digest.value);
+    // They finish in order, so an unfinished one before a finished one never will.
+    this.pending = this.pending.slice(this.pending.findLastIndex(({ digest }) => digest.value !== undefined) + 1);
+  }
+
+  /** Forgets all digests, because a snapshot has replaced the state. */
+  clear(): void {
+    this.latest = [];
+    this.pending = [];
+  }
+
+  private add(index: Index, digest: number): void {
     const taken = Object.freeze({ index, value: (digest ^ (digest / 2 ** 32)) >>> 0 });
     this.latest = [taken, ...this.latest.filter((each) => each.index < index)].slice(0, KEPT);
   }

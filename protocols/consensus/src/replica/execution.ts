@@ -314,6 +314,18 @@ export class Execution<R> {
     }
   }
 
+  /**
+   * Returns the commands that would be executed if `entries` were committed after the last applied one, without
+   * executing them. The machine's clients must not use sessions.
+   */
+  commandsIn(entries: readonly Entry[]): readonly Uint8Array[] {
+    const commands: Uint8Array[] = [];
+    const preview = { next: (command: Uint8Array) => void commands.push(command) };
+    const lookahead = new Lookahead<R>(preview, this.state.nodes.withoutResults(), this.applied);
+    for (const entry of entries) if (!readSettingsEntry(entry.data)) lookahead.onEntry(entry, () => {});
+    return commands;
+  }
+
   private admit(batch: Batch): Executed<R>["admission"] {
     this.state.timeMs = Math.max(this.state.timeMs, batch.timeMs);
     return this.state.nodes.admitBatch(batch);
@@ -382,7 +394,7 @@ export class Execution<R> {
       if (admission.type === "repeated") return admission.results?.[0] ?? { type: "sessionLost" };
       if (admission.type !== "next") return { type: "sessionLost" };
     }
-    const at = { index: this.applied, timeMs: state.timeMs, term };
+    const at = { index: this.applied, timeMs: state.timeMs, term, version: state.settings.version };
     const begun =
       machine.applyInSlices === undefined
         ? synchronous(machine.apply(command, at), machine, "apply")
@@ -448,9 +460,9 @@ export class Execution<R> {
     return this.open(state.write(outcome, new Sessions(Infinity)), 0, onLost);
   }
 
-  /** Begins to build a state from a snapshot. */
-  receive(): StateSink<R> {
-    const machine = this.machine.receive();
+  /** Begins to build a state from a snapshot. `isOwn` is true for this member's own checkpoint. */
+  receive(isOwn: boolean = false): StateSink<R> {
+    const machine = this.machine.receive(isOwn);
     machine.values?.attach(this.disk);
     return new StateSink(new ReplicatedState(this.sessions, this.supported), machine, this.outcome);
   }
@@ -484,7 +496,7 @@ export class Execution<R> {
     this.applied = index;
     this.isLost = false;
     if (this.stop?.type === "discarded") this.stop = undefined;
-    if (this.digests !== undefined) this.digests.latest = [];
+    this.digests?.clear();
   }
 }
 

@@ -96,6 +96,12 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `valueRequest for ${m.id} at ${m.offset}`;
     case "valuePart":
       return `valuePart of ${m.id}: ${m.part ? `${m.part.data.length} bytes at ${m.offset}` : "no copy"}`;
+    case "rollCall":
+      return `rollCall ${m.round}`;
+    case "present":
+      return `present in rollCall ${m.round}${m.isWorking ? "" : ", but not working"}`;
+    case "turn":
+      return `turn: ${m.stage}`;
     case "report":
       return `report of version ${m.supported}, digest at ${m.digests[0]?.index ?? "none"}`;
     default:
@@ -137,6 +143,8 @@ function responseText<L extends LogVocabulary, P extends OrderedLog<L>, R>(
       return `readable at ${r.index}`;
     case "valueLost":
       return `not proposed: ${r.reason}`;
+    case "attendance":
+      return r.hasMajority ? "a majority works" : `no majority works: not ${[...r.absent, ...r.unable].join(", ")}`;
     case "noted":
       return "noted";
     case "checkpointed":

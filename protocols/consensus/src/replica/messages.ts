@@ -40,6 +40,8 @@ export type ReplicaRequest =
    * usable state.
    */
   | { readonly type: "refresh"; readonly reason: string }
+  /** Makes a `ComparingReplica` ask the voters other than `without` whether they work (replica-S33). */
+  | { readonly type: "rollCall"; readonly without: NodeId }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
 
@@ -78,9 +80,21 @@ export type ReplicaResponse<Result> =
    * copy.
    */
   | { readonly type: "valueLost"; readonly reason: string }
+  | Attendance
   /** Acknowledges `health`, `arriving` and `refresh`. */
   | { readonly type: "noted" }
   | LeaderResponse;
+
+/** The result of a roll call among some voters. */
+export interface Attendance {
+  readonly type: "attendance";
+  /** Whether a majority of those voters works. If so, the lists may be incomplete. */
+  readonly hasMajority: boolean;
+  /** The voters that have not answered. */
+  readonly absent: readonly NodeId[];
+  /** The voters that have answered, but have no leader, no usable state, or a machine that hangs. */
+  readonly unable: readonly NodeId[];
+}
 
 export type ReplicaOutput =
   | Extract<LogOutput, { type: "role" | "configuration" }>
@@ -140,6 +154,24 @@ export interface Report extends Quotas {
   /** Whether the sender leads but cannot commit. Its followers then fail their health checks, too. */
   readonly isStalled: boolean;
   readonly digests: readonly Digest[];
+}
+
+/** Asks a voter whether it works. The answer repeats `epoch` and `round`. */
+export interface RollCall {
+  readonly type: "rollCall";
+  readonly epoch: number;
+  readonly round: number;
+}
+
+export interface Present extends Omit<RollCall, "type"> {
+  readonly type: "present";
+  readonly isWorking: boolean;
+}
+
+/** Announces that the sender's checkpoint is due, that its machine is pausing for a snapshot, or neither. */
+export interface SnapshotTurn {
+  readonly type: "turn";
+  readonly stage: "none" | "due" | "pausing";
 }
 
 /** The entry that ends a log. Later entries have no effect. */
@@ -238,6 +270,9 @@ export type ReplicaPeerMessage =
       readonly answer: LeaderResponse;
     }
   | Report
+  | RollCall
+  | Present
+  | SnapshotTurn
   | ValueRequest
   | ValuePart
   | PieceMessage
@@ -311,7 +346,7 @@ export type ReplicaRecord<L extends LogVocabulary> =
 
 export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Message: ReplicaMessage<L>;
-  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values" | "commitMark";
+  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values" | "commitMark" | "turn";
   Record: ReplicaRecord<L>;
   Request: ReplicaRequest;
   Response: ReplicaResponse<Result>;

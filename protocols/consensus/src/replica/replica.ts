@@ -1,7 +1,7 @@
 /**
  * A replicated state machine on top of any ordered log (Raft, Multi-Paxos or Zab). The log only orders entries. The
  * replica adds batching, forwarding to the leader, exactly-once execution, reads, checkpoints and snapshot transfer.
- * Its rules are replica-S1 to replica-S28 of PROTOCOL.md.
+ * Its rules are replica-S1 to replica-S33 of PROTOCOL.md.
  *
  * A command joins a batch in the `Outbox` (`enqueue`), and the batch goes to the leader (`sendBatches`), which proposes
  * it as one log entry (`propose`). Once the log has committed the entry (`output`), every replica executes it
@@ -80,7 +80,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private readonly proposed: ProposedBatches = new ProposedBatches();
   protected readonly reads: Reads = new Reads();
   private readonly leaderRequests: LeaderRequests = new LeaderRequests();
-  protected readonly compaction: Compaction;
+  readonly compaction: Compaction;
   private readonly sender: SnapshotSender = new SnapshotSender();
   readonly receiver: SnapshotReceiver<StateSink<R>>;
   /**
@@ -159,7 +159,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "piece":
         if (record.first) {
           this.pending?.state.discard();
-          this.pending = { origin: record.origin, state: this.execution.receive() };
+          this.pending = { origin: record.origin, state: this.execution.receive(record.origin === undefined) };
           this.lacksPiece = false;
         }
         if (this.lacksPiece) break;
@@ -221,6 +221,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "batchLost":
         return message.epoch === this.epoch ? this.outbox.reportLoss(message.round) : undefined;
       case "report":
+      case "rollCall":
+      case "present":
+      case "turn":
       case "valueRequest":
       case "valuePart":
         return;
@@ -253,7 +256,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
-    if (timer === "values") return; // This timer only exists to trigger the `onIdle` call that follows.
+    if (timer === "values" || timer === "turn") return; // These only exist to trigger the `onIdle` call that follows.
     if (timer === "apply") return this.applyUnlessBlocked(ctx);
     if (timer === "pieces") return this.receiver.onTimeout(ctx);
     if (timer !== "retry") return this.log.onTimer?.(this.logContext(ctx), timer.slice("log:".length));
@@ -281,6 +284,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         return this.leaderRequests.forward(ctx, this.epoch, leader, id, request);
       }
       case "refresh":
+      case "rollCall":
         return this.reject(ctx, id, "unsupported");
       case "health":
       case "arriving":
@@ -415,7 +419,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   /** Sends the log a request, and ignores the response. */
   protected report(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
     const { lagging } = this.compaction;
-    if (request?.type === "snapshotSent" && this.machine.values !== undefined)
+    if (request?.type === "snapshotSent" && (this.machine.values ?? this.machine.external) !== undefined)
       lagging.onProgress(request.to, request.index, ctx.now);
     if (request !== undefined) this.ask(ctx, ++this.requests, request);
   }

@@ -69,6 +69,8 @@ export class ReplicatedState<Result> {
 export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
+  /** Whether this snapshot is a checkpoint that is complete on the disk. */
+  isStored = false;
   /**
    * Set only if this snapshot is a checkpoint. It names the large values that `completed` may delete. These are the
    * ones that the current state released before the checkpoint began (`generation`), and all values of earlier states
@@ -112,6 +114,7 @@ export class StateSource implements SnapshotSource {
   completed(): void {
     const { kept } = this;
     this.kept = undefined;
+    this.isStored = true;
     kept?.values.onCheckpoint(kept.generation);
     for (const values of kept?.replaced ?? []) values.drop();
     kept?.disk?.removeOthers();

@@ -12,6 +12,7 @@ import type { Codec } from "@quorate/kernel";
 
 import type { ValueRef } from "../values/value-disk.ts";
 import type { Values } from "../values/values.ts";
+import type { ExternalState } from "./external-state.ts";
 import type { Slices } from "./slices.ts";
 
 /** The position of a command in the log. */
@@ -22,6 +23,8 @@ export interface Applied {
   readonly timeMs: number;
   /** Term of the log entry, which differs for each leader. Absent for a command that is applied without a log. */
   readonly term?: number;
+  /** The cluster version at this entry (replica-S14). Absent for a command that is applied without a log. */
+  readonly version?: number;
 }
 
 /**
@@ -105,6 +108,9 @@ export interface StateMachine<Result> {
    */
   readonly isBusy?: boolean;
 
+  /** For such a machine: what its work outside the replica needs. Its digests replace those of {@link digest}. */
+  readonly external?: ExternalState;
+
   /**
    * The latest cluster version that this release supports. Default 1.
    *
@@ -147,8 +153,11 @@ export interface StateMachine<Result> {
   /** Opens a consistent snapshot of the current state, without later commands. Several may be open at a time. */
   snapshot(): SnapshotSource;
 
-  /** Begins to build a state from a snapshot, without changing the current state. */
-  receive(): SnapshotSink;
+  /**
+   * Begins to build a state from a snapshot, without changing the current state.
+   * @param isOwn - Whether the snapshot is this member's own checkpoint, which was taken of this very machine.
+   */
+  receive(isOwn?: boolean): SnapshotSink;
 
   /** Replaces the current state by one from {@link receive}, after its `finish`. */
   install(state: SnapshotSink): void;

@@ -117,6 +117,9 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
     transferEnded: [14, { ...transfer, index: uint }],
     forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
     batchLost: [21, { epoch: uint, round: uint }],
+    rollCall: [22, { epoch: uint, round: uint }],
+    present: [23, { epoch: uint, round: uint, isWorking: bool }],
+    turn: [24, { stage: oneOf(["none", "due", "pausing"]) }],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [
       31,

@@ -185,7 +185,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
           this.recovered(record.generation);
           break;
         }
-        this.recoverCommitted(record.seal.index);
+        this.recoverSealed(record.seal.index);
         this.append(record.generation, record.seal);
         break;
       case "snapshot": {
@@ -215,11 +215,18 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
    * Queues the recovered entries up to an engine switch at index `seal` for output. The switch was recorded on disk, so
    * they are committed, even if no member is left to confirm that (virtual-log-G4).
    */
-  private recoverCommitted(seal: Index): void {
+  private recoverSealed(seal: Index): void {
     const first = this.delivered + this.undelivered.length + 1;
     if (first > seal) return;
     const entries = this.current.log.entries(first, seal);
     this.undelivered = [...this.undelivered, ...entries.slice(0, -1), asNoop(entries.at(-1)!)];
+  }
+
+  recoverCommitted(index: Index): Entry | undefined {
+    // The entries before an engine switch are output at the start, and later ones must not overtake them.
+    const entry = this.undelivered.length > 0 ? undefined : this.current.log.recoverCommitted?.(index);
+    if (entry !== undefined) this.delivered = index;
+    return entry;
   }
 
   private create(generation: Generation, start: Index): Loglet {

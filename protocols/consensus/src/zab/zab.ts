@@ -102,6 +102,12 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     this.commitIndex = Math.max(this.commitIndex, this.log.recover(record));
   }
 
+  override recoverCommitted(index: Index): Entry | undefined {
+    const entry = super.recoverCommitted(index);
+    if (entry !== undefined) this.log.settledIndex = Math.max(this.log.settledIndex, index);
+    return entry;
+  }
+
   onStart(ctx: Ctx): void {
     const { lost, firstLost, acceptedEpoch, settledIndex } = this.log;
     if (lost.size > 0) ctx.note({ type: "damaged", from: firstLost, entries: lost.size });

@@ -30,6 +30,8 @@ export interface Settings extends Omit<HostOptions, "members"> {
   readonly cluster: string;
   readonly logger: Log;
   readonly onFatal: (error: unknown) => void;
+  /** False if this member may join a cluster, but must not help to found one. Default true. */
+  readonly mayFound?: boolean;
 }
 
 /** In a browser, the package resolves this import to `no-defaults.ts`, so that bundlers never see a Node module. */
@@ -41,7 +43,10 @@ const nodeDefaults = () => import("@quorate/host/node-defaults");
  * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its resources.
  * @throws TypeError that names the wrong option.
  */
-export async function createHost(options: HostOptions, onFatal: (error: unknown) => void): Promise<Host> {
+export async function createHost(
+  options: HostOptions & Pick<Settings, "mayFound">,
+  onFatal: (error: unknown) => void,
+): Promise<Host> {
   if (options.transport !== undefined || options.storage !== undefined) {
     return createPortableNode(options, onFatal, true);
   }

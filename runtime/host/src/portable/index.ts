@@ -2,6 +2,7 @@
 
 export { soon, unref } from "@quorate/net/turn";
 
+export { type BackupFormat, type Frame, FrameWriter, readFrames } from "../core/backup-frames.ts";
 export type { Driver } from "../core/driver.ts";
 export { HostError, type HostErrorData } from "../core/errors.ts";
 export type { Group, GroupStatus, Member, ReadLevel } from "../core/group/group.ts";

@@ -10,6 +10,7 @@ import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quo
 import { forwardingLogger } from "@quorate/net/logging";
 import { DataDirectory } from "@quorate/storage";
 
+import { HostError } from "../core/errors.ts";
 import { Node } from "../server/node.ts";
 import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../server/transport/certificates.ts";
 import { Transport as TcpLinks } from "../server/transport/transport.ts";
@@ -23,14 +24,16 @@ const MIN_SECRET_LENGTH = 16;
 /** A `PortableNode` sends everything through one of the TCP transport's channels. */
 const CHANNEL = 1;
 
-export function createNode(settings: Settings): Node {
+export async function createNode(settings: Settings): Promise<Node> {
   const { name, cluster: seed, dataDir = "", onFatal } = settings;
+  await refuseSeed(dataDir, portableSeed(settings), "with a `transport`");
   const logger = forwardingLogger(settings.logger);
   return new Node({
     ...tcpOptions(settings),
     name,
     seed,
     dataDir,
+    ...(settings.mayFound === false && { founders: [], foundsAlone: settings.members.size === 1 }),
     // Always allow a rejoin, because instances of an application come and go, often without their disks.
     rejoin: true,
     logger,
@@ -77,6 +80,7 @@ export function tcpTransport(settings: Settings): Transport {
 export function diskLog(settings: Settings): OpenLog {
   return async ({ onRecord, onDurable, onFailure }) => {
     const owner = { seed: portableSeed(settings), nodeId: settings.name };
+    await refuseSeed(settings.dataDir ?? "", settings.cluster, "without a `transport`");
     const directory = await DataDirectory.open({ path: settings.dataDir ?? "", ...owner });
     const wal = await directory.openWal({ onDurable, onFailure }, onRecord).catch(async (error: unknown) => {
       await directory.close();
@@ -98,6 +102,15 @@ export function diskLog(settings: Settings): OpenLog {
       },
     };
   };
+}
+
+/** @throws HostError if the directory has the seed that the other kind of node would give it. */
+async function refuseSeed(dataDir: string, seed: string, how: string): Promise<void> {
+  // Opening the directory reports any other problem.
+  const identity = await DataDirectory.identityOf(dataDir).catch(() => undefined);
+  if (identity?.seed !== seed) return;
+  const reason = `${dataDir} was created ${how}, and a cluster cannot change between TCP and a transport of your own. Open it as before, or restore a backup into a new cluster`;
+  throw new HostError({ code: "unusableData", reason });
 }
 
 /**

@@ -24,9 +24,14 @@ export interface Transport {
   open(endpoint: Endpoint): void | Promise<void>;
   /**
    * Tells the transport the addresses of all members, including this one. It is called after `open`, and whenever they
-   * change.
+   * change. If it throws for an address from the cluster's log, it is called again without that member.
    */
   setMembers?(addresses: ReadonlyMap<string, string>): void;
+  /**
+   * Throws if this transport could not use an address, so that `addMember` and `updateMember` refuse it. The address is
+   * `""` if the caller has given none.
+   */
+  checkAddress?(address: string): void;
   /**
    * Sends a message without waiting. The transport may keep `message`, which nobody else uses afterwards. If the
    * recipient is unknown, unreachable or far behind, it drops the message instead of throwing or queueing without limit.

@@ -45,7 +45,7 @@ test("a node that knocks without a usable address stops no member", async (t) =>
   const [a] = await Promise.all([network.start(t, "a", members), network.start(t, "b", members)]);
   await a.write();
   await network.start(t, "x", { a: "at-a", x: "" });
-  await until(() => network.warnings.some((text) => text.includes("no member cannot be answered")));
+  await until(() => network.warnings.some((text) => text.includes("x cannot be reached")));
   await a.write();
   assert.deepEqual(a.errors, []);
 });

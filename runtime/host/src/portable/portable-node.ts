@@ -38,6 +38,8 @@ export interface PortableNodeOptions {
   readonly openLog: OpenLog;
   /** False if the processes stay correct when they lose their records, so that a member may come back with an empty log. */
   readonly isPersistent: boolean;
+  /** False if this member may join a cluster, but must not help to found one. Default true. */
+  readonly mayFound?: boolean;
   readonly logger: Log;
   /** Called if the node stops because of an error after it has started. */
   readonly onFatal: (error: unknown) => void;
@@ -215,7 +217,7 @@ export class PortableNode {
 
   private startAdmission(log: MemberLog): void {
     const { name: self, run, turn, warnings } = this;
-    const { members: configured, cluster: seed, isPersistent, logger } = this.options;
+    const { members: configured, cluster: seed, isPersistent, mayFound = true, logger } = this.options;
     const founders = isPersistent ? [...configured.keys()].toSorted() : [];
     this.durable = this.appended = log.durablePosition;
     for (const [id, each] of this.hosted) if (this.deferred.has(id)) each.defer();
@@ -226,7 +228,7 @@ export class PortableNode {
         seed,
         contacts: contactsOf(configured),
         address: configured.get(self),
-        founders,
+        founders: mayFound ? founders : [],
         founding: isPersistent ? "all" : "none",
         foundsAlone: founders.length === 1,
         // Only a replicated group can take in a new storage. Any other process would go on without its records.
@@ -351,8 +353,8 @@ export class PortableNode {
   }
 
   /**
-   * The members in this node's log, or in its options if the log has none. An address in the options wins, because nothing
-   * changes the one in the log when a member moves.
+   * The members in this node's log, or in its options if the log has none. If the two have different addresses for a member,
+   * either may be out of date. The options win, unless the member itself gives the address that is in the log.
    */
   private get members(): ReadonlyMap<NodeId, string> {
     const configured = this.options.members;
@@ -360,11 +362,9 @@ export class PortableNode {
     return new Map(
       this.groups.flatMap(({ log: { configuration } }) =>
         members(configuration).map((member) => {
-          const address = configured.get(member) || traitsOf(configuration, member).address;
-          return [
-            member,
-            address || (this.standing?.peers.find(({ name }) => name === member)?.address ?? ""),
-          ] as const;
+          const { address: logged } = traitsOf(configuration, member);
+          const { address: given = "" } = this.standing?.peers.find(({ name }) => name === member) ?? {};
+          return [member, (given === logged && logged) || configured.get(member) || logged || given] as const;
         }),
       ),
     );
@@ -380,24 +380,39 @@ export class PortableNode {
     if (JSON.stringify([...addresses]) === this.addresses) return;
     this.addresses = JSON.stringify([...addresses]);
     try {
-      this.setMembers(
-        addresses,
-        new Map([...addresses].filter(([name]) => known.has(name) || options.members.has(name))),
-      );
+      this.setMembers(addresses);
     } catch (error) {
       this.fail(error);
     }
   }
 
-  /** Passes on all addresses, or else only the members', because any node may knock and give one that the transport rejects. */
-  private setMembers(all: ReadonlyMap<NodeId, string>, ofMembers: ReadonlyMap<NodeId, string>): void {
-    const { transport } = this.options;
+  /**
+   * Passes on all addresses that the transport accepts. One that comes from the log, or from a node that knocks, costs
+   * only the connection to that node, because no restart could correct it.
+   * @throws The transport's error for an address in this member's own options.
+   */
+  private setMembers(all: ReadonlyMap<NodeId, string>): void {
+    const { transport, members: configured } = this.options;
     try {
-      transport.setMembers?.(all);
-    } catch (error) {
-      transport.setMembers?.(ofMembers);
-      this.warnings.warn(this.name, `a node that is no member cannot be answered: ${String(error)}`);
+      return transport.setMembers?.(all);
+    } catch {
+      // The error does not say which address is at fault, so the doubtful ones are tried one by one.
     }
+    let usable = new Map([...all].filter(([name, address]) => configured.get(name) === address));
+    for (const [name, address] of all) {
+      if (usable.has(name)) continue;
+      const more = new Map(usable).set(name, address);
+      try {
+        transport.setMembers?.(more);
+        usable = more;
+      } catch (error) {
+        this.warnings.warn(
+          name,
+          `${name} cannot be reached, because the transport rejects its address: ${String(error)}`,
+        );
+      }
+    }
+    transport.setMembers?.(usable);
   }
 
   private onMembers(): void {

@@ -55,11 +55,11 @@ export function webSocketTransport(options: string | WebSocketOptions = {}): Tra
   const connections = new Map<string, RelayConnection>();
   let urls = new Map<string, string>();
   let endpoint: Endpoint;
-  const urlOf = (member: string, address: string): string => {
+  const urlOf = (address: string, member: string = "a member"): string => {
     const url = address || shared || "";
     if (/^(wss?|https?):\/\//.test(url) && URL.canParse(url)) return url;
     throw new TypeError(
-      `the relay of ${member} must be a ws:// or wss:// URL, but is "${url}": pass it to webSocketTransport, or as the address in \`members\``,
+      `the relay of ${member} must be a ws:// or wss:// URL, but is "${url}": pass it to webSocketTransport, or as the member's address`,
     );
   };
   const retain = (wanted: ReadonlySet<string>): void => {
@@ -71,8 +71,9 @@ export function webSocketTransport(options: string | WebSocketOptions = {}): Tra
   };
   return {
     open: (own) => void (endpoint = own),
+    checkAddress: (address) => void urlOf(address),
     setMembers(addresses) {
-      urls = new Map(Array.from(addresses, ([member, address]) => [member, urlOf(member, address)]));
+      urls = new Map(Array.from(addresses, ([member, address]) => [member, urlOf(address, member)]));
       retain(new Set(urls.values()));
       for (const url of urls.values()) {
         if (connections.has(url)) continue;
@@ -103,6 +104,9 @@ class RelayConnection {
   private retry: NodeJS.Timeout | undefined;
   private readonly probing: NodeJS.Timeout;
   private hasHeard = true;
+  /** Bytes that were passed to the socket, and how many of them had left its buffer at the last probe. */
+  private offeredBytes = 0;
+  private drainedBytes = 0;
 
   constructor(connect: () => WebSocketLike, endpoint: Endpoint, isHome: boolean) {
     this.connect = connect;
@@ -114,7 +118,7 @@ class RelayConnection {
   }
 
   send(to: string, message: Uint8Array): void {
-    if (this.socket !== undefined) offer(this.socket, frameOf(to, message));
+    if (this.socket !== undefined) this.offeredBytes += offer(this.socket, frameOf(to, message));
   }
 
   close(): void {
@@ -126,6 +130,7 @@ class RelayConnection {
   private use(socket: WebSocketLike): void {
     this.socket = socket;
     this.hasHeard = true;
+    this.offeredBytes = this.drainedBytes = 0;
     socket.binaryType = "arraybuffer";
     socket.addEventListener("open", () => this.send(this.endpoint.name, Uint8Array.of(Number(this.isHome))));
     socket.addEventListener("message", (event) => {
@@ -147,7 +152,12 @@ class RelayConnection {
    */
   private probe(): void {
     if (this.socket === undefined) return;
-    if (!this.hasHeard && this.socket.bufferedAmount === 0) return this.reconnect();
+    const { bufferedAmount } = this.socket;
+    const drainedBytes = this.offeredBytes - bufferedAmount;
+    // On a slow link, the echo of the last probe may still wait behind other data. That data must be moving, though.
+    const isDraining = bufferedAmount > 0 && drainedBytes > this.drainedBytes;
+    if (!this.hasHeard && !isDraining) return this.reconnect();
+    this.drainedBytes = drainedBytes;
     this.hasHeard = false;
     this.send("", new Uint8Array(0));
   }
@@ -210,8 +220,11 @@ export function webSocketRelay(...more: never[]): (socket: WebSocketLike, member
   };
 }
 
-function offer(socket: WebSocketLike, frame: Uint8Array<ArrayBuffer>): void {
-  if (socket.readyState === OPEN && socket.bufferedAmount < UNSENT_BYTES) socket.send(frame);
+/** Sends a frame unless the socket cannot take it. Returns the number of bytes that it has taken. */
+function offer(socket: WebSocketLike, frame: Uint8Array<ArrayBuffer>): number {
+  if (socket.readyState !== OPEN || socket.bufferedAmount >= UNSENT_BYTES) return 0;
+  socket.send(frame);
+  return frame.length;
 }
 
 const header = new Writer();

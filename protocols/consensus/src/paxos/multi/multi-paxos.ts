@@ -121,6 +121,14 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     }
   }
 
+  override recoverCommitted(index: Index): Entry | undefined {
+    const entry = this.log.entryAt(index);
+    if (entry === undefined || entry.kind === "seal") return undefined;
+    this.commitIndex = this.log.learn(this.commitIndex, index);
+    this.deliveredIndex = index;
+    return entry;
+  }
+
   onStart(ctx: Ctx): void {
     this.highestRound = this.promised.round;
     this.deliver(ctx);

@@ -9,6 +9,7 @@
  */
 
 import {
+  type Attendance,
   type ComparingReplica,
   type Configuration,
   type EngineName,
@@ -336,6 +337,16 @@ export class Group<Result> {
   }
 
   /**
+   * Asks the voters other than `without` whether they can serve clients. It takes up to three seconds if some are down.
+   * @throws HostError `rejected` or `timeout`.
+   */
+  async rollCall(without: NodeId, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Attendance> {
+    const response = await this.ask({ type: "rollCall", without: diskIdIn(this.disks, without) }, timeoutMs);
+    if (response.type === "attendance") return withNames(response);
+    throw failure(response);
+  }
+
+  /**
    * Replaces a member's lost disk with a new one in the group's membership, and resolves when the change is committed.
    * Only the node should call this.
    * @throws HostError, as in {@link reconfigure}.
@@ -418,6 +429,31 @@ export class Group<Result> {
     const response = await this.ask({ type: "checkpoint" }, timeoutMs);
     if (response.type === "checkpointed") return response.index;
     throw failure(response);
+  }
+
+  /** Whether the latest checkpoint is complete on the disk. {@link checkpoint} resolves when its writing begins. */
+  get isCheckpointStored(): boolean {
+    return this.replica.compaction.checkpoints.lastState?.isStored === true;
+  }
+
+  /** Bytes of the entries that were applied since the latest checkpoint, and of those that wait to be applied. */
+  get logSizes(): { readonly appliedBytes: number; readonly queuedBytes: number } {
+    const { compaction, execution } = this.replica;
+    return { appliedBytes: compaction.checkpoints.loggedBytes, queuedBytes: execution.queuedBytes };
+  }
+
+  /** Whether the machine's work outside the replica has made no progress for several seconds. */
+  get isMachineStalled(): boolean {
+    return this.replica.isMachineStalled;
+  }
+
+  /**
+   * Returns the commands in this node's log that {@link machine} has not got, whether they are committed or not. The
+   * last survivor of a cluster needs them, because it may not have heard that they were acknowledged.
+   */
+  unconfirmedCommands(): readonly Uint8Array[] {
+    const { log, execution, applied } = this.replica;
+    return log.knownIndex > applied ? execution.commandsIn(log.entries(applied + 1, log.knownIndex)) : [];
   }
 
   /**

@@ -8,6 +8,7 @@ import {
   type EngineName,
   engines,
   type LogSettings,
+  NEW_DISK,
   REPLICA_DEFAULTS,
   type ReplicaConfig,
   replicaMessageCodec,
@@ -125,6 +126,7 @@ export function hostGroup<Result>(
     group.emit({ type: "fault", reason, isPermanent });
     if (isPermanent) node.onFatal(new HostError({ code: "halted", group: name, reason }));
     else if (reason === "") logger.info("serves clients again");
+    else if (reason.startsWith(NEW_DISK)) logger.info(`serves no client yet: ${reason}`);
     else logger.error(`serves no client: ${reason}`);
   };
   const routing = new DiskRouting(node.transport, () => log.configuration);

@@ -1,0 +1,125 @@
+/** Changes of members and of the leader. The protocols keep each change safe, and this file keeps it from causing an outage. */
+
+import { type CallOptions, cancelled, LONGEST_TIMER_MS, pause, QuorateError, waitFor } from "@quorate/calls";
+import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
+import { type Group, HostError, publicError } from "@quorate/host/portable";
+
+import type { Requests } from "./requests.ts";
+
+/** Pause before a membership change or a leadership transfer is retried. */
+const RETRY_MS = 100;
+/** The reasons to refuse a change that pass by themselves, besides those that `publicError` knows. */
+const PASSING: ReadonlySet<ChangeProblem> = new Set(["outdated", "lagging"]);
+
+export class Administration {
+  private readonly group: Group<number>;
+  private readonly requests: Requests;
+
+  constructor(group: Group<number>, requests: Requests) {
+    this.group = group;
+    this.requests = requests;
+  }
+
+  /** Adds a member. That cannot cost the majority, because a member votes only once it has caught up. */
+  async add(node: string, address: string | undefined, isVoter: boolean, options: CallOptions): Promise<void> {
+    const change = { type: "add", node, as: isVoter ? "voter" : "learner", address } as const;
+    await this.retry(options, (left) => this.send(this.group.reconfigure([change], { timeoutMs: left() }), options));
+  }
+
+  remove(node: string, options: CallOptions): Promise<void> {
+    return this.retry(options, (left) => this.change(node, [{ type: "remove", node }], left, options));
+  }
+
+  update(node: string, address: string | undefined, isVoter: boolean | undefined, options: CallOptions): Promise<void> {
+    const { group, requests } = this;
+    return this.retry(options, async (left) => {
+      // What has to change depends on the present members, which this one may not have heard of yet.
+      await requests.caughtUp({ signal: options.signal, timeoutMs: left() });
+      const member = group.members.find((each) => each.node === node);
+      const changes: MembershipChange[] = [];
+      if (member === undefined || (address ?? member.address) !== member.address) {
+        changes.push({ type: "describe", node, address });
+      }
+      if (isVoter !== undefined && member?.part !== (isVoter ? "voter" : "learner")) {
+        changes.push({ type: isVoter ? "promote" : "demote", node });
+      }
+      if (changes.length > 0) await this.change(node, changes, left, options);
+    });
+  }
+
+  transfer(to: string | undefined, options: CallOptions): Promise<string> {
+    return this.retry(options, (left) => {
+      // A member that belongs to no cluster yet knows no members, and cannot tell.
+      const { voters, outgoing } = this.group.log.configuration;
+      if (to !== undefined && voters.length > 0 && ![...voters, ...outgoing].includes(to)) {
+        throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
+      }
+      return this.send(this.group.transfer(to, left()), options);
+    });
+  }
+
+  /** Changes a member. If it is a voter, it may be lost by that, so the others must have a working majority without it. */
+  private async change(
+    node: string,
+    changes: readonly MembershipChange[],
+    left: () => number,
+    options: CallOptions,
+  ): Promise<void> {
+    const { group } = this;
+    // The leader refuses the change if the members are no longer the ones that were checked, as after a second removal.
+    const { configurationIndex: basedOn, configuration } = group.log;
+    const { voters } = configuration;
+    // A member that belongs to no cluster yet knows no voters.
+    const isAtRisk = voters.length === 0 || (voters.length > 1 && voters.includes(node));
+    if (isAtRisk) await this.checkMajority(node, left(), options);
+    await this.send(group.reconfigure(changes, { timeoutMs: left(), basedOn }), options);
+  }
+
+  private async checkMajority(name: string, timeoutMs: number, { signal }: CallOptions): Promise<void> {
+    const { group } = this;
+    const asked = group.rollCall(name, LONGEST_TIMER_MS).catch((cause: unknown) => {
+      throw new QuorateError("unavailable", "the other members could not be asked", "never", { cause });
+    });
+    const { hasMajority, absent, unable } = await waitFor(asked, { signal, timeoutMs }, "no answer from the members");
+    const others = group.log.configuration.voters.filter((voter) => voter !== name);
+    if (hasMajority) return;
+    const without = `without ${name}, the voters ${others.join(", ")} would have no working majority`;
+    if (absent.length > 0 && 2 * absent.length >= others.length) {
+      const advice = `no answer from ${absent.join(", ")}. Start or remove the members that are down first`;
+      throw new QuorateError("refused", `nothing was changed: ${without}: ${advice}`);
+    }
+    throw new QuorateError("unavailable", `${without}, because ${unable.join(", ") || "they"} cannot serve calls now`);
+  }
+
+  private send<T>(request: Promise<T>, { signal }: CallOptions): Promise<T> {
+    return waitFor(request, { signal }, "no answer", "unknown");
+  }
+
+  /**
+   * Repeats an attempt while it is rejected without effect for a temporary reason, such as an election.
+   * @param attempt - Gets a function that returns the milliseconds that are left.
+   */
+  private async retry<T>(options: CallOptions, attempt: (left: () => number) => Promise<T>): Promise<T> {
+    const { requests } = this;
+    const { signal, timeoutMs = requests.timeoutMs } = options;
+    const deadlineMs = performance.now() + Math.min(timeoutMs, LONGEST_TIMER_MS);
+    const left = (): number => Math.max(1, Math.ceil(deadlineMs - performance.now()));
+    for (;;) {
+      requests.checkOpen();
+      try {
+        return await attempt(left);
+      } catch (cause) {
+        const isPassing =
+          cause instanceof HostError && cause.data.code === "changeRefused" && PASSING.has(cause.data.problem);
+        const error = isPassing
+          ? new QuorateError("unavailable", cause.message, "never", { cause })
+          : publicError(cause);
+        if (!(error instanceof QuorateError)) throw error;
+        requests.checkOpen(error.outcome);
+        if (error.code !== "unavailable" || error.outcome !== "never" || left() < 2 * RETRY_MS) throw error;
+      }
+      await pause(RETRY_MS, { signal });
+      if (signal?.aborted === true) throw cancelled(signal);
+    }
+  }
+}
