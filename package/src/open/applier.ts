@@ -193,7 +193,11 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * be no result, because the application receives the command only as part of a snapshot.
    */
   claim(position: number, caller: Caller): boolean {
-    if (position <= this.storedPosition) this.failAsForeign(position - 1);
+    if (position <= this.storedPosition) {
+      // The failure closes the replica, which then rejects the call with the reason.
+      this.failAsForeign(position - 1);
+      return true;
+    }
     if (this.lastCommand?.position !== position) return false;
     this.lastCommand.caller = caller;
     return true;

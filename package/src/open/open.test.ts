@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
 import v8 from "node:v8";
 
@@ -91,7 +92,12 @@ for (const kept of [0, 3, 40]) {
 
 for (const call of ["execute", "read"]) {
   test(`the data of another cluster's machine is noticed at the first ${call}`, async (t) => {
-    const replica = await new Members(t, "a").open("a", { machine: new StoredJournal(["old"]) });
+    const members = new Members(t, "a");
+    await assert.rejects(members.open("a", { machine: new StoredJournal(["old"]) }), /but the log is empty/);
+    const first = await members.open("a");
+    await first.read(() => 1);
+    await first.close();
+    const replica = await members.open("a", { machine: new StoredJournal(["old"]) });
     await assert.rejects(call === "read" ? replica.read(() => 1) : replica.execute("x"), /belongs to another cluster/);
   });
 }
@@ -114,6 +120,63 @@ for (const hasIsolatedSnapshots of [false, true]) {
     end.open();
   });
 }
+
+test("asynchronous reads run side by side, and a command waits for them only until they time out", async (t) => {
+  const [members, end] = [new Members(t, "a"), gate()];
+  const replica = await members.open("a");
+  let begun = 0;
+  const slow = async ({ lines }: Journal): Promise<number> => (begun++, await end.opened, lines.length);
+  const reads = [replica.read(slow), replica.read(slow)];
+  await until(() => begun === 2);
+  const executed = replica.execute("x");
+  await until(() => replica.status().queuedCommands === 1);
+  end.open();
+  assert.deepEqual(await Promise.all([...reads, executed]), [0, 0, 1]);
+
+  const [never, controller] = [gate(), new AbortController()];
+  const hanging = replica.read(() => (controller.abort(), never.opened), { signal: controller.signal });
+  await assert.rejects(hanging, { code: "cancelled" });
+  assert.equal(await replica.execute("y"), 2);
+  never.open();
+});
+
+test("after a snapshot on demand, a restart applies no earlier command again", async (t) => {
+  const members = new Members(t, "a");
+  const replica = await members.open("a");
+  await replica.execute("x");
+  await replica.snapshot();
+  assert.equal(replica.status().logBytes, 0);
+  await replica.close({ timeoutMs: 0 });
+  await members.open("a");
+  assert.deepEqual([await members.lines("a"), members.machine("a").positions], [["x"], []]);
+});
+
+test("a backup passes through a file into a new cluster, with commands that begin like the replica's own", async (t) => {
+  const codec = {
+    encode: (line: string) => Buffer.from(line, "latin1"),
+    decode: (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1"),
+  };
+  const [old, fresh, file] = [new Members(t, "a"), new Members(t, "b"), path.join(temporaryDirectory(t), "backup")];
+  const replica = await old.open("a", { machine: Object.assign(new Journal(), { codec }) });
+  const lines = ["\xfe\x02\x01", "x".repeat(600_000)];
+  for (const line of lines) await replica.execute(line);
+  await fs.promises.writeFile(file, await replica.backup());
+  await fresh.open("b").then((restored) => restored.restore(fs.createReadStream(file)));
+  assert.deepEqual(fresh.machine("b").lines, lines);
+  await assert.rejects(fresh.replica("b").restore(fs.readFileSync(file) as never), /needs a stream/);
+});
+
+test("a directory that is opened with another kind of transport is refused for that reason", async (t) => {
+  const transport = { open() {}, send() {}, close() {} };
+  for (const [first, second, message] of [
+    [{}, { transport }, /created without a `transport`/],
+    [{ transport }, {}, /created with a `transport`/],
+  ] as const) {
+    const members = new Members(t, "a");
+    await members.open("a", first).then((replica) => replica.close());
+    await assert.rejects(members.open("a", second), { code: "storage", message });
+  }
+});
 
 test("close waits for the running apply, and rejects the waiting calls", async (t) => {
   const [members, end] = [new Members(t, "a"), gate()];
@@ -146,6 +209,8 @@ test("wrong options are named, and a start that fails releases the directory", a
     [{ protocol: "viewstamped" }, /protocol is viewstamped/],
     [{ machine: { apply() {} } }, /machine\.snapshot must be a function/],
     [{ machine: Object.assign(new Journal(), { position: () => null }) }, /position\(\) returned null/],
+    [{ machine: Object.assign(new Journal(), { version: "2" }) }, /machine\.version is "2"/],
+    [{ machine: Object.assign(new Journal(), { digest: 7 }) }, /machine\.digest must be a function/],
     [{ electionMs: 0 }, /electionMs is 0/],
     [{ electionMs: "500" }, /electionMs is "500"/],
     [{ machine: Object.assign(new Journal(), { codec: JSON }) }, /codec must have the functions/],

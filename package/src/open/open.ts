@@ -87,7 +87,9 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
   const stored = applier.position;
   // A machine with data founds no cluster, because that data may be the last copy of an earlier one. The host reports no
   // failure before it starts, and by then `replica` exists.
-  const host = await createHost({ ...options, mayFound: stored === 0 }, (error) => replica.fail(error));
+  const host = await createHost({ ...options, mayFound: stored === 0 }, (error) => replica.fail(error)).catch(
+    (error: unknown) => Promise.reject(publicError(error)),
+  );
   const group = host.replicate({
     id: 1,
     name: "machine",

@@ -105,6 +105,15 @@ test("a request to a process obeys its signal and the member's timeout, and clos
   await member[Symbol.asyncDispose]();
 });
 
+test("an address that the transport cannot use is refused before it is proposed", async () => {
+  const socket = { binaryType: "", readyState: 0, bufferedAmount: 0, send() {}, close() {}, addEventListener() {} };
+  const transport = webSocketTransport({ connect: () => socket });
+  await using replica = await open({ ...alone(), members: { a: "ws://a" }, transport, machine: journal() });
+  await assert.rejects(replica.addMember("d", "10.0.0.4:7101"), /TypeError: .*must be a ws:/);
+  await assert.rejects(replica.updateMember("a", { address: "10.0.0.4:7101" }), /TypeError: .*must be a ws:/);
+  await assert.rejects(replica.updateMember("a", {}), /needs address or isVoter/);
+});
+
 test("nested options are checked too", async () => {
   const wrong = (options: object) => options as never;
   const tcp = { name: "a", members: { a: "127.0.0.1:0" }, storage: memoryStorage(), machine: journal() };

@@ -1,0 +1,389 @@
+/** Each test takes a cluster of `open` through one situation that an operator meets, in virtual time. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { simulate, type TestContext } from "../entries/testing.ts";
+import {
+  addressesOf,
+  bytesOf,
+  eventually,
+  Member,
+  membersOf,
+  type Replica,
+  sleep,
+  started,
+} from "./simulated.fixture.ts";
+
+const PROTOCOLS = ["raft", "paxos", "zab"] as const;
+
+function scenario(name: string, body: (context: TestContext) => Promise<void>): void {
+  test(name, () => simulate({ seeds: 1, faults: [], timeLimitMs: 120_000 }, body));
+}
+
+/** Executes commands one after the other. Spaces at their ends make the log larger, but not the state. */
+function execute(member: Member, ...commands: string[]): Promise<void> {
+  return member.run(async (replica) => {
+    for (const command of commands) await replica.execute(command);
+  });
+}
+
+const votersOf = ({ replica }: Member): string =>
+  replica!.members.flatMap(({ name, isVoter }) => (isVoter ? [name] : [])).join("");
+
+// Members.
+
+scenario("an address that the transport rejects costs only that member, and can be corrected", async (context) => {
+  const members = membersOf(context, "abc");
+  const [a] = await started(members);
+  await a.run((replica) => replica.addMember("d", "mistyped"));
+  await started(members);
+  await execute(a, "x");
+  assert.ok(a.logged.some((line) => line.startsWith("d cannot be reached")));
+  const d = new Member(context, "d", {});
+  d.members = a.members;
+  d.start();
+  await a.run((replica) => replica.updateMember("d", { address: d.address }));
+  assert.deepEqual(await d.lines(), ["x/1"]);
+});
+
+scenario("a member moves, although the others' options have its old address", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  c.address += "'";
+  await a.run((replica) => replica.updateMember(c.name, { address: c.address }));
+  c.start();
+  await eventually(() => c.lines().catch(() => false));
+  b.stop();
+  await execute(a, "x");
+});
+
+scenario("no live voter can be removed, demoted or moved just after another has died", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  c.stop();
+  for (const change of [
+    (replica: Replica) => replica.removeMember(b.name),
+    (replica: Replica) => replica.updateMember(b.name, { isVoter: false }),
+    (replica: Replica) => replica.updateMember(b.name, { address: "at-nowhere" }),
+  ]) {
+    await assert.rejects(a.run(change), { code: "refused", outcome: "never", message: RegExp(`from ${c.name}`) });
+  }
+  await b.run((replica) => replica.removeMember(c.name));
+  await execute(a, "x");
+});
+
+scenario("of two removals that are only safe alone, one is refused", async (context) => {
+  const members = membersOf(context, "abcd");
+  await started(members);
+  const [a, b, c, d] = members as [Member, Member, Member, Member];
+  await a.run((replica) => replica.transferLeadership("a"));
+  d.stop();
+  // The second request leaves only when the first has been committed, but its roll call has counted the removed member.
+  const second = a.run(async (replica) => {
+    const { group } = replica["parts"];
+    const rollCall = group.rollCall.bind(group);
+    group.rollCall = (name: string) => {
+      group.rollCall = rollCall;
+      return rollCall(name).finally(() => replica.removeMember(b.name));
+    };
+    await replica.removeMember(c.name);
+  });
+  await assert.rejects(second, { code: "refused" });
+  assert.equal(votersOf(a), "acd");
+});
+
+scenario("the last member with the state is removed only when its successor has it", async (context) => {
+  const [a, b] = membersOf(context, "ab") as [Member, Member];
+  await started([a, b]);
+  await execute(a, "x");
+  await a.run((replica) => replica.removeMember("b"));
+  const c = new Member(context, "c", {});
+  c.members = addressesOf([a]);
+  a.snapshotMs = 2000;
+  c.start();
+  await a.run((replica) => replica.addMember("c", c.address));
+  await eventually(() => votersOf(a) === "ac");
+  await a.run((replica) => replica.removeMember("a"));
+  assert.equal(c.restores, 1);
+  a.stop();
+  assert.deepEqual(await c.lines(), ["x/1"]);
+});
+
+scenario("a member that never votes serves calls, and stays so with a new disk", async (context) => {
+  const [a] = await started(membersOf(context, "abc"));
+  const d = new Member(context, "d", {});
+  d.members = a.members;
+  d.start();
+  await a.run((replica) => replica.addMember("d", d.address, { isVoter: false }));
+  await execute(d, "x");
+  d.wipe();
+  d.start();
+  assert.deepEqual(await d.lines(), ["x/1"]);
+  await sleep(2000);
+  assert.equal(votersOf(a), "abc");
+});
+
+// States that differ.
+
+scenario("a member whose digest differs says so, and takes the majority's state", async (context) => {
+  const [a, b] = await started(membersOf(context, "abc"));
+  await execute(a, "x");
+  a.machine!.state.lines.push("wrong");
+  await eventually(() => a.replica!.status().fault);
+  assert.deepEqual(await a.lines(), ["x/1"]);
+  assert.match(a.logged.join(), /the state differs from that of/);
+  assert.deepEqual([a.restores, b.restores, a.replica!.status().fault], [1, 0, undefined]);
+});
+
+scenario("a release that adds a digest does not make the first member with it look wrong", async (context) => {
+  const members = membersOf(context, "abc");
+  const [a, b, c] = await started(members);
+  for (const { machine } of [b, c]) Object.assign(machine!, { digest: undefined });
+  await execute(a, "x");
+  await sleep(6000);
+  assert.deepEqual(
+    members.flatMap(({ logged }) => logged),
+    [],
+  );
+});
+
+scenario(
+  "a new version holds from one position, once all members have it, and older code then stops",
+  async (context) => {
+    const members = membersOf(context, "abc");
+    const [a, b, c] = await started(members);
+    for (const member of members) {
+      await execute(b, `before ${member.name}`);
+      member.version = 2;
+      member.ledger = { position: 0, lines: [], noise: 0 };
+      await started([member]);
+    }
+    await eventually(() => b.replica!.status().version === 2);
+    await execute(b, "after");
+    for (const member of members)
+      assert.deepEqual(await member.lines(), ["before a/1", "before b/1", "before c/1", "after/2"]);
+    c.version = 1;
+    c.start();
+    await eventually(() => c.failure);
+    assert.match(c.failure!.message, /the cluster version is 2/);
+    await execute(a, "x");
+  },
+);
+
+scenario("the first command of a new cluster has the machine's version", async (context) => {
+  const members = membersOf(context, "abc");
+  for (const member of members) {
+    member.version = 3;
+    member.start();
+  }
+  await Promise.all(members.map((member) => execute(member, "x")));
+  assert.deepEqual(await members[0]!.lines(), ["x/3", "x/3", "x/3"]);
+});
+
+scenario("the data with which a cluster was founded outlives each founder's disks", async (context) => {
+  const members = membersOf(context, "abc");
+  for (const member of members) member.ledger.lines.push("initial");
+  const [a, b, c] = await started(members);
+  await execute(a, "x");
+  await eventually(() => c.snapshots.length > 0);
+  b.wipe();
+  await started([b]);
+  c.stop();
+  c.ledger = { position: 0, lines: [], noise: 0 };
+  c.start();
+  for (const member of [b, c]) assert.deepEqual(await member.lines(), ["initial", "x/1"]);
+});
+
+for (const position of [1, 1000]) {
+  scenario(
+    `position ${position} is not trusted beside an empty log, also after a crash in the restore`,
+    async (context) => {
+      const [a, , c] = await started(membersOf(context, "abc", { checkpointBytes: 100 }));
+      await execute(a, "x", "y".padEnd(500));
+      c.wipe({ position, lines: ["foreign"], noise: 0 });
+      c.start();
+      await eventually(() => c.replica);
+      c.machine!.restore = () => sleep(100).then(() => c.start());
+      await eventually(() => c.restores > 0);
+      await execute(c, "z");
+      assert.deepEqual(await c.lines(), ["x/1", "y/1", "z/1"]);
+    },
+  );
+}
+
+scenario("a machine with data does not help to found a cluster, which would overwrite it", async (context) => {
+  const members = membersOf(context, "abc");
+  const ledger = { position: 5, lines: ["the last copy"], noise: 0 };
+  members[0]!.ledger = ledger;
+  for (const member of members) member.start();
+  await assert.rejects(execute(members[1]!, "x"), { code: "unavailable", outcome: "never" });
+  assert.equal(members[0]!.ledger, ledger);
+  assert.match(members[0]!.logged.join(), /position 5, but the log is empty/);
+});
+
+// Slow machines.
+
+scenario("a leader whose apply hangs hands over, says why it serves nothing, and closes", async (context) => {
+  const [a, b] = await started(membersOf(context, "abc"));
+  a.hangs = true;
+  await execute(b, "x");
+  await eventually(() => b.replica!.leader !== undefined && b.replica!.leader !== a.name);
+  await assert.rejects(
+    a.run((replica) => replica.read(() => 1, { timeoutMs: 100 })),
+    /made no progress/,
+  );
+  assert.equal(a.replica!.status().queuedCommands, 1);
+  await a.run((replica) => replica.close());
+  assert.match(a.logged.join(), /still running/);
+});
+
+scenario("members take turns with their snapshots", async (context) => {
+  const members = membersOf(context, "abc", { checkpointBytes: 10_000 });
+  for (const member of members) member.snapshotMs = 500;
+  const [a] = await started(members);
+  await eventually(() => members.every(({ snapshots }) => snapshots.length === 1));
+  await execute(a, "x".padEnd(11_000));
+  await eventually(() => members.every(({ snapshots }) => snapshots.length === 2));
+  await Promise.all(members.map((member) => member.run((replica) => replica.snapshot())));
+  const times = members
+    .flatMap(({ snapshots }) => snapshots)
+    .toSorted(([one], [other]) => one - other)
+    .flat();
+  assert.deepEqual([times.length, times], [18, times.toSorted((one, other) => one - other)]);
+});
+
+scenario("a leader hands over if commands pile up during its snapshot", async (context) => {
+  const [a, b] = await started(membersOf(context, "abc"));
+  a.snapshotMs = 2000;
+  const stored = a.run((replica) => replica.snapshot());
+  await eventually(() => a.replica!["parts"].applier.isPaused);
+  await execute(b, ...Array.from({ length: 7 }, () => "x".padEnd(1 << 20)));
+  await stored;
+  assert.notEqual(b.replica!.leader, a.name);
+});
+
+scenario("a snapshot that is still being written counts with its whole size", async (context) => {
+  const [a] = membersOf(context, "a", { checkpointBytes: 1000 }) as [Member];
+  a.paddingBytes = 8 << 20;
+  await started([a]);
+  await execute(a, ...Array.from({ length: 30 }, () => "x".padEnd(20_000)));
+  const { snapshotBytes, logBytes } = a.replica!.status();
+  assert.deepEqual([a.snapshots.length, snapshotBytes > 8 << 20, logBytes > 500_000], [1, true, true]);
+});
+
+scenario("the leader's status shows a member that lags", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  c.stop();
+  await execute(a, "x", "y");
+  await sleep(2000);
+  assert.deepEqual(
+    new Set(a.replica!.status().followers),
+    new Set([
+      { name: b.name, isReachable: true, lagEntries: 0 },
+      { name: c.name, isReachable: false, lagEntries: 2 },
+    ]),
+  );
+  assert.deepEqual(b.replica!.status().followers, []);
+});
+
+for (const protocol of PROTOCOLS) {
+  scenario(`on ${protocol}, a restart keeps no entries in memory that the machine has stored`, async (context) => {
+    const members = membersOf(context, "ab", { protocol });
+    const [a, b] = await started(members);
+    await execute(a, "first");
+    await b.run((replica) => replica.snapshot());
+    await execute(a, ...Array.from({ length: 6 }, (_, i) => `${i}`.padEnd(1 << 20)));
+    b.ledger = await b.run((replica) => replica.read(({ state }) => structuredClone(state)));
+    await execute(a, "not stored");
+    b.start();
+    await eventually(() => b.replica);
+    assert.throws(() => b.replica!["parts"].group["replica"].log.entries(4, 4), /the range is/);
+    await eventually(() => execute(b, "last").then(() => true));
+    assert.deepEqual([await b.lines(), b.restores], [await a.lines(), 0]);
+  });
+
+  scenario(`on ${protocol}, a survivor's backup has a command of whose commit it has not heard`, async (context) => {
+    const [a, b, c] = await started(membersOf(context, "abc", { protocol }));
+    b.stop();
+    await execute(a, "x");
+    const before = await a.run((replica) => bytesOf(replica.backup()));
+    a.machine!.apply = async () => (context.network.isolate(a.name), 0);
+    await execute(a, "y");
+    await assert.rejects(
+      c.run((replica) => replica.backup({ timeoutMs: 1000 })),
+      { code: "unavailable" },
+    );
+    const backup = await c.run((replica) => bytesOf(replica.backup({ survivor: true })));
+    assert.deepEqual(c.machine!.state.lines, ["x/1"]);
+
+    const [d, e] = await started(membersOf(context, "de", { protocol }));
+    await d.run((replica) => replica.restore(backup));
+    await assert.rejects(
+      e.run((replica) => replica.restore(before)),
+      { code: "refused", message: /has a state/ },
+    );
+    await execute(e, "z");
+    assert.deepEqual([await e.lines(), e.replica!.position], [["x/1", "y/1", "z/1"], 3]);
+  });
+}
+
+// Restores.
+
+async function backupWith(context: TestContext, name: string, version: number = 1): Promise<Uint8Array[]> {
+  const [member] = membersOf(context, name) as [Member];
+  Object.assign(member, { version, paddingBytes: 600_000 });
+  member.start();
+  await execute(member, name);
+  return member.run((replica) => bytesOf(replica.backup()));
+}
+
+scenario("of two restores at once, exactly one succeeds, and all members have its state", async (context) => {
+  const backups = [await backupWith(context, "x"), await backupWith(context, "y")];
+  const members = await started(membersOf(context, "abc"));
+  const results = await Promise.allSettled(
+    backups.map((each, i) => members[i]!.run((replica) => replica.restore(each))),
+  );
+  const winners = ["x/1", "y/1"].filter((_, i) => results[i]!.status === "fulfilled");
+  for (const member of members) assert.deepEqual(await member.lines(), winners);
+});
+
+scenario(
+  "a restore that breaks off leaves a cluster that serves nothing, until another one succeeds",
+  async (context) => {
+    const [backup, later] = [await backupWith(context, "x"), await backupWith(context, "y", 2)];
+    const [a, b] = await started(membersOf(context, "abc"));
+    const flipped = backup.with(2, backup[2]!.with(100, 1));
+    for (const [chunks, message] of [
+      [later, /version 2/],
+      [[Uint8Array.of(1)], /is not a backup/],
+      [[...backup, ...backup], /damaged/],
+      [backup.slice(0, -1), /incomplete/],
+      [flipped, /damaged.*serves nothing/],
+    ] as const) {
+      await assert.rejects(
+        a.run((replica) => replica.restore(chunks)),
+        { code: "refused", message },
+      );
+    }
+    await assert.rejects(execute(b, "early"), { code: "unavailable", outcome: "never", message: /restoring/ });
+    await assert.rejects(b.lines(), /restoring/);
+    await b.run((replica) => replica.restore(backup));
+    assert.deepEqual(await a.lines(), ["x/1"]);
+  },
+);
+
+scenario("a member that gets a new disk in the middle of a restore ends with the whole backup", async (context) => {
+  const backup = await backupWith(context, "x");
+  const [a, , c] = await started(membersOf(context, "abc"));
+  async function* slowly(): AsyncGenerator<Uint8Array> {
+    yield* backup.slice(0, 3);
+    await sleep(100);
+    c.wipe({ position: 1, lines: ["foreign"], noise: 0 });
+    c.start();
+    await eventually(() => c.replica?.status().fault?.includes("restoring"));
+    await sleep(1000);
+    c.start();
+    yield* backup.slice(3);
+  }
+  await a.run((replica) => replica.restore(slowly()));
+  assert.deepEqual(await c.lines(), ["x/1"]);
+});
