@@ -1,6 +1,7 @@
 // machine.mjs: a SQLite database as a state machine.
 import { createReadStream, createWriteStream, renameSync } from "node:fs";
 import { pipeline } from "node:stream/promises";
+import { crc32 } from "node:zlib";
 
 import Database from "better-sqlite3";
 import { Refusal } from "quorate/consensus";
@@ -16,7 +17,7 @@ export class SqliteMachine {
     this.db.exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
-      CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position`);
+      CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`);
   }
 
   // After a restart, the replica continues with the command after this one.
@@ -24,12 +25,19 @@ export class SqliteMachine {
     return this.db.prepare("SELECT position FROM _replica").pluck().get();
   }
 
+  // Members compare this checksum of all results so far, and so notice if one of them computes something else.
+  digest() {
+    return this.db.prepare("SELECT digest FROM _replica").pluck().get();
+  }
+
   // The position is stored in the same transaction as the changes, so no command is applied twice.
   apply({ sql, args = [] }, position) {
     const transaction = this.db.transaction(() => {
-      this.db.prepare("UPDATE _replica SET position = ?").run(position);
       const statement = this.db.prepare(sql);
-      return statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
+      const result = statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
+      const digest = crc32(JSON.stringify([sql, args, result]), this.digest());
+      this.db.prepare("UPDATE _replica SET position = ?, digest = ?").run(position, digest);
+      return result;
     });
     try {
       return transaction();

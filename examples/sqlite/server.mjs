@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
 
 import { open } from "quorate/consensus";
 
@@ -13,6 +14,7 @@ mkdirSync(name, { recursive: true });
 
 const replica = await open({
   name,
+  cluster: process.env.CLUSTER ?? "seats",
   members: { a: `${host}:7101`, b: `${host}:7102`, c: `${host}:7103` },
   dataDir: `${name}/log`,
   machine: new SqliteMachine(`${name}/db.sqlite`),
@@ -23,12 +25,19 @@ const replica = await open({
 });
 replica.on("leader", (leader) => console.log(`the leader is ${leader ?? "unknown"}`));
 
+async function resultOf(request) {
+  if (request.url === "/status") return replica.status();
+  if (request.url === "/snapshot") return replica.snapshot();
+  if (request.url === "/restore") return replica.restore(request.iterator({ destroyOnReturn: false }));
+  const { sql, args } = await json(request);
+  return request.url === "/execute" ? replica.execute({ sql, args }) : replica.read((db) => db.all(sql, args));
+}
+
 async function answer(request, response) {
   try {
-    const { sql, args } = await json(request);
-    const result =
-      request.url === "/execute" ? await replica.execute({ sql, args }) : await replica.read((db) => db.all(sql, args));
-    response.end(JSON.stringify(result));
+    if (request.url === "/backup") await pipeline(await replica.backup(), response);
+    else if (request.url === "/rescue") await pipeline(await replica.backup({ survivor: true }), response);
+    else response.end(JSON.stringify(await resultOf(request)));
   } catch (error) {
     // Only errors of the cluster have an outcome. If it is "unknown", the command may still be applied.
     response.statusCode = error.outcome === undefined ? 400 : 503;

@@ -134,9 +134,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * member's snapshot is always restored, because the machine may hold the data of another cluster, or a wrong state.
    */
   receive(isOwn: boolean = false): SnapshotSink {
-    return new IncomingSnapshot(isOwn, ({ position }) => {
-      // Position 0 does not tell the state with which the cluster was founded from an empty one.
-      const isContained = isOwn && position > 0 && position <= this.storedPosition;
+    return new IncomingSnapshot(isOwn, ({ position, isRestoring }) => {
+      // A machine at position 0 may have the state with which the cluster was founded, or may have lost it.
+      const isContained = isOwn && !isRestoring && this.storedPosition > 0 && position <= this.storedPosition;
       return isContained ? undefined : this.spools.open();
     });
   }

@@ -59,6 +59,8 @@ class Steps {
 export async function storeSnapshot({ group, requests }: BackupParts, options: CallOptions): Promise<void> {
   const steps = new Steps(options);
   await requests.caughtUp(steps.short);
+  // A checkpoint needs an entry, and only Raft writes one before the first command.
+  if (group.appliedIndex === 0) return;
   await requests.call(steps.long, (call) => {
     const stored = async (): Promise<void> => {
       await group.checkpoint(LONGEST_TIMER_MS);
@@ -83,7 +85,7 @@ export async function openBackup(
     readonly unconfirmed: readonly Uint8Array[];
   }>(steps.short, (call) => {
     requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", () => {
-      if (isSurvivor && group.appliedIndex === 0) return call.reject(refused("this member has no state: use another"));
+      if (isSurvivor && group.hasNoState) return call.reject(refused("this member has no state: use another"));
       call.resolve({ snapshot: applier.snapshot(), unconfirmed: isSurvivor ? group.unconfirmedCommands() : [] });
     });
   });
@@ -117,12 +119,15 @@ export async function openBackup(
 
 /** Picks the application's commands from those in a log. */
 function commandsOf(logged: readonly Uint8Array[], committed: number): readonly Uint8Array[] {
-  return logged.flatMap((bytes) => {
+  const commands: Uint8Array[] = [];
+  for (const bytes of logged) {
     const control = readControl(bytes);
-    if (control === undefined || control.type === "command") return [control?.bytes ?? bytes];
-    if (committed === 0) throw refused("the cluster was still restoring a backup: restore that one again");
-    return [];
-  });
+    if (control === undefined || control.type === "command") commands.push(control?.bytes ?? bytes);
+    // After the first command, a restore has no effect.
+    else if (committed + commands.length === 0)
+      throw refused("the cluster was still restoring a backup: restore that one again");
+  }
+  return commands;
 }
 
 function* framesOf(

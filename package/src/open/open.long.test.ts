@@ -121,6 +121,22 @@ test("a new member gets the state as a snapshot and votes, and a removed one sto
   assert.equal(await d.execute("with b alone"), lines.length + 1);
 });
 
+test("a member that was added later moves to another address, and the others need no restart", async (t) => {
+  const members = new Members(t, "ab");
+  await members.openAll();
+  const [a, at] = [members.replica("a"), (address: string) => ({ members: { ...members.addresses, d: address } })];
+  const first = await members.open("d", at(members.addressOf("d")));
+  await a.addMember("d", members.addressOf("d"));
+  await until(() => a.members.filter(({ isVoter }) => isVoter).length === 3);
+  await first.close();
+  await assert.rejects(a.removeMember("b"), { code: "refused", message: /no answer from d/ });
+  await a.updateMember("d", { address: members.addressOf("e") });
+  const moved = await members.open("d", at(members.addressOf("e")));
+  await members.lines("d");
+  await members.replica("b").close();
+  assert.equal(await moved.execute("x"), 1);
+});
+
 for (const [what, machineOf] of [
   ["an empty disk", () => new StoredJournal()],
   ["only its machine's data", () => new StoredJournal(["x"])],

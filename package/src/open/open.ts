@@ -145,7 +145,7 @@ function checkAddress(options: HostOptions, name: string, address: string | unde
   // Only a transport of the application knows what its addresses look like.
   if (options.transport !== undefined) {
     const listed = Object.entries(options.members).find(([member]) => member === name)?.[1];
-    return options.transport.checkAddress?.(address ?? listed ?? "");
+    return detached(() => options.transport!.checkAddress?.(address ?? listed ?? ""));
   }
   const isReachable =
     address === undefined ? Object.hasOwn(options.members, name) : parseAddress(address) !== undefined;

@@ -111,10 +111,7 @@ export class Requests {
 
   private hold(call: Call, commandBytes: number, send: () => void): void {
     call.outcome = "never";
-    if (this.heldBytes >= HELD_BYTES) {
-      this.held = this.held.filter((each) => each.call.isWaiting);
-      this.heldBytes = this.held.reduce((sum, { bytes }) => sum + bytes, 0);
-    }
+    while (this.held[0]?.call.isWaiting === false) this.heldBytes -= this.held.shift()!.bytes;
     if (this.heldBytes >= HELD_BYTES) return call.reject(overloaded());
     this.held.push({ call, bytes: commandBytes + CALL_BYTES, send });
     this.heldBytes += commandBytes + CALL_BYTES;

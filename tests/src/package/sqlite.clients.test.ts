@@ -16,6 +16,7 @@ import { blocksOf } from "./documented-code.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/state-machine.md";
+const OPERATIONS = "docs/guides/state-machine-operations.md";
 const NAMES = ["a", "b", "c"];
 const KEYS = ["k", "l", "m"];
 /** Appending is not idempotent, so a command that was applied twice shows in every later read. */
@@ -31,9 +32,11 @@ before(async () => {
 });
 after(() => installed.remove());
 
+let cluster = "seats";
+
 async function start(name: string): Promise<void> {
   const args = ["server.mjs", name, String(portOf(name))];
-  const program = new Program(process.execPath, args, { HOST }, { cwd: installed.directory });
+  const program = new Program(process.execPath, args, { HOST, CLUSTER: cluster }, { cwd: installed.directory });
   programs.set(name, program);
   await program.prints(/is listening/);
 }
@@ -125,6 +128,69 @@ test("the guide's database is linearizable while members are killed and lose the
   }
   await clients.stop();
   assert.equal(judge(clients.recorder.history()).verdict, "linearizable");
+});
+
+test("the guide's database goes through a release, a backup, the loss of two disks and a recovery", async (t) => {
+  const inFolder = (name: string): string => path.join(installed.directory, name);
+  const guide = fs.readFileSync(path.join(ROOT, OPERATIONS), "utf8");
+  /** Runs the line of the guide's shell commands that contains these words. */
+  const follow = (words: string) => {
+    const line = guide.split("\n").find((each) => each.includes("curl") && each.includes(words))!;
+    return installed.succeeds(line.replace("127.0.0.1", HOST).replace("curl", "curl --noproxy '*'"));
+  };
+  const reset = async (): Promise<void> => {
+    await Promise.all(Array.from(programs.values(), (program) => program.killed()));
+    for (const name of NAMES) fs.rmSync(inFolder(name), { recursive: true, force: true });
+  };
+  const seats = async (name: string) => (await send(name, "query", "SELECT seat FROM seats")).body;
+  const book = (name: string, seat: string) => send(name, "execute", "INSERT INTO seats VALUES (?)", [seat]);
+  const cancel = async () => (await send("a", "execute", "DELETE FROM seats WHERE seat = 'none'")).status;
+  atEnd(t, reset);
+  await reset();
+  const server = fs.readFileSync(path.join(ROOT, "examples/sqlite/server.mjs"), "utf8");
+  installed.write("machine.mjs", fs.readFileSync(path.join(ROOT, "examples/sqlite/machine.mjs"), "utf8"));
+  installed.write("server.mjs", server);
+  await Promise.all(NAMES.map(start));
+  await until(async () => (await send("a", "execute", "CREATE TABLE IF NOT EXISTS seats (seat)")).status === 200);
+  await book("a", "1A");
+
+  installed.write(
+    "machine-2.mjs",
+    blocksOf(OPERATIONS).find((block) => block.startsWith("// machine-2.mjs"))!,
+  );
+  installed.write("server.mjs", server.replace("./machine.mjs", "./machine-2.mjs"));
+  for (const name of NAMES) {
+    assert.equal(await cancel(), 200);
+    await programs.get(name)!.killed();
+    await start(name);
+    await seats(name);
+  }
+  await until(async () => (await send("a", "status", "")).body.version === 2);
+  assert.equal(await cancel(), 400);
+  await follow("/snapshot");
+  await follow("/backup");
+  fs.renameSync(inFolder("seats.backup"), inFolder("earlier.backup"));
+
+  await programs.get("c")!.killed();
+  await book("b", "2B");
+  await programs.get("b")!.killed();
+  for (const name of ["b", "c"]) fs.rmSync(inFolder(name), { recursive: true });
+  await follow("/rescue");
+  for (const expected of [["1A", "2B"], ["1A"]]) {
+    await reset();
+    cluster += "-2";
+    await Promise.all(NAMES.map(start));
+    await follow("/restore");
+    assert.equal(await cancel(), 400);
+    await book("c", "3C");
+    for (const name of NAMES)
+      assert.deepEqual(
+        await seats(name),
+        [...expected, "3C"].map((seat) => ({ seat })),
+      );
+    await assert.rejects(follow("/restore"), /has a state already/);
+    fs.copyFileSync(inFolder("earlier.backup"), inFolder("seats.backup"));
+  }
 });
 
 test("the guide's typed machine compiles and runs, and its wrong command does not compile", async () => {

@@ -88,6 +88,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected transfer: { readonly id: RequestId | undefined; readonly to: NodeId } | undefined;
   /** Earliest time at which the leader may start an automatic leadership transfer. Set after a transfer has failed. */
   private noTransferBefore = NEVER;
+  /** The only learners that may be promoted automatically, if the layer above has set a limit. */
+  private mayPromote: readonly NodeId[] | undefined;
 
   get lastIndex(): Index {
     return this.log.lastIndex;
@@ -564,9 +566,15 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     const { configuration } = this;
     if (configuration.promotable.length === 0 || this.transfer !== undefined) return;
     if (this.isSealed || this.changeProblem(undefined) !== undefined) return;
-    const node = configuration.promotable.find((one) => this.isCaughtUp(ctx, one));
+    const node = configuration.promotable.find(
+      (one) => this.mayPromote?.includes(one) !== false && this.isCaughtUp(ctx, one),
+    );
     if (node === undefined) return;
     this.reconfigure(ctx, leadership, withPromoted(configuration, node), undefined);
+  }
+
+  limitPromotions(nodes: readonly NodeId[]): void {
+    this.mayPromote = nodes;
   }
 
   /** Answers the request for a membership change, once its final configuration is committed. */

@@ -199,6 +199,9 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
    */
   recoverCommitted?(index: Index): Entry | undefined;
 
+  /** From now on, the log promotes a learner by itself only if it is among `nodes`. By default, catching up is enough. */
+  limitPromotions?(nodes: readonly NodeId[]): void;
+
   /** Returns the entries `first` to `last`, both included, which must be in this log. */
   entries(first: Index, last: Index): readonly Entry[];
 

@@ -79,6 +79,13 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private isSlow = false;
   private isReportedSlow = false;
   /**
+   * Whether this disk has joined the cluster with a stored state that it must not use, and has no other one on it yet
+   * (replica-S29).
+   */
+  private isNew = false;
+  /** The bytes of committed entries that were waiting when the machine's present pause began. */
+  private pausedAtBytes: number | undefined;
+  /**
    * Set while the voters' state checksums differ and none has a majority. Holds a description, and the number of report
    * intervals that the disagreement has lasted.
    */
@@ -113,9 +120,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     return this.progress.isStalled;
   }
 
+  /** Whether this is a new disk that still waits for its first snapshot, so that its machine may hold anything. */
+  get hasNoState(): boolean {
+    return this.isNew && this.applied === 0;
+  }
+
   /** Whether this member can serve clients now, so that it counts in a roll call. */
   private get isWorking(): boolean {
-    return this.leader !== undefined && this.hasCaughtUp && this.fault === "" && !this.isMachineStalled;
+    const hasState = this.hasCaughtUp && this.fault === "" && !this.isNew;
+    return hasState && this.leader !== undefined && !this.isMachineStalled;
   }
 
   // Handlers.
@@ -150,6 +163,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override onStart(ctx: Ctx<L, R>): void {
+    // Only the founders' disks have no tag.
+    this.isNew = this.machine.external?.isStored === true && tagOf(ctx.self) !== "" && this.applied === 0;
     super.onStart(ctx);
     const { index } = this.commitMark;
     if (index > 0) this.report(ctx, { type: "committed", index });
@@ -181,6 +196,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (from === this.leader && message.version > supported) {
       this.execution.stop = { type: "halted", reason: laterVersionText(message.version, supported) };
     }
+    this.limitPromotions();
     this.compare(ctx);
     this.proposeSettings(ctx);
   }
@@ -201,6 +217,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // replicas stop at the same index, so take a checksum there too.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
+    this.limitPromotions();
+    this.isNew &&= this.compaction.checkpoints.lastState?.isStored !== true;
     this.reportHealth(ctx);
     this.dispute &&= { ...this.dispute, intervals: this.dispute.intervals + 1 };
     this.compare(ctx);
@@ -263,14 +281,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override output(ctx: Ctx<L, R>, value: LogOutput): void {
-    // Only the founders' disks have no tag. Any other one must not replay the log on whatever its machine holds (replica-S29).
-    if (value.type === "committed" && value.index === 1 && this.machine.external?.isStored && tagOf(ctx.self) !== "") {
+    if (value.type === "committed" && value.index === 1 && this.isNew) {
       this.execution.stop ??= { type: "discarded", reason: NEW_DISK };
       ctx.setTimer("report", 0);
     }
     super.output(ctx, value);
+    if (value.type !== "role" || value.role !== "leader") return;
+    this.limitPromotions();
     // A new leader should propose settings at once. Use a timer, because the log is still in the middle of its step.
-    if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
+    ctx.setTimer("report", 0);
   }
 
   override record(record: L["Record"]): ReplicaRecord<L> {
@@ -339,17 +358,23 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * soon stop all commands (replica-S23), so it hands over before that (replica-S30).
    */
   private reportHealth(ctx: Ctx<L, R>): void {
-    const isPilingUp =
-      this.machine.external?.isPaused === true && 4 * this.execution.queuedBytes > this.config.queuedBytes;
+    const { queuedBytes } = this.execution;
+    this.pausedAtBytes = this.machine.external?.isPaused === true ? (this.pausedAtBytes ?? queuedBytes) : undefined;
+    const isPilingUp = 4 * (queuedBytes - (this.pausedAtBytes ?? queuedBytes)) > this.config.queuedBytes;
     const slow = this.isSlow || this.isCongested || this.isMachineStalled || isPilingUp;
     if (slow === this.isReportedSlow) return;
     this.isReportedSlow = slow;
     this.report(ctx, { type: "health", slow });
   }
 
+  /** A new disk may have the whole log but no state. If it voted, an operator would take it for a full copy (replica-S29). */
+  private limitPromotions(): void {
+    if (this.machine.external?.isStored === true) this.log.limitPromotions?.(this.reports.sources);
+  }
+
   private get ownReport(): Report {
     const { supported, settings, stop, digests } = this.execution;
-    const isUsable = stop === undefined;
+    const isUsable = stop === undefined && !this.isNew;
     return {
       type: "report",
       supported,
@@ -423,7 +448,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
     const { sources } = this.reports;
     if (sources.length === 0 || this.receiver.isReceiving) return;
-    const request = { type: "sendSnapshot", to: ctx.self, atLeast: this.applied } as const;
+    const request = { type: "sendSnapshot", to: ctx.self, atLeast: Math.max(this.applied, 1) } as const;
     // Send without waiting for the disk, because this only asks for data.
     ctx.sendEagerly(sources[ctx.choose(sources.length)]!, request);
   }
@@ -449,7 +474,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    if (this.execution.stop === undefined) return super.sendSnapshot(ctx, to, requestedBy);
+    if (this.execution.stop === undefined && !this.hasNoState) return super.sendSnapshot(ctx, to, requestedBy);
     // Report the failure only if this node's log asked for the snapshot. If another node asked, that node gives up
     // after a timeout.
     if (requestedBy === undefined) this.unsent.push(to);

@@ -543,6 +543,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     return this.current.log.entries(first, last);
   }
 
+  limitPromotions(nodes: readonly NodeId[]): void {
+    this.current.log.limitPromotions?.(nodes);
+  }
+
   get start(): Index {
     return this.current.start;
   }

@@ -442,6 +442,11 @@ export class Group<Result> {
     return { appliedBytes: compaction.checkpoints.loggedBytes, queuedBytes: execution.queuedBytes };
   }
 
+  /** Whether this is a new disk whose machine must not be used until a snapshot has arrived. */
+  get hasNoState(): boolean {
+    return this.replica.hasNoState;
+  }
+
   /** Whether the machine's work outside the replica has made no progress for several seconds. */
   get isMachineStalled(): boolean {
     return this.replica.isMachineStalled;

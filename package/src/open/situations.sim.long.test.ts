@@ -91,7 +91,7 @@ scenario("of two removals that are only safe alone, one is refused", async (cont
   assert.equal(votersOf(a), "acd");
 });
 
-scenario("the last member with the state is removed only when its successor has it", async (context) => {
+scenario("a new member votes only when it has the state, so that its predecessor can go", async (context) => {
   const [a, b] = membersOf(context, "ab") as [Member, Member];
   await started([a, b]);
   await execute(a, "x");
@@ -102,10 +102,20 @@ scenario("the last member with the state is removed only when its successor has 
   c.start();
   await a.run((replica) => replica.addMember("c", c.address));
   await eventually(() => votersOf(a) === "ac");
+  assert.deepEqual([c.restores, c.snapshots.length], [1, 1]);
   await a.run((replica) => replica.removeMember("a"));
-  assert.equal(c.restores, 1);
   a.stop();
+  c.start();
   assert.deepEqual(await c.lines(), ["x/1"]);
+});
+
+scenario("a voter whose machine hangs does not count as working before a removal", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  c.hangs = true;
+  await execute(a, "x");
+  await eventually(() => c.replica!.status().fault);
+  const removing = a.run((replica) => replica.removeMember(b.name, { timeoutMs: 1000 }));
+  await assert.rejects(removing, { code: "unavailable", outcome: "never", message: RegExp(`${c.name} cannot serve`) });
 });
 
 scenario("a member that never votes serves calls, and stays so with a new disk", async (context) => {
@@ -187,6 +197,9 @@ scenario("the data with which a cluster was founded outlives each founder's disk
   await eventually(() => c.snapshots.length > 0);
   b.wipe();
   await started([b]);
+  a.ledger = structuredClone(a.machine!.state);
+  await started([a]);
+  assert.equal(a.restores, 0);
   c.stop();
   c.ledger = { position: 0, lines: [], noise: 0 };
   c.start();
@@ -209,6 +222,31 @@ for (const position of [1, 1000]) {
     },
   );
 }
+
+scenario("a new member that has no state yet does not give its machine's data to another one", async (context) => {
+  const [a] = await started(membersOf(context, "abc"));
+  await execute(a, "x");
+  const added = membersOf(context, "de");
+  for (const member of added) {
+    member.members = { ...a.members, ...member.members };
+    member.ledger = { position: 1, lines: ["foreign"], noise: 0 };
+    member.start();
+  }
+  const [d, e] = added as [Member, Member];
+  await eventually(() => d.replica);
+  // This member hears the others' reports, but no entries.
+  Object.defineProperty(d.replica!["parts"].group["replica"].log, "onMessage", { value() {} });
+  await a.run((replica) => replica.addMember("d", d.address));
+  await a.run((replica) => replica.addMember("e", e.address));
+  await eventually(() => e.replica!["parts"].group["replica"]["reports"]["received"].size === 4);
+  assert.deepEqual(
+    [
+      await e.lines(),
+      e.replica!["parts"].group["replica"]["reports"].sources.filter((id: string) => id.startsWith("d")),
+    ],
+    [["x/1"], []],
+  );
+});
 
 scenario("a machine with data does not help to found a cluster, which would overwrite it", async (context) => {
   const members = membersOf(context, "abc");
@@ -327,6 +365,17 @@ for (const protocol of PROTOCOLS) {
 }
 
 // Restores.
+
+scenario("a member on existing data takes a snapshot and a backup before its log has any entry", async (context) => {
+  const [x] = membersOf(context, "x", { protocol: "zab" }) as [Member];
+  x.ledger.lines.push("initial");
+  await started([x]);
+  await x.run((replica) => replica.snapshot());
+  const backup = await x.run((replica) => bytesOf(replica.backup({ survivor: true })));
+  const [a, b] = await started(membersOf(context, "ab"));
+  await a.run((replica) => replica.restore(backup));
+  assert.deepEqual(await b.lines(), ["initial"]);
+});
 
 async function backupWith(context: TestContext, name: string, version: number = 1): Promise<Uint8Array[]> {
   const [member] = membersOf(context, name) as [Member];
