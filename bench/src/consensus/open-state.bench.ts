@@ -27,7 +27,7 @@ interface Status {
 
 const NAMES = ["a", "b", "c"];
 const SCALE = process.argv.includes("--quick") ? 0.2 : Number(process.env["QUORATE_BENCH_SCALE"] ?? 1);
-const COMMANDS_EACH = Math.round((SCALE * 500e6) / (256 << 10) / NAMES.length);
+const COMMANDS = Math.round((SCALE * 500e6) / (256 << 10));
 /** Each caller sends at most one command in this time, which makes 20 MB per second for the three. */
 const PAUSE_MS = 40;
 const WAIT_MS = 900_000;
@@ -69,7 +69,7 @@ async function peakAfterStart(name: string, isEmpty: boolean): Promise<number> {
 try {
   await Promise.all(NAMES.map(start));
   const [{ peakBytes: idleBytes }] = await Promise.all([ask("a", "read"), ask("b", "read"), ask("c", "read")]);
-  await Promise.all(NAMES.map((name) => ask(name, `load ${COMMANDS_EACH} ${PAUSE_MS}`)));
+  await Promise.all(NAMES.map((name) => ask(name, `load ${COMMANDS} ${PAUSE_MS}`)));
   const statuses = await Promise.all(NAMES.map((name) => ask(name, "read")));
   const restartBytes = await peakAfterStart("c", false);
   const emptyBytes = await peakAfterStart("c", true);

@@ -3,7 +3,7 @@
  * command to a file, keeps nothing in memory, and applies no command during a snapshot.
  *
  * It prints `ready` once it is open, and then answers each line of its input with its status as JSON. For the line
- * `load COMMANDS PAUSE_MS` it first executes that many commands, and for `read` it first catches up.
+ * `load POSITION PAUSE_MS` it first executes commands up to that position, and for `read` it first catches up.
  */
 
 import fs from "node:fs";
@@ -44,14 +44,14 @@ const replica = await open({
 console.log("ready");
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [word, commands, pauseMs] = line.split(" ");
-  if (word === "load") await load(Number(commands), Number(pauseMs));
+  const [word, position, pauseMs] = line.split(" ");
+  if (word === "load") await load(Number(position), Number(pauseMs));
   if (word === "read") await replica.read(() => {});
   console.log(JSON.stringify({ appliedAt, snapshots, restores, peakBytes: process.resourceUsage().maxRSS * 1024 }));
 }
 await replica.close();
 
 /** Executes commands one after the other. A member that catches up from a snapshot may have no result for one. */
-async function load(commands: number, pauseMs: number): Promise<void> {
-  for (let i = 0; i < commands; i++) await Promise.all([replica.execute(COMMAND).catch(() => {}), pause(pauseMs)]);
+async function load(position: number, pauseMs: number): Promise<void> {
+  while (replica.position < position) await Promise.all([replica.execute(COMMAND).catch(() => {}), pause(pauseMs)]);
 }

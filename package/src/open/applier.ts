@@ -296,7 +296,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     const copied = this.copy(await this.untyped.snapshot(), snapshot).then((spool) => {
       if (snapshot.isClosed || jobs.isStopped) return spool.close();
       this.snapshotBytes = spool.length;
-      snapshot.complete({ ...header, position }, spool);
+      return snapshot.complete({ ...header, position }, spool);
     });
     const tracked = jobs.track(copied, " in a snapshot");
     if (this.pausesForSnapshots) await tracked;

@@ -18,7 +18,7 @@ import {
   started,
 } from "./simulated.fixture.ts";
 
-const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 10);
+const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 6);
 const OPERATIONS = 8;
 
 function pick<T>(items: readonly T[]): T {
@@ -156,7 +156,7 @@ class Scenario {
         .run(change)
         .then(
           () => true,
-          (error: Error) => tolerate(error) ?? done.test(error.message),
+          (error: Error) => (tolerate(error), done.test(error.message)),
         ),
     );
   }

@@ -81,9 +81,11 @@ scenario("of two removals that are only safe alone, one is refused", async (cont
   const second = a.run(async (replica) => {
     const { group } = replica["parts"];
     const rollCall = group.rollCall.bind(group);
-    group.rollCall = (name: string) => {
+    group.rollCall = async (name: string) => {
       group.rollCall = rollCall;
-      return rollCall(name).finally(() => replica.removeMember(b.name));
+      const attendance = await rollCall(name);
+      await replica.removeMember(b.name);
+      return attendance;
     };
     await replica.removeMember(c.name);
   });

@@ -146,12 +146,13 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private recoverCommitted(index: Index): void {
     this.commitMark.index = index;
     const { log, execution, machine } = this;
+    const canSkip = (): boolean => machine.external?.isAhead === true && execution.isIdle;
     // Without a checkpoint, nothing shows that the stored state comes from this log.
-    if (machine.external?.isAhead !== true || this.applied === 0 || !execution.isIdle) return;
+    if (this.applied === 0 || !canSkip()) return;
     const { checkpoints } = this.compaction;
     const step = (): number => Math.floor(checkpoints.loggedBytes / SKIPPED_KEEP_BYTES);
     const before = step();
-    while (this.applied < index && machine.external.isAhead && execution.isIdle) {
+    while (this.applied < index && canSkip()) {
       const entry = log.recoverCommitted?.(this.applied + 1);
       if (entry === undefined) break;
       execution.commit(this.applied + 1, [entry]);
