@@ -126,10 +126,10 @@ export class Checkpoints {
     return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
   }
 
-  /** Whether a checkpoint must not wait for its turn any longer, because the log is twice as long as it should be. */
+  /** Whether a checkpoint must not wait for its turn any longer, because the log has grown far too long. */
   isOverdue(minBytes: number, machine: Sized): boolean {
-    const hasMany = this.loggedEntries >= 2 * Math.max(MIN_ENTRIES, this.lastBytes(machine) / ENTRY_BYTES);
-    return hasMany || this.loggedBytes >= 2 * Math.max(minBytes, this.lastBytes(machine));
+    const hasMany = this.loggedEntries >= MAX_LOG_FACTOR * Math.max(MIN_ENTRIES, this.lastBytes(machine) / ENTRY_BYTES);
+    return hasMany || this.loggedBytes >= MAX_LOG_FACTOR * Math.max(minBytes, this.lastBytes(machine));
   }
 
   /** Size of the last checkpoint. An external state knows that in full while the driver is still reading the pieces. */

@@ -276,7 +276,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const facts = {
       isDue,
       isPaused: machine.external!.isPaused && !this.progress.isGivenUp,
-      isBehind: machine.isBusy === true,
+      isBehind: this.execution.next !== undefined,
     };
     if (turns.update(ctx, facts)) turns.announce(ctx, members(log.configuration));
   }

@@ -18,6 +18,8 @@ type Ctx = Pick<
 
 /** How long a member listens for the others after it has announced that it is due. It has to cover a round trip. */
 const LISTEN_MS = 200;
+/** A member counts as caught up after this long without a backlog. It gets the entries that it has refused only later. */
+const SETTLE_MS = 300;
 /** An announcement counts for this long, unless its sender repeats it. */
 const VALID_MS = 3000;
 
@@ -35,6 +37,8 @@ export class SnapshotTurns {
   private sinceMs = 0;
   /** The turn lasts until this time at most, if the machine has not caught up with the log after its pause. */
   private catchUpEndMs = 0;
+  /** When entries last had to wait for the machine. */
+  private behindAtMs = -Infinity;
   private readonly others: Map<NodeId, { readonly stage: Stage; readonly atMs: number }> = new Map();
 
   /** Whether this member may begin a checkpoint now. */
@@ -56,7 +60,8 @@ export class SnapshotTurns {
     const wasPausing = this.stage === "pausing";
     // A member that works off its backlog cannot stand in for the next one yet. It gets as long as its pause has taken.
     if (isPaused && wasPausing) this.catchUpEndMs = 2 * ctx.now - this.sinceMs;
-    const isPausing = isPaused || (wasPausing && isBehind && ctx.now < this.catchUpEndMs);
+    if (isBehind) this.behindAtMs = ctx.now;
+    const isPausing = isPaused || (wasPausing && ctx.now < Math.min(this.catchUpEndMs, this.behindAtMs + SETTLE_MS));
     const waiting = isDue ? "due" : "none";
     const stage = isPausing ? "pausing" : waiting;
     if (stage === this.stage) return false;
