@@ -106,7 +106,7 @@ const replicaMessage: fc.Arbitrary<ReplicaMessage<RaftVocabulary>> = fc.oneof(
   tagged("batchLost", { epoch: number, round: number }),
   tagged("rollCall", { epoch: number, round: number }),
   tagged("present", { epoch: number, round: number, isWorking: fc.boolean() }),
-  tagged("turn", { stage: fc.constantFrom("none" as const, "due" as const, "pausing" as const) }),
+  tagged("turn", { stage: fc.constantFrom("none" as const, "due" as const, "pausing" as const), ticket: number }),
   tagged("readIndex", { epoch: number, round: number }),
   tagged("readAt", { epoch: number, round: number, index: number }),
   tagged("piece", { ...transfer, index: number, requestSentAt: number, offset: number, data, end }),

@@ -101,7 +101,7 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
     case "present":
       return `present in rollCall ${m.round}${m.isWorking ? "" : ", but not working"}`;
     case "turn":
-      return `turn: ${m.stage}`;
+      return `turn: ${m.stage} with ticket ${m.ticket}`;
     case "report":
       return `report of version ${m.supported}, digest at ${m.digests[0]?.index ?? "none"}`;
     default:

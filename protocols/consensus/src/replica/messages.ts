@@ -172,6 +172,8 @@ export interface Present extends Omit<RollCall, "type"> {
 export interface SnapshotTurn {
   readonly type: "turn";
   readonly stage: "none" | "due" | "pausing";
+  /** The sender's place in the queue of members that are due. */
+  readonly ticket: number;
 }
 
 /** The entry that ends a log. Later entries have no effect. */

@@ -16,9 +16,16 @@ test("replica-S31: a member listens first, and then waits for one that pauses or
     const turns = new SnapshotTurns();
     turns.update(at(0), { ...IDLE, isDue: true });
     assert.equal(turns.isOwn(at(100)), false);
-    turns.onMessage(at(100), from, { type: "turn", stage });
+    turns.onMessage(at(100), from, { type: "turn", stage, ticket: 1 });
     assert.deepEqual([turns.isOwn(at(300)), turns.isOwn(at(5000))], [isOwn, true]);
   }
+});
+
+test("replica-S31: a member that is due again queues behind one that has been waiting, whatever their ids", () => {
+  const turns = new SnapshotTurns();
+  turns.onMessage(at(0), "c", { type: "turn", stage: "due", ticket: 1 });
+  turns.update(at(0), { ...IDLE, isDue: true });
+  assert.equal(turns.isOwn(at(300)), false);
 });
 
 test("replica-S31: a turn lasts until the member has caught up, but at most twice as long as its pause", () => {

@@ -2,8 +2,9 @@
  * Lets members take turns with checkpoints for which their machines pause (replica-S31). All members apply the same
  * entries, so their checkpoints fall due at the same moment, and the whole cluster would pause.
  *
- * A member announces that its checkpoint is due, and listens for a moment. It begins unless another member is pausing,
- * or one with a lower id is due too. Only speed depends on this, so a lost message or a silent member does no harm.
+ * A member whose checkpoint is due draws a ticket above all that it knows, announces it, and listens for a moment. It
+ * begins unless another member is pausing, or has a lower ticket, or has the same ticket and a lower id. This is
+ * Lamport's bakery, but only speed depends on it, so a lost message or a silent member does no harm.
  */
 
 import type { Context, NodeId, VocabularyOf } from "@quorate/kernel";
@@ -33,26 +34,28 @@ export interface TurnFacts {
 
 export class SnapshotTurns {
   private stage: Stage = "none";
+  private ticket = 0;
   /** When the present stage began. */
   private sinceMs = 0;
   /** The turn lasts until this time at most, if the machine has not caught up with the log after its pause. */
   private catchUpEndMs = 0;
   /** When entries last had to wait for the machine. */
   private behindAtMs = -Infinity;
-  private readonly others: Map<NodeId, { readonly stage: Stage; readonly atMs: number }> = new Map();
+  private readonly others: Map<NodeId, Omit<SnapshotTurn, "type"> & { readonly atMs: number }> = new Map();
 
   /** Whether this member may begin a checkpoint now. */
   isOwn({ self, now }: Ctx): boolean {
     if (this.stage !== "due" || now < this.sinceMs + LISTEN_MS) return false;
-    for (const [member, { stage, atMs }] of this.others) {
-      if (now - atMs < VALID_MS && (stage === "pausing" || member < self)) return false;
+    for (const [member, { stage, ticket, atMs }] of this.others) {
+      const isAhead = stage === "pausing" || ticket < this.ticket || (ticket === this.ticket && member < self);
+      if (isAhead && now - atMs < VALID_MS) return false;
     }
     return true;
   }
 
-  onMessage(ctx: Ctx, from: NodeId, { stage }: SnapshotTurn): void {
+  onMessage(ctx: Ctx, from: NodeId, { stage, ticket }: SnapshotTurn): void {
     if (stage === "none") this.others.delete(from);
-    else this.others.set(from, { stage, atMs: ctx.now });
+    else this.others.set(from, { stage, ticket, atMs: ctx.now });
   }
 
   /** Works out this member's stage. Returns whether it has changed, so that it has to be announced. */
@@ -67,7 +70,9 @@ export class SnapshotTurns {
     if (stage === this.stage) return false;
     this.stage = stage;
     this.sinceMs = ctx.now;
-    if (stage === "due") ctx.setTimer("turn", LISTEN_MS + 1);
+    if (stage !== "due") return true;
+    this.ticket = 1 + Math.max(0, ...Array.from(this.others.values(), ({ ticket }) => ticket));
+    ctx.setTimer("turn", LISTEN_MS + 1);
     return true;
   }
 
@@ -77,7 +82,8 @@ export class SnapshotTurns {
   }
 
   announce(ctx: Ctx, members: readonly NodeId[]): void {
+    const { stage, ticket } = this;
     // Send without waiting for the disk, because the stage is only a hint.
-    for (const member of members) if (member !== ctx.self) ctx.sendEagerly(member, { type: "turn", stage: this.stage });
+    for (const member of members) if (member !== ctx.self) ctx.sendEagerly(member, { type: "turn", stage, ticket });
   }
 }

@@ -119,7 +119,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
     batchLost: [21, { epoch: uint, round: uint }],
     rollCall: [22, { epoch: uint, round: uint }],
     present: [23, { epoch: uint, round: uint, isWorking: bool }],
-    turn: [24, { stage: oneOf(["none", "due", "pausing"]) }],
+    turn: [24, { stage: oneOf(["none", "due", "pausing"]), ticket: uint }],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [
       31,
