@@ -34,8 +34,8 @@ export type Job =
   | CommandJob
   /** A job that runs alone, such as a snapshot. If it throws or rejects, the machine has failed. */
   | { readonly type: "task"; readonly run: () => unknown }
-  /** A read or a digest. It calls `leave` as soon as later jobs need not wait for it, which may be before it ends. */
-  | { readonly type: "query"; readonly run: (leave: () => void) => Promise<void> };
+  /** A read or a digest. If it returns a promise, it may call `leave` to say that later jobs need not wait for that. */
+  | { readonly type: "query"; readonly run: (leave: () => void) => Promise<void> | undefined };
 
 export interface Worker {
   applyCommand(job: CommandJob): Promise<void> | undefined;
@@ -156,7 +156,9 @@ export class Jobs {
       hasLeft = true;
     };
     this.queries++;
-    void this.track(job.run(leave), "").then(leave);
+    const running = job.run(leave);
+    if (running === undefined) leave();
+    else void this.track(running, "").then(leave);
     return undefined;
   }
 }

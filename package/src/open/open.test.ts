@@ -134,7 +134,9 @@ test("asynchronous reads run side by side, and a command waits for them only unt
   assert.deepEqual(await Promise.all([...reads, executed]), [0, 0, 1]);
 
   const [never, controller] = [gate(), new AbortController()];
-  const hanging = replica.read(() => (controller.abort(), never.opened), { signal: controller.signal });
+  const hanging = replica.read(() => (begun++, never.opened), { signal: controller.signal });
+  await until(() => begun === 3);
+  controller.abort();
   await assert.rejects(hanging, { code: "cancelled" });
   assert.equal(await replica.execute("y"), 2);
   never.open();

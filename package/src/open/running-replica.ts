@@ -19,7 +19,9 @@ import type { Log } from "@quorate/net/log";
 import { Administration } from "./administration.ts";
 import { type Applier, isChunks } from "./applier.ts";
 import { type BackupParts, openBackup, restoreBackup, storeSnapshot } from "./backups.ts";
+import type { Call } from "./calls.ts";
 import { escaped } from "./control.ts";
+import { isThenable } from "./jobs.ts";
 import { CALL_MS, CLOSE_MS } from "./lifetime.ts";
 import type { Chunks, CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 import { overloaded, Requests } from "./requests.ts";
@@ -232,18 +234,14 @@ export class RunningReplica<M extends SomeMachine> {
       const { applier } = this.parts;
       if (applier.jobs.isOverloaded) throw overloaded();
       const call = requests.calls.add("never", options, resolve, reject);
-      const ask = inCallerContext(async (): Promise<void> => {
-        try {
-          call.resolve(await query(applier.machine));
-        } catch (error) {
-          call.reject(error);
-        }
-      });
-      const run = async (leave: () => void): Promise<void> => {
-        if (!call.isWaiting) return;
+      const ask = inCallerContext(() => answer(call, () => query(applier.machine)));
+      const run = (leave: () => void): Promise<void> | undefined => {
+        const running = call.isWaiting ? ask() : undefined;
+        if (running === undefined) return undefined;
         // Once the caller has given up, nobody sees the result, so commands need not wait for the query any longer.
-        call.onEnd(leave);
-        await ask();
+        if (call.isWaiting) call.onEnd(leave);
+        else leave();
+        return running;
       };
       const onReadable = (): void => applier.jobs.add({ type: "query", run });
       // Defer a stale read to the next event loop iteration. It would otherwise finish without yielding, and a loop
@@ -498,6 +496,20 @@ export class RunningReplica<M extends SomeMachine> {
   private emit<Name extends keyof ReplicaEvents<M>>(event: Name, value: ReplicaEvents<M>[Name]): void {
     for (const listener of this.listeners[event])
       notify(this.parts.logger, `a listener for ${event}`, () => listener(value));
+  }
+}
+
+/** Settles a call with the result of a query. Returns a promise only if the query does. */
+function answer(call: Call, query: () => unknown): Promise<void> | undefined {
+  try {
+    const result = query();
+    if (!isThenable(result)) return void call.resolve(result);
+    return Promise.resolve(result).then(
+      (value) => call.resolve(value),
+      (error: unknown) => call.reject(error),
+    );
+  } catch (error) {
+    return void call.reject(error);
   }
 }
 

@@ -14,6 +14,7 @@ import type { Log } from "@quorate/net/log";
  *   return {
  *     open: ({ name, receive }) => void inboxes.set((self = name), receive),
  *     setMembers: () => {},
+ *     checkAddress: () => {},
  *     send: (to, message) => void setTimeout(() => inboxes.get(to)?.(self, message)),
  *     close: () => void inboxes.delete(self),
  *   };
