@@ -6,6 +6,7 @@ import { test } from "node:test";
 import type { SnapshotSource } from "@quorate/consensus";
 
 import { Applier } from "./applier.ts";
+import { REFUSED, writeControl } from "./control.ts";
 import { Journal, StoredJournal } from "./members.fixture.ts";
 import { memorySpool } from "./spool.ts";
 
@@ -76,4 +77,22 @@ test("a snapshot that fails halfway is never ready, and the failure names its ca
   const snapshot = applier.snapshot();
   await assert.rejects(applier.drained(), /in a snapshot: cannot read/);
   assert.equal(snapshot.isReady, false);
+});
+
+test("a piece of a restore that a later one has replaced does not get into that one's state", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const [first, second] = [1, 2].map(() => applier.apply(writeControl({ type: "begin", version: 1 })));
+  const piece = (attempt: number) => applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
+  assert.deepEqual([piece(first!), piece(second!)], [REFUSED, second]);
+});
+
+test("a machine that is ahead of its log gives no digest until the log has caught up", async () => {
+  const applier = new Applier<Journal>(Object.assign(new StoredJournal(["1", "2"]), { digest: () => 7 }), memorySpool);
+  await applier.drained();
+  const digests = ["1", "2"].map((line) => (commit(applier, line), applier.beginDigest()!));
+  await applier.drained();
+  assert.deepEqual(
+    digests.map(({ value }) => typeof value),
+    ["undefined", "number"],
+  );
 });
