@@ -503,14 +503,17 @@ export class RunningReplica<M extends SomeMachine> {
 function answer(call: Call, query: () => unknown): Promise<void> | undefined {
   try {
     const result = query();
-    if (!isThenable(result)) return void call.resolve(result);
-    return Promise.resolve(result).then(
-      (value) => call.resolve(value),
-      (error: unknown) => call.reject(error),
-    );
+    if (isThenable(result)) {
+      return Promise.resolve(result).then(
+        (value) => call.resolve(value),
+        (error: unknown) => call.reject(error),
+      );
+    }
+    call.resolve(result);
   } catch (error) {
-    return void call.reject(error);
+    call.reject(error);
   }
+  return undefined;
 }
 
 function checkName(name: string): void {
