@@ -1,6 +1,8 @@
 import { Global, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { Transactions } from "quorate/transactions";
 
+const { ORDERS_URL = "", ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
+
 /** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
 @Global()
 @Module({
@@ -8,7 +10,9 @@ import { Transactions } from "quorate/transactions";
     {
       provide: Transactions,
       useFactory: () =>
-        new Transactions({ participants: { orders: process.env.ORDERS_URL, stock: process.env.STOCK_URL } }),
+        new Transactions({
+          participants: { orders: { url: ORDERS_URL, replicas: [ORDERS_REPLICA_URL] }, stock: STOCK_URL },
+        }),
     },
   ],
   exports: [Transactions],

@@ -7,6 +7,7 @@
  */
 
 import type { Outcome } from "@quorate/commit";
+import { Future, type Reply } from "@quorate/commit/ledger";
 
 import { isDatabaseBranch } from "../participants/database-branch.ts";
 import type { Branch } from "../participants/participant.ts";
@@ -19,32 +20,41 @@ const END_MS = 5000;
  * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
  *
  * @param decider - The database that stores the decision if other participants must prepare.
- * @returns The removed branches, for {@link endReadOnly}.
- * @throws the error of a branch, or TimeLimit
+ * @param removed - Receives the removed branches, for {@link endReadOnly}.
+ * @param hasFailed - Whether the attempt has failed meanwhile. Its rollback then ends all branches.
+ * @returns The remaining branches, as replies that have already arrived.
+ * @throws the error of a branch
  */
 export async function removeReadOnly(
   branches: Map<string, Promise<Branch>>,
   decider: string | undefined,
-  deadlineMs: number,
-): Promise<readonly Branch[]> {
-  const asked = Array.from(branches, async ([name, begun]) => {
-    const branch = await begun;
-    return { name, branch, vote: isDatabaseBranch(branch) ? await branch.vote() : "written" };
-  });
-  const votes = await within(deadlineMs, Promise.all(asked));
+  removed: Branch[],
+  hasFailed: () => boolean,
+): Promise<ReadonlyMap<string, Reply<Branch>>> {
+  const all = [];
+  for (const [name, begun] of branches) all.push({ name, branch: await begun });
+  const asked = all.map(({ branch }) => (isDatabaseBranch(branch) ? branch.vote() : "written"));
+  const answers = asked.every((vote) => typeof vote === "string")
+    ? asked
+    : await Promise.all(asked.map(async (vote) => vote));
+  const remaining = new Map<string, Reply<Branch>>();
+  if (hasFailed()) return remaining;
+  const votes = all.map(({ name, branch }, index) => ({ name, branch, vote: answers[index] }));
   const writers = votes.filter(({ vote }) => vote === "written");
   const needsDecider = writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
-  const removed: Branch[] = [];
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
-    if (vote === "written" || (decides && vote === "unwritten")) continue;
+    if (vote === "written" || (decides && vote === "unwritten")) {
+      remaining.set(name, Future.of(branch));
+      continue;
+    }
     branches.delete(name);
     // The database that must store the commit decision has a `READ ONLY` branch, which cannot do that. The commit will
     // open a second branch there, so end this one now to free its connection.
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }
-  return removed;
+  return remaining;
 }
 
 /** Ends read-only branches in the background, because the outcome no longer depends on them. */
