@@ -24,6 +24,12 @@ export type CommitRequest =
    * crash.
    */
   | { readonly type: "vote"; readonly tx: TxId; readonly vote: Vote }
+  /**
+   * The resource holds this transaction prepared, and needs its outcome, which follows as a `settle` output. After each
+   * start, send this for every transaction that the resource lists as prepared. The node knows nothing of one that was
+   * prepared just before a crash, if the vote had not reached its disk (commit-P7).
+   */
+  | { readonly type: "recover"; readonly tx: TxId }
   /** The resource has applied the outcome durably. */
   | { readonly type: "applied"; readonly tx: TxId };
 

@@ -140,6 +140,8 @@ export abstract class CommitNode implements AtomicCommit {
       }
       case "vote":
         return this.onOwnVote(ctx, id, request.tx, request.vote);
+      case "recover":
+        return this.onRecover(ctx, id, request.tx);
       case "applied":
         return this.onApplied(ctx, id, request.tx);
       default:
@@ -323,6 +325,20 @@ export abstract class CommitNode implements AtomicCommit {
     this.doubtLater(ctx, tx, branch);
   }
 
+  /** Makes sure that the resource learns the outcome of a transaction that it holds prepared (commit-P7). */
+  private onRecover(ctx: Ctx, id: RequestId, tx: TxId): void {
+    if (parseTxId(tx) === undefined) return ctx.reply(id, { type: "rejected", reason: "unknown" });
+    ctx.reply(id, { type: "noted" });
+    // A branch leads to a `settle` by itself.
+    if (this.branches.has(tx)) return;
+    // Without a branch, this node has either never voted yes, or the resource has applied the outcome since it made its
+    // list. So whatever is still prepared must be rolled back. An ended transaction gets no new branch, because this node
+    // would then tell other participants that it aborted, although it may have committed and been forgotten.
+    const fate = this.ended.fateOf(tx);
+    if (fate === undefined) this.refuse(ctx, tx);
+    else ctx.output({ type: "settle", tx, outcome: fate === "committed" ? fate : "aborted" });
+  }
+
   /**
    * Whether a participant that votes read-only leaves the transaction without learning the outcome. If not, its vote
    * counts as a yes.
@@ -419,12 +435,17 @@ export abstract class CommitNode implements AtomicCommit {
     if (state !== undefined && state !== "working") return isOutcome(state) ? state : undefined;
     const fate = state === undefined ? this.ended.fateOf(tx) : undefined;
     if (fate !== undefined) return fate === "committed" || fate === "aborted" ? fate : undefined;
+    this.refuse(ctx, tx);
+    return "aborted";
+  }
+
+  /** Aborts a transaction on which this participant has not voted. */
+  private refuse(ctx: Ctx, tx: TxId): void {
     this.enter(tx, [], "aborted");
     // Log the refusal before the response leaves. Otherwise this node could report an abort, restart, and then vote
     // yes.
     this.write(ctx, { type: "refused", tx });
     this.settle(ctx, undefined, tx, "aborted");
-    return "aborted";
   }
 
   private enter(tx: TxId, participants: readonly NodeId[], state: Branch["state"]): void {
