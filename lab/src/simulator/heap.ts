@@ -11,7 +11,7 @@ export interface Due {
 export const OUT = -1;
 
 export class Heap<T extends Due> {
-  private readonly items: T[] = [];
+  readonly items: T[] = [];
 
   get size(): number {
     return this.items.length;

@@ -327,6 +327,19 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.network.unclog();
   }
 
+  /** Lets the messages in flight arrive within `ms` milliseconds, except that they still wait for a {@link clog}. */
+  hasten(ms: number): void {
+    checkMs("ms", ms);
+    for (const event of this.queue.items()) {
+      if (event.kind !== "message") continue;
+      const time = Math.max(this.now + ms, this.network.opensAt(event.number, event.host.index));
+      if (time >= event.time) continue;
+      this.queue.remove(event);
+      event.time = time;
+      this.queue.push(event);
+    }
+  }
+
   // Time.
 
   /** Runs all events up to and including `time`, and sets the clock to it. */

@@ -3,6 +3,8 @@
 import { plainText } from "@quorate/kernel";
 
 import { AppProcess, outside } from "./app-process.ts";
+import { HostClock, jumpText } from "./host-clock.ts";
+import { HttpServer } from "./http.ts";
 import type { Host, Self } from "./interfaces.ts";
 import { bodyText, type Envelope, Messaging } from "./messaging.ts";
 import type { AnyFormat } from "./recording.ts";
@@ -36,6 +38,9 @@ export class AppHost<Result> implements WorldNode {
   readonly format: AnyFormat = FORMAT;
   readonly observer: { stopped(): void } = { stopped: () => this.stop() };
   readonly handle: Host<Result>;
+  readonly clock: HostClock;
+  /** The HTTP server of the latest process, which may have crashed. */
+  server!: HttpServer;
   /** Whether the function has returned since the host's last start. */
   hasReturned = false;
   /** How many steps the simulator had taken when this host was added. */
@@ -49,6 +54,7 @@ export class AppHost<Result> implements WorldNode {
   constructor(world: World, definition: HostDefinition<Result>) {
     this.world = world;
     this.definition = definition;
+    this.clock = new HostClock(world);
     const { name } = definition;
     const act = (type: "pause" | "resume" | "crash" | "start") => (): void => {
       outside(() => world.act({ type, node: name }));
@@ -63,6 +69,11 @@ export class AppHost<Result> implements WorldNode {
         if (world.simulation.isUp(name)) act("crash")();
         act("start")();
       },
+      jumpClock: (ms) => {
+        if (!Number.isSafeInteger(ms)) throw new RangeError(`a clock jumps by whole milliseconds, not by ${ms}`);
+        this.clock.testMs += ms;
+        world.note(name, `its clock ${jumpText(ms)}`, "fault");
+      },
     };
     world.addNode(name, this);
     world.simulation.start(name);
@@ -70,30 +81,35 @@ export class AppHost<Result> implements WorldNode {
   }
 
   create(): AppProcess {
-    this.process = new AppProcess(this.definition.name, this.world, () => this.begin());
+    this.process = new AppProcess(this.definition.name, this.world, this.clock, () => this.begin());
+    this.server = new HttpServer(this.process);
     this.messaging = new Messaging(this.process);
     this.hasReturned = false;
     return this.process;
   }
 
-  tolerates(fault: "pause" | "crash"): boolean {
+  tolerates(fault: "pause" | "crash" | "clock"): boolean {
     if (this.definition.isReliable) return false;
     // A host that has finished its work is left alone, because a restart would do all of that work again.
-    return fault === "pause" || !this.hasReturned || this.messaging!.isListening;
+    return fault !== "crash" || !this.hasReturned || this.isListening;
   }
 
   stop(): void {
     this.process?.stop();
   }
 
+  private get isListening(): boolean {
+    return this.messaging!.isListening || this.server.isListening;
+  }
+
   private begin(): void {
     const { name, index, main } = this.definition;
     const [process, messaging] = [this.process!, this.messaging!];
     const run = async (): Promise<void> => {
-      const result = await main(messaging.self(index));
+      const result = await main(messaging.self(index, this.server));
       if (!process.isAlive) return;
       this.hasReturned = true;
-      if (name !== TEST && !messaging.isListening) this.world.note(name, "returns");
+      if (name !== TEST && !this.isListening) this.world.note(name, "returns");
       this.resolve(result);
     };
     const delayMs = name === TEST ? 0 : 1 + this.world.random("starts").below(START_SPREAD_MS);

@@ -10,6 +10,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 
 import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
+import type { HostClock } from "./host-clock.ts";
 import type { World } from "./world.ts";
 
 export const running: AsyncLocalStorage<AppProcess | undefined> = new AsyncLocalStorage();
@@ -38,8 +39,10 @@ interface Task {
 export class AppProcess implements Process<Vocabulary> {
   readonly name: NodeId;
   readonly world: World;
-  /** The source of `Math.random` and of random ids. It continues across restarts, so that ids do not repeat. */
-  readonly random: Random;
+  readonly clock: HostClock;
+  readonly pid: number;
+  /** The reading of the host's monotonic clock when this process started. */
+  readonly startMs: number;
   isAlive = true;
   /** Handles a message from another host. */
   receive: (from: NodeId, message: unknown) => void = () => {};
@@ -50,17 +53,26 @@ export class AppProcess implements Process<Vocabulary> {
    */
   private ctx!: Context<Vocabulary>;
   private readonly tasks = new Map<string, Task>();
-  private readonly crashListeners: (() => void)[] = [];
+  private readonly crashListeners = new Set<() => void>();
   private readonly begin: () => void;
   private count = 0;
   private steps = 0;
+  /** How late the timers fire that the current step starts. It is drawn for the first of them. */
+  private lateMs: number | undefined;
 
   /** @param begin - Called once the process has started, and can schedule tasks. */
-  constructor(name: NodeId, world: World, begin: () => void) {
+  constructor(name: NodeId, world: World, clock: HostClock, begin: () => void) {
     this.begin = begin;
     this.name = name;
     this.world = world;
-    this.random = world.random(`host ${name}`);
+    this.clock = clock;
+    this.pid = world.nextPid++;
+    this.startMs = clock.monotonicMs;
+  }
+
+  /** Returns this host's random numbers for one purpose. They continue across restarts, so that ids do not repeat. */
+  random(purpose: string): Random {
+    return this.world.random(`${purpose} ${this.name}`);
   }
 
   onStart(ctx: Context<Vocabulary>): void {
@@ -97,13 +109,35 @@ export class AppProcess implements Process<Vocabulary> {
     };
   }
 
+  /**
+   * Like {@link after}, but for the user's timers, which follow the host's own clock and may fire late. All timers of
+   * one step are equally late, because code may rely on the order of timers that it starts together.
+   */
+  setTimer(ms: number, run: () => void, isCancelled: () => boolean): () => void {
+    const { clock } = this;
+    this.lateMs ??= clock.latenessMs === 0 ? 0 : this.random("timers").below(clock.latenessMs + 1);
+    const dueMs = clock.monotonicMs + ms + this.lateMs;
+    // The clock may slow down while the timer waits, and a timer must never fire early.
+    const arm = (): (() => void) => this.after(clock.msUntil(dueMs), fire, undefined, isCancelled);
+    const fire = (): void => {
+      if (clock.monotonicMs < dueMs) cancel = arm();
+      else run();
+    };
+    let cancel = arm();
+    return () => cancel();
+  }
+
   send(to: NodeId, message: unknown): void {
     if (this.isAlive) this.ctx.sendEagerly(to, message);
   }
 
-  /** Registers a listener for the crash of this host. It is also called at the end of the run. */
-  onCrash(listener: () => void): void {
-    this.crashListeners.push(listener);
+  /**
+   * Registers a listener for the crash of this host, which is also called at the end of the run. Returns a function
+   * that removes it.
+   */
+  onCrash(listener: () => void): () => void {
+    this.crashListeners.add(listener);
+    return () => void this.crashListeners.delete(listener);
   }
 
   /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
@@ -120,6 +154,8 @@ export class AppProcess implements Process<Vocabulary> {
 
   private step(task: () => void): void {
     this.world.runAfterStep(() => {
+      this.lateMs = undefined;
+      this.world.countStep(this.pid);
       try {
         running.run(this, task);
       } catch (error) {

@@ -110,6 +110,8 @@ class Pipe {
   private unsent: Packet[] = [];
   /** The arrival time of the packet that was sent last. Later packets must not overtake it. */
   private arrivalMs = 0;
+  /** The packets on their way, oldest first. Those that left together are in one array. */
+  private readonly inFlight: Packet[][] = [];
 
   constructor(world: World, from: NodeId, to: NodeId, deliver: (packet: Packet) => void) {
     this.world = world;
@@ -133,9 +135,26 @@ class Pipe {
     const transitMs = world.transitMs(this.from, this.to);
     if (transitMs === undefined) return void world.after(RETRANSMIT_MS, () => this.transmit());
     this.unsent = [];
+    this.inFlight.push(unsent);
     this.arrivalMs = Math.max(this.arrivalMs, world.now + transitMs);
-    world.after(this.arrivalMs - world.now, () => {
-      for (const packet of unsent) this.deliver(packet);
-    });
+    world.heldBack.add(this.release);
+    world.after(this.arrivalMs - world.now, () => this.deliverUpTo(unsent));
+  }
+
+  /** Lets all packets arrive after an ordinary latency, unless the test itself is holding them back. */
+  private readonly release = (): void => {
+    const { world } = this;
+    const opensAt = world.simulation.opensAt(this.from, this.to);
+    const soonMs = Math.max(world.now + world.latencies.longestMs, opensAt === Infinity ? 0 : opensAt);
+    if (this.arrivalMs <= soonMs) return;
+    this.arrivalMs = soonMs;
+    const last = this.inFlight.at(-1)!;
+    world.after(soonMs - world.now, () => this.deliverUpTo(last));
+  };
+
+  private deliverUpTo(last: Packet[]): void {
+    const arrived = this.inFlight.splice(0, this.inFlight.indexOf(last) + 1);
+    if (this.inFlight.length === 0) this.world.heldBack.delete(this.release);
+    for (const packet of arrived.flat()) this.deliver(packet);
   }
 }

@@ -18,7 +18,7 @@ export class EscapeError extends Error {
 }
 
 const ADVICE = {
-  "a socket": "Use cluster.connect() or messages between hosts instead, or pass your code a fake of the service.",
+  "a socket": "Start a host of that name which calls serve, and reach it with fetch. Or use cluster.connect(), or pass your code a fake of the service.",
   "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
   "a child process": "Run that code on a simulated host instead.",
   "another thread": "Use the synchronous form of the call, or pass your code a fake.",
@@ -47,7 +47,6 @@ export function patchEscapes(patches: Patches): void {
     patches.divert(owner, name, (process) => {
       throw escape(process, route, call);
     });
-  forbid(globalThis, "fetch", "a socket", "fetch");
   forbid(net.Socket.prototype, "connect", "a socket", "connect");
   forbid(net.Server.prototype, "listen", "a socket", "listen");
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
@@ -67,13 +66,8 @@ export function patchEscapes(patches: Patches): void {
   }
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
   for (const name of functionsOf(subtle)) forbid(subtle, name, "another thread", `subtle.${name}`);
-  // A socket may have been opened before the simulation, for example by a connection pool. Standard output and standard
-  // error can be sockets too, but writing to them is harmless.
-  patches.divert(net.Socket.prototype, "write", (process, _, original, socket) => {
-    const { fd } = socket as { readonly fd?: number };
-    if (fd === 1 || fd === 2) return outside(original);
-    throw escape(process, "a socket", "write");
-  });
+  // A socket may have been opened before the simulation, for example by a connection pool.
+  forbid(net.Socket.prototype, "write", "a socket", "write");
 }
 
 /** Fails the run if a host has created a resource of a type that leaves the simulation. */
@@ -83,7 +77,7 @@ export function checkResource(process: AppProcess, type: string): void {
 }
 
 /** Fails the run and returns the error. The run fails even if the user's code catches that error and carries on. */
-function escape(process: AppProcess, route: Route, call: string): EscapeError {
+export function escape(process: AppProcess, route: Route, call: string): EscapeError {
   const error = new EscapeError(
     `Code on the host "${process.name}" escaped the simulation through ${route} (${call}). ${ADVICE[route]}`,
   );

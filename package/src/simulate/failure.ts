@@ -9,6 +9,7 @@ import type { TraceFile } from "@quorate/lab";
 
 import type { Line } from "./recording.ts";
 import type { Outcome } from "./run.ts";
+import { TEST } from "./world.ts";
 
 /**
  * The error message shortens a long timeline. It shows the last `LAST_LINES` lines, and `NEAR_FAULT` lines before and
@@ -42,10 +43,18 @@ export class SimulationFailure extends Error {
   }
 }
 
-/** Describes a shrunk run, and writes its trace. `faultsBefore` is the number of faults before shrinking. */
-export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFailure {
+const ID_ADVICE =
+  "Id libraries such as nanoid and uuid keep state between runs, whereas crypto.randomUUID() follows the seed.";
+const STATE_ADVICE = `Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function. If the order of events depends on ids, check their source. ${ID_ADVICE}`;
+
+/**
+ * Describes a failed run, and writes its trace if it has one.
+ * @param faultsBefore - The number of faults before shrinking.
+ * @param isRepeatable - Whether the seed failed in the same way each time.
+ */
+export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: boolean): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
-  const traceFile = writeTrace(outcome);
+  const traceFile = outcome.trace.length === 0 ? undefined : writeTrace(outcome);
   const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
   const lines = [
     `Seed ${seed} failed${where} after ${endMs} ms of virtual time:`,
@@ -57,29 +66,43 @@ export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFai
     ...injected.map(({ text }) => indented(text)),
     "",
     ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
-    `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`,
+    isRepeatable
+      ? `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`
+      : `The seed ran differently when it was repeated, so it may not show this failure again. ${STATE_ADVICE}`,
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
   return new SimulationFailure(lines.join("\n"), outcome, traceFile);
 }
 
-/** Compares two runs of one seed, and throws if they differ. Timelines are compared if both runs recorded one. */
-export function checkRepeated(first: Outcome, second: Outcome): void {
-  const hasTimelines = first.timeline.length > 0 && second.timeline.length > 0;
-  const linesOf = (outcome: Outcome): readonly string[] => [
-    ...(hasTimelines ? timelineText(outcome.timeline).map((line) => line.trim()) : []),
-    `${outcome.endMs} ms  ${outcome.failure ? `fails with ${errorText(outcome)}` : "passes"}`,
-  ];
-  const [one, other] = [linesOf(first), linesOf(second)];
-  const index = one.findIndex((line, i) => line !== other[i]);
-  if (index < 0) return;
+/** Returns the error for two passing runs of one seed whose hosts took their steps at different times. */
+export function notDeterministic(first: Outcome, second: Outcome): SimulationFailure {
   const lines = [
     `Seed ${first.seed} ran differently when it was repeated, so the test is not deterministic.`,
-    `  One run:   ${one[index]}`,
-    `  The other: ${other[index]}`,
-    "Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function.",
+    ...differenceOf(first, second, ({ atMs, node }) => `${atMs} ${node}`),
+    STATE_ADVICE,
   ];
-  throw new SimulationFailure(lines.join("\n"), first.failure ? first : second);
+  return new SimulationFailure(lines.join("\n"), second);
+}
+
+/** Returns a warning if two runs of one seed did the same things at the same times, but with different values. */
+export function valuesWarning(first: Outcome, second: Outcome): string | undefined {
+  const difference = differenceOf(first, second, ({ text }) => text);
+  if (difference.length === 0) return undefined;
+  const title = `Seed ${first.seed} repeats its timing, but not all of its values, so a failure that depends on them may not repeat.`;
+  return [title, ...difference, ID_ADVICE].join("\n");
+}
+
+/** Shows the first lines of two timelines that differ in `aspect`. Returns no lines if there are none. */
+function differenceOf(first: Outcome, second: Outcome, aspect: (line: Line) => string): string[] {
+  const linesOf = ({ timeline, endMs }: Outcome): Line[] => [
+    ...timeline,
+    { atMs: endMs, node: TEST, text: "passes", isFault: false },
+  ];
+  const [one, other] = [linesOf(first), linesOf(second)];
+  const index = one.findIndex((line, i) => i >= other.length || aspect(line) !== aspect(other[i]!));
+  if (index < 0) return [];
+  const [oneText, otherText] = timelineText([one[index]!, other[index] ?? other.at(-1)!]);
+  return [`  One run:   ${oneText!.trim()}`, `  The other: ${otherText!.trim()}`];
 }
 
 function errorText({ failure }: Outcome): string {

@@ -6,20 +6,26 @@
 
 import type { NodeId, Random } from "@quorate/kernel";
 
+import { jumpText } from "./host-clock.ts";
 import { type FaultAction, TEST, type World } from "./world.ts";
 
 /** The kinds of faults that `simulate` can inject. */
-export type FaultKind = "delay" | "cut" | "pause" | "crash" | "kill-leader";
+export type FaultKind = "delay" | "cut" | "pause" | "crash" | "kill-leader" | "clock" | "late-timer";
 
 interface Fault {
   readonly kind: FaultKind;
   readonly atMs: number;
-  /** How long the fault lasts. After a crash, this is the time until the restart. */
+  /**
+   * How long the fault lasts. After a crash, this is the time until the restart. Faults of clocks and timers last until
+   * `calm`, so for them it is the size of the jump, or the longest lateness.
+   */
   readonly forMs: number;
   /** The host or cluster node that the fault hits. `kill-leader` ignores it, and hits whichever node leads by then. */
   readonly node: NodeId;
   /** Whether a delay or cut affects the messages from the node, those to it, or both. */
   readonly way: "from" | "to" | "both";
+  /** What a `clock` fault does. */
+  readonly change?: (typeof CLOCK_CHANGES)[number];
 }
 
 /** A moment in a host's own progress: `afterMs` after its step number `step`, counted from its last start. */
@@ -55,6 +61,10 @@ export interface Injected extends Listed {
  */
 const DURATIONS_MS = [20, 100, 500, 2000, 8000, 16_000, 40_000];
 const WAYS = ["from", "to", "both"] as const;
+const CLOCK_CHANGES = ["forward", "back", "fast", "slow"] as const;
+/** A drifting clock is off by 1%. That is far more than real clocks drift, but a run lasts only minutes. */
+const DRIFT_PERMILLE = 10;
+const LATENESS_MS = [2, 5, 20];
 
 export class Faults {
   readonly injected: Injected[] = [];
@@ -91,13 +101,22 @@ export class Faults {
    * steps so far, and each doubling of the run's length adds about the same number of faults. Each seed also uses only
    * some of the kinds, because faults mask each other (swarm testing, Groce et al. 2012).
    */
-  injectRandomly(allowed: readonly FaultKind[]): void {
+  injectRandomly(kinds: readonly FaultKind[]): void {
+    const disrupt = this.randomDisruptions(kinds.filter((kind) => !isOfTime(kind)));
+    const mistime = this.randomTimeFaults(kinds.filter(isOfTime));
+    this.afterStep = (host) => {
+      disrupt(host);
+      mistime(host);
+    };
+  }
+
+  private randomDisruptions(allowed: readonly FaultKind[]): (host: NodeId) => void {
     const { world } = this;
     const random = world.random("faults");
     const preferred = allowed.filter(() => random.chance(1, 2));
     const intensity = pick(random, [1, 2, 4]);
     let steps = intensity * pick(random, [2, 4, 16]);
-    this.afterStep = (host) => {
+    return (host) => {
       if (!random.chance(intensity, steps++)) return;
       const isPossible = (kind: FaultKind): boolean => kind !== "kill-leader" || world.leader() !== undefined;
       const kinds = (preferred.some(isPossible) ? preferred : allowed).filter(isPossible);
@@ -110,6 +129,27 @@ export class Faults {
         forMs: longestMs - random.below(longestMs / 2),
         node: host !== TEST && random.chance(1, 2) ? host : pick(random, others),
         way: pick(random, WAYS),
+      });
+    };
+  }
+
+  /** Faults of clocks and timers interrupt nothing, so they come in addition to the others, and in half of the seeds. */
+  private randomTimeFaults(allowed: readonly FaultKind[]): (host: NodeId) => void {
+    const { world } = this;
+    const random = world.random("time faults");
+    const kinds = allowed.filter(() => random.chance(1, 2));
+    let steps = 2;
+    return (host) => {
+      if (kinds.length === 0 || !random.chance(2, steps++)) return;
+      const kind = pick(random, kinds);
+      const hosts = world.simulation.nodes.filter((node) => world.node(node).clock !== undefined);
+      this.schedule({
+        kind,
+        atMs: world.now + 1,
+        forMs: pick(random, kind === "clock" ? DURATIONS_MS : LATENESS_MS),
+        node: random.chance(1, 3) ? host : pick(random, hosts),
+        way: "both",
+        change: pick(random, CLOCK_CHANGES),
       });
     };
   }
@@ -134,7 +174,7 @@ export class Faults {
   /** Ends all of the simulator's faults, and injects no more. */
   calm(): void {
     this.isCalm = true;
-    this.world.latencies.stragglers.length = 0;
+    this.world.endDelays();
     for (const end of this.active.values()) end();
     this.active.clear();
   }
@@ -149,6 +189,7 @@ export class Faults {
       const anchor = { host, step, afterMs: fault.atMs - atMs };
       const listed = { fault, number: ++this.begun, anchor };
       if (fault.kind === "delay") this.delay(listed);
+      else if (isOfTime(fault.kind)) this.mistime(listed);
       else this.disrupt(listed);
     });
     this.active.set(fault, cancel);
@@ -169,6 +210,31 @@ export class Faults {
         world.note(nodes[from]!, `its message to ${nodes[to]} is delayed by ${fault.forMs} ms`, "fault");
       },
     });
+  }
+
+  private mistime(listed: Listed): void {
+    const { fault } = listed;
+    const { kind, node, forMs, change } = fault;
+    const host = this.world.nodes.get(node);
+    const clock = host?.clock;
+    if (clock === undefined) return;
+    let text: string;
+    if (kind === "late-timer") {
+      if (clock.latenessMs > 0) return;
+      clock.latenessMs = forMs;
+      text = `timers begin to fire up to ${forMs} ms late`;
+    } else if (host?.tolerates?.("clock") !== true) return;
+    else if (change === "fast" || change === "slow") {
+      clock.drift(change === "fast" ? DRIFT_PERMILLE : -DRIFT_PERMILLE);
+      text = `clock begins to run ${DRIFT_PERMILLE / 10}% ${change}`;
+    } else {
+      const ms = change === "back" ? -forMs : forMs;
+      clock.faultMs += ms;
+      text = `clock ${jumpText(ms)}`;
+    }
+    this.record(listed, `${node}'s ${text}`);
+    this.world.note(node, `its ${text}`, "fault");
+    this.active.set(fault, () => clock.repair());
   }
 
   private disrupt(listed: Listed): void {
@@ -240,6 +306,10 @@ export class Faults {
     // The capital letter matters: test runners take a line that begins with "at" for a stack frame, and hide it.
     this.injected.push({ ...listed, text: `At ${this.world.now} ms, ${text}` });
   }
+}
+
+function isOfTime(kind: FaultKind): boolean {
+  return kind === "clock" || kind === "late-timer";
 }
 
 function pick<Item>(random: Random, items: readonly Item[]): Item {

@@ -5,6 +5,9 @@ import type { CallOptions } from "@quorate/calls";
 /** Handles a message. For a call, the returned value (or that of the returned promise) is the reply. */
 export type Handler<Message = unknown> = (message: Message, from: string) => unknown;
 
+/** Answers an HTTP request, in the standard form of Hono's `app.fetch`, `Deno.serve` and Next.js route handlers. */
+export type HttpHandler = (request: Request) => Response | Promise<Response>;
+
 /**
  * What a host's function receives: the host's identity, and the means to exchange messages with other hosts. Messages
  * are copied, take a few milliseconds, and may overtake each other. They are lost if the link is cut or the receiver
@@ -33,12 +36,22 @@ export interface Self {
    * handler throws, the test fails, so return an expected error as a value.
    */
   readonly onMessage: <Message>(handler: Handler<Message>) => void;
+  /**
+   * Serves HTTP under this host's name, on every port, so that `fetch("http://bank/…")` on any host reaches the handler
+   * of the host `bank`. Requests that arrived earlier have waited for it. If the handler throws, the test fails.
+   * @throws TypeError if this host already serves HTTP.
+   * @example host("bank", (self) => self.serve(app.fetch));
+   */
+  readonly serve: (handler: HttpHandler) => void;
   /** Adds a line to the timeline that a failure prints. */
   readonly log: (text: string) => void;
 }
 
 export interface HostOptions {
-  /** Whether the simulator never crashes or pauses this host by itself. Its messages are still delayed and lost. */
+  /**
+   * Whether the simulator never crashes or pauses this host by itself, and leaves its clock right. Its messages are
+   * still delayed and lost, and its timers may be a few milliseconds late.
+   */
   readonly reliable?: boolean;
 }
 
@@ -63,6 +76,8 @@ export interface Host<Result = unknown> {
   readonly crash: () => void;
   /** Runs the host's function again from the beginning. A host that is still running crashes first. */
   readonly restart: () => void;
+  /** Sets the host's date forward by `ms` milliseconds, or back if `ms` is negative. Its timers are not affected. */
+  readonly jumpClock: (ms: number) => void;
 }
 
 /**

@@ -20,8 +20,9 @@ interface Straggler {
  */
 export class Latencies extends SeededChoices {
   readonly stragglers: Straggler[] = [];
+  /** The longest latency of a message that no fault delays. */
+  readonly longestMs: number;
   private readonly seed: number;
-  private readonly longestMs: number;
   private readonly links = new Map<number, Random>();
 
   constructor(seed: number) {

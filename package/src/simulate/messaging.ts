@@ -5,9 +5,21 @@ import { inspect } from "node:util";
 import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
 
 import type { AppProcess } from "./app-process.ts";
+import type { HttpServer } from "./http.ts";
 import type { Handler, Self } from "./interfaces.ts";
 
-export interface Envelope {
+export type Envelope = Letter | HttpEnvelope;
+
+/** A request or a piece of a response. Only the process `to` gets it, because a restart closes all connections. */
+interface HttpEnvelope {
+  readonly type: "http";
+  /** A description for the trace. */
+  readonly body: string;
+  readonly to: AppProcess;
+  readonly deliver: () => void;
+}
+
+interface Letter {
   readonly type: "message" | "call" | "reply";
   readonly body: unknown;
   /** Identifies a call and its reply. It is an object, so that no call after a restart can have the same id. */
@@ -25,7 +37,7 @@ export class Messaging {
   private readonly process: AppProcess;
   private handler: Handler | undefined;
   /** The messages that arrived before the host set its handler. */
-  private readonly early: [from: string, envelope: Envelope][] = [];
+  private readonly early: [from: string, envelope: Letter][] = [];
 
   constructor(process: AppProcess) {
     this.process = process;
@@ -38,7 +50,7 @@ export class Messaging {
   }
 
   /** Creates the object for the host's function. Its methods are bound, so that users can destructure it. */
-  self(index: number): Self {
+  self(index: number, server: HttpServer): Self {
     const { process } = this;
     return {
       name: process.name,
@@ -47,6 +59,7 @@ export class Messaging {
       // The types of messages and replies are the user's own claim, as with `JSON.parse`.
       call: (to, message, options = {}) => this.call(to, message, options) as Promise<never>,
       onMessage: (handler) => this.listen(handler as Handler),
+      serve: (handler) => server.listen(handler),
       log: (text) => {
         if (process.isAlive) process.world.note(process.name, text);
       },
@@ -84,7 +97,7 @@ export class Messaging {
     });
   }
 
-  private post(to: string, envelope: Envelope): void {
+  private post(to: string, envelope: Letter): void {
     const { world, name, isAlive } = this.process;
     if (!isAlive) return;
     if (world.node(to).tolerates === undefined)
@@ -99,6 +112,7 @@ export class Messaging {
 
   private receive(from: string, envelope: Envelope): void {
     const { process, handler } = this;
+    if (envelope.type === "http") return envelope.to === process ? envelope.deliver() : undefined;
     const { type, body, call } = envelope;
     if (type === "reply" && call?.caller !== process) return;
     if (type !== "reply" && handler === undefined) return void this.early.push([from, envelope]);
@@ -114,7 +128,8 @@ export class Messaging {
 }
 
 /** Formats the content of a message on one line. */
-export function bodyText({ body }: Envelope): string {
+export function bodyText({ type, body }: Envelope): string {
+  if (type === "http") return body;
   const options = { breakLength: Infinity, compact: true, maxArrayLength: 8, maxStringLength: 80 };
   return inspect(body, options).split("\n")[0]!;
 }

@@ -32,11 +32,24 @@ export class Patches {
     this.set(owner, name, diverted);
   }
 
+  /** Changes a property's value for code on simulated hosts. */
+  divertValue(owner: object, name: string, simulated: (process: AppProcess) => unknown): void {
+    const original: unknown = Reflect.get(owner, name);
+    const get = (): unknown => {
+      const process = currentProcess();
+      return process === undefined ? original : simulated(process);
+    };
+    this.define(owner, name, { get });
+  }
+
   set(owner: object, name: string | symbol, value: unknown): void {
+    this.define(owner, name, { value, writable: true });
+  }
+
+  private define(owner: object, name: string | symbol, patch: PropertyDescriptor): void {
     const before = Object.getOwnPropertyDescriptor(owner, name);
     const enumerable = before?.enumerable ?? false;
-    const patch = { value, enumerable, writable: true, configurable: true };
-    if (!Reflect.defineProperty(owner, name, patch)) return;
+    if (!Reflect.defineProperty(owner, name, { ...patch, enumerable, configurable: true })) return;
     this.onRestore(() => {
       if (before === undefined) Reflect.deleteProperty(owner, name);
       else Object.defineProperty(owner, name, before);

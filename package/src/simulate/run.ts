@@ -20,6 +20,8 @@ export interface Outcome {
   readonly seed: number;
   readonly failure: World["failure"];
   readonly endMs: number;
+  /** A hash of which host took a step at what time. */
+  readonly schedule: number;
   /** The faults that had an effect, in the order of their effects. */
   readonly injected: readonly Injected[];
   readonly nodes: readonly string[];
@@ -58,6 +60,7 @@ export async function runOnce(
     seed,
     failure: world.failure,
     endMs: world.now,
+    schedule: world.schedule,
     injected: faults.injected,
     nodes: world.simulation.nodes,
     members: world.simulation.nodes.filter((name) => !(world.node(name) instanceof AppHost)),

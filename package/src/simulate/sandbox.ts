@@ -5,13 +5,15 @@
 
 import { createHook } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
-import { format } from "node:util";
+import os from "node:os";
 
 import { KEPT_STORAGE } from "@quorate/calls";
 
 import { patchAbortSignals } from "./abort-signals.ts";
 import { currentProcess, outside, running, stopTracking } from "./app-process.ts";
 import { checkResource, patchEscapes } from "./escapes.ts";
+import { patchFetch } from "./fetch.ts";
+import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
@@ -43,7 +45,10 @@ function install(): void {
   patchClocks(patches);
   patchRandomness(patches);
   patchEscapes(patches);
-  patchConsole();
+  patchOutput(patches);
+  patchFetch(patches);
+  patches.divert(os, "hostname", ({ name }) => name);
+  for (const each of new Set([process, mainGlobal.process])) patches.divertValue(each, "pid", ({ pid }) => pid);
   catchStrayErrors();
   // This lets named imports, as in `import { readFile } from "node:fs"`, see the patches.
   syncBuiltinESMExports();
@@ -57,19 +62,6 @@ function install(): void {
     },
   }).enable();
   patches.onRestore(() => hook.disable());
-}
-
-/** Sends a host's console output to the timeline. Printing it would repeat every line for hundreds of seeds. */
-function patchConsole(): void {
-  for (const name of ["log", "info", "debug", "warn", "error"]) {
-    patches.divert(console, name, ({ world, name: host, isAlive }, args) => {
-      if (world.isTraced && isAlive)
-        world.note(
-          host,
-          outside(() => format(...args)),
-        );
-    });
-  }
 }
 
 /**

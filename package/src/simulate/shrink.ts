@@ -56,7 +56,7 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
  * Identifies the way in which a run failed. We use the place that threw instead of the message, because a message often
  * contains values that change when a fault is removed.
  */
-function signatureOf({ failure }: Outcome): string | undefined {
+export function signatureOf({ failure }: Outcome): string | undefined {
   if (failure === undefined) return undefined;
   const { name, stack } = Object(failure.error) as Partial<Error>;
   const frame = stack?.split("\n").find((line) => /^\s+at (?!.*node:)/.test(line));

@@ -6,12 +6,13 @@ import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
 import { currentProcess } from "./app-process.ts";
 import { EscapeError } from "./escapes.ts";
-import { checkRepeated, failureOf, SimulationFailure } from "./failure.ts";
+import { failureOf, notDeterministic, SimulationFailure, valuesWarning } from "./failure.ts";
 import type { FaultKind } from "./faults.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { inSandbox } from "./sandbox.ts";
-import { shrink } from "./shrink.ts";
+import { shrink, signatureOf } from "./shrink.ts";
 import { createContext, type TestContext } from "./test-context.ts";
+import type { Detail } from "./world.ts";
 
 /** `signal` and `timeoutMs` count in real time, and are looked at before each seed. By default there is no limit. */
 export interface SimulateOptions extends CallOptions {
@@ -39,7 +40,7 @@ const OPTIONS: OptionNames<SimulateOptions> = {
   timeLimitMs: true,
   nodes: true,
 };
-const FAULT_KINDS: readonly FaultKind[] = ["delay", "cut", "pause", "crash", "kill-leader"];
+const FAULT_KINDS: readonly FaultKind[] = ["delay", "cut", "pause", "crash", "kill-leader", "clock", "late-timer"];
 /** The first seed and every hundredth one run twice, to notice a test that is not deterministic. */
 const REPEAT_EVERY = 100;
 
@@ -48,7 +49,7 @@ const REPEAT_EVERY = 100;
  * random numbers, so a failure can be repeated exactly. The test's function may run more than once for a seed, and must
  * create all of its state itself.
  * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
- *   thrown if the code uses a real socket, file or child process, or behaves differently when a seed is repeated.
+ *   thrown if the code uses a real socket, file or child process, or if its timing differs when a seed is repeated.
  * @throws QuorateError `cancelled` or `unavailable` if `signal` or `timeoutMs` ends it before the last seed.
  * @throws TypeError or RangeError for an invalid option.
  * @example
@@ -73,28 +74,51 @@ export async function simulate(options: SimulateOptions, test: (context: TestCon
   const { signal, timeoutMs = Infinity } = options;
   const endMs = performance.now() + timeoutMs;
   await inSandbox(async () => {
+    let hasWarned = false;
     for (let i = 0; i < count; i++) {
       if (signal?.aborted === true) throw cancelled(signal);
       if (performance.now() > endMs)
         throw new QuorateError("unavailable", `only ${i} of ${count} seeds have run within ${timeoutMs} ms`);
-      const isRepeated = i % REPEAT_EVERY === 0;
-      const outcome = await runOnce(scenario, first + i, isRepeated ? "timeline" : "nothing");
-      if (outcome.failure !== undefined) throw await explain(scenario, outcome);
-      if (isRepeated) checkRepeated(outcome, await runOnce(scenario, first + i, "timeline"));
+      if (i % REPEAT_EVERY !== 0) {
+        await pass(scenario, first + i, "nothing");
+        continue;
+      }
+      const warning = await passTwice(scenario, first + i);
+      if (warning === undefined || hasWarned) continue;
+      hasWarned = true;
+      process.emitWarning(warning, "SimulationWarning");
     }
   });
 }
 
-/** Confirms that a failure can be repeated, shrinks it, and records the shrunk run for the report. */
+/** Runs a seed, and throws if it fails. */
+async function pass(scenario: Scenario, seed: number, detail: Detail): Promise<Outcome> {
+  const outcome = await runOnce(scenario, seed, detail);
+  if (outcome.failure !== undefined) throw await explain(scenario, outcome);
+  return outcome;
+}
+
+/** Runs a seed twice, and throws if it fails or if its timing differs. Returns a warning if only values differ. */
+async function passTwice(scenario: Scenario, seed: number): Promise<string | undefined> {
+  const run = (): Promise<Outcome> => pass(scenario, seed, "timeline");
+  let [one, other] = [await run(), await run()];
+  // Many libraries set themselves up at their first use, so the first run alone may differ from all later ones.
+  if (one.schedule !== other.schedule) [one, other] = [other, await run()];
+  if (one.schedule !== other.schedule) throw notDeterministic(one, other);
+  return valuesWarning(one, other);
+}
+
+/** Shrinks a failure, and records the shrunk run for the report. A failure that does not repeat is reported as it was. */
 async function explain(scenario: Scenario, failed: Outcome): Promise<SimulationFailure> {
   const { seed, failure, injected } = failed;
   // An escape is reported at once, because more runs would only repeat its effects on the real world.
   if (failure?.error instanceof EscapeError)
     return new SimulationFailure(`Seed ${seed}: ${failure.error.message}`, failed);
-  checkRepeated(failed, await runOnce(scenario, seed, "timeline"));
-  const shrunk = await runOnce(scenario, seed, "trace", await shrink(scenario, failed));
-  if (shrunk.failure === undefined) checkRepeated(failed, shrunk);
-  return failureOf(shrunk, injected.length);
+  const isSame = (outcome: Outcome): boolean => signatureOf(outcome) === signatureOf(failed);
+  const repeated = await runOnce(scenario, seed, "timeline");
+  if (!isSame(repeated)) return failureOf(failed, injected.length, false);
+  const shrunk = await runOnce(scenario, seed, "trace", await shrink(scenario, repeated));
+  return failureOf(isSame(shrunk) ? shrunk : repeated, repeated.injected.length, isSame(shrunk));
 }
 
 function seedsOf({ seed, seeds }: SimulateOptions): { first: number; count: number } {

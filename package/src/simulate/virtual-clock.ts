@@ -3,14 +3,25 @@
 import crypto from "node:crypto";
 import { performance as nodePerformance } from "node:perf_hooks";
 
+import { Random } from "@quorate/kernel";
+
 import { type AppProcess, currentProcess } from "./app-process.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
+import type { World } from "./world.ts";
 
-/** The date at which every run begins. The simulated cluster's clocks use the same one. */
-const ORIGIN_MS = Date.UTC(2030, 0);
+/** A buffer of at least this size that is filled in more than one run is a library's pool of random bytes. */
+const POOL_BYTES = 256;
+/** The first run in which each large buffer was filled. */
+const firstFilled = new WeakMap<object, WeakRef<World>>();
+/**
+ * The source for such pools, which never starts over. A run uses up what an earlier run has left in a pool. If the same
+ * seed then filled it with the same bytes again, the library would issue an id twice.
+ */
+const poolRandom = new Random(2 ** 40);
 
 export function patchClocks(patches: Patches): void {
-  const wallMs = ({ world }: AppProcess): number => ORIGIN_MS + world.now;
+  const wallMs = ({ clock }: AppProcess): number => clock.wallMs;
+  const uptimeMs = ({ clock, startMs }: AppProcess): number => clock.monotonicMs - startMs;
   const simulatedNow = (): number | undefined => {
     const process = currentProcess();
     return process && wallMs(process);
@@ -31,12 +42,12 @@ export function patchClocks(patches: Patches): void {
   patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
 
   for (const each of new Set([globalThis.performance, nodePerformance]))
-    patches.divert(each, "now", ({ world }) => world.now);
-  patches.divert(process, "uptime", ({ world }) => world.now / 1000);
-  patches.divert(process.hrtime, "bigint", ({ world }) => BigInt(world.now) * 1_000_000n);
-  patches.divert(process, "hrtime", ({ world }, [since]) => {
+    patches.divert(each, "now", uptimeMs);
+  patches.divert(process, "uptime", (host) => uptimeMs(host) / 1000);
+  patches.divert(process.hrtime, "bigint", ({ clock }) => BigInt(clock.monotonicMs) * 1_000_000n);
+  patches.divert(process, "hrtime", ({ clock }, [since]) => {
     const [seconds, nanoseconds] = (since ?? [0, 0]) as [number, number];
-    const ms = world.now - seconds * 1000 - nanoseconds / 1e6;
+    const ms = clock.monotonicMs - seconds * 1000 - nanoseconds / 1e6;
     return [Math.floor(ms / 1000), (ms % 1000) * 1e6];
   });
 }
@@ -56,7 +67,7 @@ export function patchRandomness(patches: Patches): void {
     const whole = ArrayBuffer.isView(buffer) ? buffer : new Uint8Array(buffer as ArrayBuffer);
     const [start = 0, length] = [offset, size] as (number | undefined)[];
     const end = length === undefined ? undefined : start + length;
-    refill(process, "subarray" in whole ? (whole as Uint8Array).subarray(start, end) : whole);
+    refill(process, "subarray" in whole ? (whole as Uint8Array).subarray(start, end) : whole, buffer);
     return buffer;
   });
   patches.divert(crypto, "randomInt", (process, args) => {
@@ -68,23 +79,36 @@ export function patchRandomness(patches: Patches): void {
 }
 
 /** Returns a number in [0, 1) with 53 random bits. */
-function fraction({ random }: AppProcess): number {
+function fraction(process: AppProcess): number {
+  const random = process.random("host");
   return ((random.next() >>> 11) * 2 ** 32 + random.next()) / 2 ** 53;
 }
 
 /** Returns a UUID of version 4. */
-function uuid({ random }: AppProcess): string {
+function uuid(process: AppProcess): string {
+  const random = process.random("uuid");
   return "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replaceAll(/[xy]/g, (digit) =>
     (digit === "x" ? random.below(16) : 8 + random.below(4)).toString(16),
   );
 }
 
-/** Overwrites a typed array with bytes from the seed, and returns it. */
-function refill({ random }: AppProcess, array: unknown): unknown {
+/**
+ * Overwrites a typed array with bytes from the seed, and returns it. Each size has its own random numbers, so that a
+ * library that refills its pool at another moment does not change anybody else's.
+ * @param whole - The caller's buffer, if `array` is only a part of it.
+ */
+function refill(process: AppProcess, array: unknown, whole: unknown = array): unknown {
   const { buffer, byteOffset, byteLength } = array as ArrayBufferView;
+  const isPool = byteLength >= POOL_BYTES && hasOutlivedRun(whole as object, process.world);
+  const random = isPool ? poolRandom : process.random(`${byteLength} bytes`);
   const bytes = new Uint8Array(buffer, byteOffset, byteLength);
   for (let i = 0; i < bytes.length; i++) bytes[i] = random.next();
   return array;
+}
+
+function hasOutlivedRun(buffer: object, world: World): boolean {
+  if (!firstFilled.has(buffer)) firstFilled.set(buffer, new WeakRef(world));
+  return firstFilled.get(buffer)!.deref() !== world;
 }
 
 /** Returns a result, or passes it to the callback if the caller has given one. */

@@ -76,7 +76,7 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   };
   const arm = (): NodeTimeout => {
     cancel?.();
-    cancel = process.after(delayMs, fire, undefined, isCleared);
+    cancel = process.setTimer(delayMs, fire, isCleared);
     return timeout;
   };
   timeout.refresh = arm;

@@ -11,6 +11,7 @@ import timers from "node:timers";
 import { type NodeId, type Process, Random, type Vocabulary } from "@quorate/kernel";
 import { type Action, actionText, Agenda, perform, Simulation, type Spectator } from "@quorate/lab";
 
+import type { HostClock } from "./host-clock.ts";
 import { Latencies } from "./latencies.ts";
 import { type AnyFormat, type Line, Trace } from "./recording.ts";
 
@@ -26,8 +27,10 @@ export interface WorldNode {
   checkpoint?(process: AnyProcess): Iterable<unknown> | undefined;
   /** Whether the node's steps leave promise callbacks behind, which must run before the next step. */
   readonly isAsync?: boolean;
+  /** Set for hosts only. */
+  readonly clock?: HostClock;
   /** Set for hosts only. It says whether the simulator may inject this fault by itself now. */
-  tolerates?(fault: "pause" | "crash"): boolean;
+  tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }
 
 /** How much of a run is recorded. Each level includes the one before it, and is slower. */
@@ -58,6 +61,12 @@ export class World {
   /** The first thing that went wrong. It is wrapped, because JavaScript can also throw `undefined`. */
   failure: { readonly error: unknown; readonly node: NodeId | undefined } | undefined;
   isOver = false;
+  /** The process id for the next start of a host. */
+  nextPid = 1000;
+  /** A hash of which process took a step at what time. Two runs with the same hash differ at most in their values. */
+  schedule = 0;
+  /** Each function releases data that a connection to the cluster is holding back. */
+  readonly heldBack: Set<() => void> = new Set();
 
   /** Returns the cluster's leader, if the test has a cluster and the cluster has a leader. */
   leader: () => NodeId | undefined = () => undefined;
@@ -152,6 +161,17 @@ export class World {
     const { nodes } = this.simulation;
     const latencyMs = this.latencies.message(nodes.indexOf(from), nodes.indexOf(to));
     return Math.max(latencyMs, opensAt - this.now);
+  }
+
+  countStep(pid: number): void {
+    this.schedule = (Math.imul(Math.imul(this.schedule, 31) + pid, 0x01000193) + this.now) | 0;
+  }
+
+  /** Ends the delay faults: no more messages are delayed, and those that are held back arrive soon. */
+  endDelays(): void {
+    this.latencies.stragglers.length = 0;
+    this.simulation.hasten(this.latencies.longestMs);
+    for (const release of this.heldBack) release();
   }
 
   /** Performs a fault or a repair that the test has asked for. */
