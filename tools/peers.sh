@@ -30,6 +30,7 @@ declare -A recipes=(
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
+  [libraries]="from_project libraries $(git hash-object tests/libraries/package.json)" # Popular packages, which simulate must tolerate.
   [lychee]="from_conda lychee=0.23" # Checks the links of the site.
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"

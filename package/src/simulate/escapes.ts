@@ -4,11 +4,10 @@
  */
 
 import childProcess from "node:child_process";
-import crypto from "node:crypto";
 import dgram from "node:dgram";
+import dns from "node:dns";
 import fs from "node:fs";
 import net from "node:net";
-import zlib from "node:zlib";
 
 import { type AppProcess, outside } from "./app-process.ts";
 import type { Patches } from "./patches.ts";
@@ -21,7 +20,7 @@ const ADVICE = {
   "a socket": "Start a host of that name which calls serve, and reach it with fetch. Or use cluster.connect(), or pass your code a fake of the service.",
   "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
   "a child process": "Run that code on a simulated host instead.",
-  "another thread": "Use the synchronous form of the call, or pass your code a fake.",
+  "another thread": "Run that code on a simulated host instead, or pass your code a fake.",
   "the real process":
     "That would end the test runner. Pass your code a function to call instead, such as its host's restart.",
 };
@@ -32,7 +31,7 @@ type Route = keyof typeof ADVICE;
  * our patches miss because the caller saved the original function earlier.
  */
 const RESOURCES: readonly (readonly [RegExp, Route])[] = [
-  [/^(TCP|UDP|PIPECONNECT|GETADDRINFO|GETNAMEINFO|QUERY)/, "a socket"],
+  [/^(TCPSERVER|TCPCONNECT|UDP|PIPECONNECT|GETADDRINFO|GETNAMEINFO|QUERY)/, "a socket"],
   [/^(FSREQ|FSEVENT|STATWATCHER)/, "a file"],
   [/^PROCESSWRAP/, "a child process"],
   [/^WORKER$/, "another thread"],
@@ -42,12 +41,20 @@ const RESOURCES: readonly (readonly [RegExp, Route])[] = [
 const TOOLING =
   /node:internal[\\/](modules|source_map|util|assert)|node_modules[\\/](@?vitest|vite|@?jest|@cspotcode|source-map-support|tsx)/;
 
+/** The operating system's side of a socket. That of a TLS socket wraps a plain one. */
+interface Handle {
+  readonly _parent?: Handle;
+}
+
+/** The handles that hosts have created. They cannot connect, so writing to their sockets reaches at most a fake. */
+const unconnected = new WeakSet<object>();
+
 export function patchEscapes(patches: Patches): void {
   const forbid = (owner: object, name: string, route: Route, call: string): void =>
     patches.divert(owner, name, (process) => {
       throw escape(process, route, call);
     });
-  forbid(net.Socket.prototype, "connect", "a socket", "connect");
+  forbid(dns, "lookup", "a socket", "DNS lookup");
   forbid(net.Server.prototype, "listen", "a socket", "listen");
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
   for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
@@ -60,18 +67,23 @@ export function patchEscapes(patches: Patches): void {
       throw escape(process, "a file", name);
     });
   }
-  // These calls finish on Node's thread pool, at a moment that the seed does not decide.
-  for (const owner of [crypto, zlib]) {
-    for (const name of functionsOf(owner)) if (`${name}Sync` in owner) forbid(owner, name, "another thread", name);
-  }
-  const subtle = Object.getPrototypeOf(crypto.subtle) as object;
-  for (const name of functionsOf(subtle)) forbid(subtle, name, "another thread", `subtle.${name}`);
   // A socket may have been opened before the simulation, for example by a connection pool.
-  forbid(net.Socket.prototype, "write", "a socket", "write");
+  patches.divert(net.Socket.prototype, "write", (process, _, original, socket) => {
+    const { _handle: handle } = socket as { readonly _handle?: Handle | null };
+    if (handle === null || handle === undefined || unconnected.has(handle._parent ?? handle)) return original();
+    throw escape(process, "a socket", "write");
+  });
 }
 
 /** Fails the run if a host has created a resource of a type that leaves the simulation. */
-export function checkResource(process: AppProcess, type: string): void {
+export function checkResource(process: AppProcess, type: string, resource: object): void {
+  if (type === "TCPWRAP" || type === "PIPEWRAP") {
+    // Creating a socket is harmless, and fakes such as nock do so. They then replace these methods with their own.
+    const connect = (): never => {
+      throw escape(process, "a socket", "connect");
+    };
+    unconnected.add(Object.assign(resource, { connect, connect6: connect }));
+  }
   const route = RESOURCES.find(([pattern]) => pattern.test(type))?.[1];
   if (route !== undefined) escape(process, route, type);
 }
@@ -86,7 +98,7 @@ export function escape(process: AppProcess, route: Route, call: string): EscapeE
 }
 
 /** Returns the names of a module's public functions, without its classes. */
-function functionsOf(module: object): readonly string[] {
+export function functionsOf(module: object): readonly string[] {
   return Object.keys(module).filter((name) => /^[a-z]/.test(name));
 }
 

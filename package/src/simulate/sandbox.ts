@@ -15,6 +15,7 @@ import { checkResource, patchEscapes } from "./escapes.ts";
 import { patchFetch } from "./fetch.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
+import { patchThreadPool } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
 
@@ -45,6 +46,7 @@ function install(): void {
   patchClocks(patches);
   patchRandomness(patches);
   patchEscapes(patches);
+  patchThreadPool(patches);
   patchOutput(patches);
   patchFetch(patches);
   patches.divert(os, "hostname", ({ name }) => name);
@@ -58,7 +60,7 @@ function install(): void {
       if (process === undefined) return;
       if (type === "Timeout") adoptTimeout(process, resource);
       else if (type === "Immediate") adoptImmediate(process, resource);
-      else checkResource(process, type);
+      else checkResource(process, type, resource);
     },
   }).enable();
   patches.onRestore(() => hook.disable());

@@ -91,6 +91,8 @@ export class World {
   /** The user's code that must run as soon as the current step has returned. See {@link runAfterStep}. */
   private due: (() => void) | undefined;
   private mustYield = false;
+  /** The real work that must end before the next step. See {@link waitFor}. */
+  private readonly awaited: Promise<unknown>[] = [];
   private stepping: NodeId | undefined;
   private stepsThisMs = 0;
 
@@ -226,6 +228,11 @@ export class World {
     this.due = task;
   }
 
+  /** Takes no further step until some work in the real world has ended. */
+  waitFor(work: Promise<unknown>): void {
+    this.awaited.push(work.catch(() => {}));
+  }
+
   /**
    * Runs the simulation until it fails or `isDone` returns true.
    * @param stuck - Creates the error for a run that has no more events, or none within `limitMs`.
@@ -233,8 +240,20 @@ export class World {
   run(isDone: () => boolean, limitMs: number, stuck: (isIdle: boolean) => Error): Promise<void> {
     return new Promise((resolve) => {
       let queued = 0;
+      let isWaiting = false;
+      const refill = (): void => {
+        for (; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+      };
       const turn = (): void => {
-        if (this.isOver) return;
+        queued--;
+        if (this.isOver || isWaiting) return;
+        if (this.awaited.length > 0) {
+          isWaiting = true;
+          return void Promise.all(this.awaited.splice(0)).then(() => {
+            isWaiting = false;
+            refill();
+          });
+        }
         if (this.failure !== undefined || isDone()) {
           this.isOver = true;
           return resolve();
@@ -244,10 +263,9 @@ export class World {
         } catch (error) {
           this.fail(error, this.simulation.failed);
         }
-        if (--queued > 0) return;
-        for (queued = 0; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+        if (queued === 0) refill();
       };
-      realSetImmediate(turn);
+      refill();
     });
   }
 

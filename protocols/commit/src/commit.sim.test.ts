@@ -9,7 +9,7 @@ import { Simulation } from "@quorate/lab";
 import type { CommitOutput, CommitVocabulary } from "./atomic-commit.ts";
 import type { Outcome, TxId, Vote } from "./outcome.ts";
 import type { CommitNode } from "./commit-node.ts";
-import type { CommitConfig } from "./config.ts";
+import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 import { PaxosCommit } from "./paxos-commit.ts";
 import { ThreePhaseCommit } from "./three-phase-commit.ts";
 import { TwoPhaseCommit } from "./two-phase-commit.ts";
@@ -142,6 +142,35 @@ test("a participant that has committed and not applied it recovers from a checkp
   simulation.start("p");
   assert.equal(simulation.process("p")!.branches.get("c.1.1")?.state, "preCommitted");
 });
+
+for (const [index, create] of PROTOCOLS.entries()) {
+  test(`a resource learns the outcome of what it has prepared, wherever its node was killed (protocol ${index})`, () => {
+    for (let killedAtMs = 0; killedAtMs < 60; killedAtMs++) {
+      const prepared = new Set<string>();
+      const outcomes = new Set<Outcome>();
+      const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
+        seed: killedAtMs,
+        nodes: ["a", "b", "c"],
+        create: () => create(killedAtMs, COMMIT_DEFAULTS),
+        syncMs: [3, 6],
+        onOutput(node, output) {
+          const { tx } = output;
+          if (output.type === "prepare") prepared.add(node);
+          else if (prepared.delete(node)) outcomes.add(output.outcome);
+          simulation.request(node, output.type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx });
+        },
+      });
+      begin(simulation, "a", ["a", "b", "c"], new Map());
+      simulation.runFor(killedAtMs);
+      simulation.crash("b");
+      simulation.runFor(7000);
+      simulation.start("b");
+      if (prepared.has("b")) simulation.request("b", { type: "recover", tx: "a.1.1" });
+      simulation.runFor(20_000);
+      assert.deepEqual([[...prepared], outcomes.size], [[], 1], `killed at ${killedAtMs} ms`);
+    }
+  });
+}
 
 test("requests about unknown transactions are rejected", () => {
   const simulation = new Simulation<CommitVocabulary, TwoPhaseCommit>({

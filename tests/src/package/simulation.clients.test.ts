@@ -42,6 +42,21 @@ test("each test in the guide passes, or fails with the text that the guide shows
   }
 });
 
+for (const [version, node] of [
+  ["this Node", "node"],
+  ["Node 26", NEWEST_NODE],
+]) {
+  test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
+    // The project finds its packages in its own folder, and Quorate in the folder above.
+    const project = path.join(installed.directory, "libraries");
+    if (!fs.existsSync(project)) {
+      fs.cpSync(path.join(ROOT, "tests/libraries"), project, { recursive: true });
+      fs.symlinkSync(peerFile("libraries", "node_modules"), path.join(project, "node_modules"));
+    }
+    await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
+  });
+}
+
 /** Tests for any runner. The header of each runner provides the modules and `test`. */
 const TESTS = `
 const globals = () => [setTimeout, setImmediate, queueMicrotask, Date, Date.now, performance.now, Math.random, fs.readFileSync, console.log];
@@ -88,12 +103,19 @@ test("the packed client runs in virtual time", () =>
     check(Math.abs(Date.now() - due) < 2000);
   }));
 
+test("fetch reaches a host, which has its own name and process id", () =>
+  simulate({ seeds: 3, faults: [] }, async ({ host }) => {
+    host("bank", (self) => self.serve(async (request) => new Response((await request.text()) + process.pid)));
+    const response = await fetch("http://bank/", { method: "POST", body: "pid " });
+    assert.equal(await response.text(), "pid " + (process.pid + 1));
+  }));
+
 test("stray errors and escapes fail the run, not the runner", async () => {
   for (const [text, body] of [
     [/failed on the host[^]*boom/, () => void Promise.reject(new Error("boom"))],
     [/failed on the host[^]*boom/, () => process.nextTick(() => assert.fail("boom"))],
     [/through a file/, () => fs.readFileSync("package.json")],
-    [/through a socket/, () => fetch("http://127.0.0.1:1")],
+    [/through a socket/, () => fetch("http://127.0.0.1:81")],
   ]) {
     const error = await failure(async () => { await body(); await sleep(10); });
     assert.match(error.message, text);
