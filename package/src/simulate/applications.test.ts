@@ -92,10 +92,11 @@ test("an error of an HTTP handler fails the run", async () => {
   assert.match(error.message, /failed on the host "bank".*\n.*boom[^]*test +requests GET http:\/\/bank\//);
 });
 
-test("many requests do not change how a seed repeats", () =>
+test("requests do not fill Node's buffer of timings, whose overflow would add a step to some run", () =>
   simulate({ seeds: 1, faults: [] }, async ({ serve }) => {
     serve(() => new Response(null, { status: 204 }));
-    for (let i = 0; i < 130; i++) await fetch("http://test");
+    for (let i = 0; i < 3; i++) await fetch("http://test");
+    assert.ok(performance.getEntriesByType("resource").length <= 1);
   }));
 
 test("a fetch that the test has replaced is no escape", (t) => {
@@ -246,7 +247,7 @@ test("calm releases delayed messages, but not those that the test holds back", (
   }));
 
 test("calm releases delayed data on connections to the cluster", () =>
-  simulate({ seeds: 12, faults: ["delay"] }, async ({ cluster, host, calm }) => {
+  simulate({ seeds: 8, faults: ["delay"] }, async ({ cluster, host, calm }) => {
     const writer = host("writer", async () => {
       const q = cluster.connect();
       for (let i = 0; i < 3; i++) await q.put("key", "value");

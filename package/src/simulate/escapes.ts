@@ -17,7 +17,8 @@ export class EscapeError extends Error {
 }
 
 const ADVICE = {
-  "a socket": "Start a host of that name which calls serve, and reach it with fetch. Or use cluster.connect(), or pass your code a fake of the service.",
+  "a socket":
+    "Start a host of that name which calls serve, and reach it with fetch. Or use cluster.connect(), or pass your code a fake of the service.",
   "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
   "a child process": "Run that code on a simulated host instead.",
   "another thread": "Run that code on a simulated host instead, or pass your code a fake.",
@@ -62,7 +63,9 @@ export function patchEscapes(patches: Patches): void {
   for (const name of ["exit", "abort", "kill"]) forbid(globalThis.process, name, "the real process", `process.${name}`);
   for (const name of functionsOf(fs.promises)) forbid(fs.promises, name, "a file", name);
   for (const name of functionsOf(fs)) {
-    patches.divert(fs, name, (process, _, original) => {
+    patches.divert(fs, name, (process, [fd], original) => {
+      // Standard output and standard error are harmless, and `patchOutput` has redirected them.
+      if (fd === 1 || fd === 2) return original();
       if (TOOLING.test(callerOfPatch())) return outside(original);
       throw escape(process, "a file", name);
     });

@@ -72,7 +72,8 @@ function dispatch(
   handler: OldHandler | NewHandler,
 ): boolean {
   const abort = (reason: unknown): void => exchange.fail(reason);
-  const { begin, ...receiver } = "onRequestStart" in handler ? newReceiver(handler, abort) : oldReceiver(handler, abort);
+  const { begin, ...receiver } =
+    "onRequestStart" in handler ? newReceiver(handler, abort) : oldReceiver(handler, abort);
   const exchange = new Exchange(process, `${method} ${url}`, {
     ...receiver,
     end() {

@@ -53,7 +53,8 @@ export class HttpServer {
 
   listen(handler: HttpHandler): void {
     if (typeof handler !== "function") throw new TypeError("serve needs a function, as in serve(app.fetch)");
-    if (this.isListening) throw new TypeError(`${this.process.name} already serves HTTP; give each server its own host`);
+    if (this.isListening)
+      throw new TypeError(`${this.process.name} already serves HTTP; give each server its own host`);
     this.handler = handler;
     for (const accept of this.early.splice(0)) this.process.after(0, accept);
   }
@@ -102,7 +103,8 @@ export class Exchange {
       client.world.note(server.name, `receives from ${client.name}: ${text}`, "message");
       http.accept((handler) => void this.respond(handler, request).catch((error: unknown) => this.onError(error)));
     });
-    if (!server.isAlive) return this.breakAfter(this.noticeMs(server, client), "ECONNREFUSED", `${server.name} is down`);
+    if (!server.isAlive)
+      return this.breakAfter(this.noticeMs(server, client), "ECONNREFUSED", `${server.name} is down`);
     this.awaitServer();
     const onCrash = (): void => {
       if (!this.hasSentAll) this.breakAfter(this.noticeMs(server, client), "ECONNRESET", `${server.name} has crashed`);
@@ -160,7 +162,11 @@ export class Exchange {
   private flush(): void {
     const [parts, number, server] = [this.unsent, this.sent++, this.server!];
     this.unsent = [];
-    const text = parts.map((part) => part.text).join(" ").trim() || "end of the response";
+    const text =
+      parts
+        .map((part) => part.text)
+        .join(" ")
+        .trim() || "end of the response";
     this.post(server, this.client, `answers ${this.client.name}:`, text, () => {
       if (this.isOver) return;
       server.world.note(this.client.name, `gets the answer of ${server.name}: ${text}`, "message");

@@ -8,7 +8,6 @@ import { mainGlobal, type Patches } from "./patches.ts";
 
 type Chunk = string | Uint8Array;
 
-/** Call this after `patchEscapes`, because it takes standard output and standard error out of the ban on files. */
 export function patchOutput(patches: Patches): void {
   for (const name of ["log", "info", "debug", "warn", "error"])
     patches.divert(console, name, (host, args) => print(host, () => format(...args)));

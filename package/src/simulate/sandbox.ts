@@ -45,9 +45,9 @@ function install(): void {
   patchAbortSignals(patches);
   patchClocks(patches);
   patchRandomness(patches);
-  patchEscapes(patches);
   patchThreadPool(patches);
   patchOutput(patches);
+  patchEscapes(patches);
   patchFetch(patches);
   patches.divert(os, "hostname", ({ name }) => name);
   for (const each of new Set([process, mainGlobal.process])) patches.divertValue(each, "pid", ({ pid }) => pid);

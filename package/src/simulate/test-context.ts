@@ -41,7 +41,7 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
     main: (self: Self) => Result | Promise<Result>,
     options?: HostOptions,
   ) => Promise<Result[]>;
-  /** 
+  /**
    * Ends the simulator's random faults for the rest of the run: hosts come back, delayed messages arrive, and clocks are
    * set right. Call it before you check that the system recovers.
    */

@@ -157,7 +157,10 @@ for (const [index, create] of PROTOCOLS.entries()) {
           const { tx } = output;
           if (output.type === "prepare") prepared.add(node);
           else if (prepared.delete(node)) outcomes.add(output.outcome);
-          simulation.request(node, output.type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx });
+          simulation.request(
+            node,
+            output.type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx },
+          );
         },
       });
       begin(simulation, "a", ["a", "b", "c"], new Map());

@@ -113,7 +113,10 @@ test("msw answers what it mocks, and passes the rest to the simulated hosts", as
   server.listen({ onUnhandledRequest: "bypass" });
   t.after(() => server.close());
   await run(
-    async () => [await (await fetch("https://rates.example/eur")).json(), (await axios("https://rates.example/eur")).data],
+    async () => [
+      await (await fetch("https://rates.example/eur")).json(),
+      (await axios("https://rates.example/eur")).data,
+    ],
     (results) => assert.deepEqual(results.flat(), [1, 1, 1, 1]),
   );
 });

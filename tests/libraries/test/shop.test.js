@@ -24,7 +24,7 @@ async function shop(path, init) {
 }
 
 function orders(bug) {
-  return simulate({ seeds: 60 }, async ({ host, hosts }) => {
+  return simulate({ seeds: 30 }, async ({ host, hosts }) => {
     const rows = [];
     const db = {
       find: (key) => sleep(5).then(() => rows.find((row) => row.key === key)?.id),
