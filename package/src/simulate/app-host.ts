@@ -104,9 +104,9 @@ export class AppHost<Result> implements WorldNode {
 
   private begin(): void {
     const { name, index, main } = this.definition;
-    const [process, messaging] = [this.process!, this.messaging!];
+    const [process, messaging, server] = [this.process!, this.messaging!, this.server];
     const run = async (): Promise<void> => {
-      const result = await main(messaging.self(index, this.server));
+      const result = await main(messaging.self(index, (handler) => server.listen(handler)));
       if (!process.isAlive) return;
       this.hasReturned = true;
       if (name !== TEST && !this.isListening) this.world.note(name, "returns");

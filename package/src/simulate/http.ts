@@ -172,9 +172,15 @@ export class Exchange {
       server.world.note(this.client.name, `gets the answer of ${server.name}: ${text}`, "message");
       this.awaitServer();
       this.arrived.set(number, parts);
-      for (; this.arrived.has(this.delivered); this.arrived.delete(this.delivered++))
-        for (const part of this.arrived.get(this.delivered)!) if (!this.isOver) part.deliver();
+      this.deliverInOrder();
     });
+  }
+
+  private deliverInOrder(): void {
+    while (this.arrived.has(this.delivered)) {
+      for (const part of this.arrived.get(this.delivered)!) if (!this.isOver) part.deliver();
+      this.arrived.delete(this.delivered++);
+    }
   }
 
   private post(from: AppProcess, to: AppProcess, verb: string, text: string, deliver: () => void): void {

@@ -5,7 +5,6 @@ import { inspect } from "node:util";
 import { type CallOptions, cancelled, checkCall, QuorateError } from "@quorate/calls";
 
 import type { AppProcess } from "./app-process.ts";
-import type { HttpServer } from "./http.ts";
 import type { Handler, Self } from "./interfaces.ts";
 
 export type Envelope = Letter | HttpEnvelope;
@@ -50,7 +49,7 @@ export class Messaging {
   }
 
   /** Creates the object for the host's function. Its methods are bound, so that users can destructure it. */
-  self(index: number, server: HttpServer): Self {
+  self(index: number, serve: Self["serve"]): Self {
     const { process } = this;
     return {
       name: process.name,
@@ -59,7 +58,7 @@ export class Messaging {
       // The types of messages and replies are the user's own claim, as with `JSON.parse`.
       call: (to, message, options = {}) => this.call(to, message, options) as Promise<never>,
       onMessage: (handler) => this.listen(handler as Handler),
-      serve: (handler) => server.listen(handler),
+      serve,
       log: (text) => {
         if (process.isAlive) process.world.note(process.name, text);
       },

@@ -244,15 +244,16 @@ export class World {
       const refill = (): void => {
         for (; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
       };
+      const resume = (): void => {
+        isWaiting = false;
+        refill();
+      };
       const turn = (): void => {
         queued--;
         if (this.isOver || isWaiting) return;
         if (this.awaited.length > 0) {
           isWaiting = true;
-          return void Promise.all(this.awaited.splice(0)).then(() => {
-            isWaiting = false;
-            refill();
-          });
+          return void Promise.all(this.awaited.splice(0)).then(resume);
         }
         if (this.failure !== undefined || isDone()) {
           this.isOver = true;
