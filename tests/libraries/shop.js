@@ -3,6 +3,7 @@
 import { Mutex } from "async-mutex";
 import { Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
+import { compress } from "hono/compress";
 import { getCookie, setCookie } from "hono/cookie";
 import { cors } from "hono/cors";
 import { etag } from "hono/etag";
@@ -40,7 +41,7 @@ export function createBank(db, bug) {
 /** @param bug - `"new key"` gives each retry its own idempotency key. */
 export function createShop(bug) {
   const bank = ky.create({ prefixUrl: "https://bank:8443", headers: { authorization: "Bearer shop" }, timeout: 2000 });
-  const app = new Hono().use(logger(), cors(), secureHeaders());
+  const app = new Hono().use(logger(), cors(), secureHeaders(), compress({ threshold: 0 }));
   app.onError((error, c) => (error instanceof HTTPException ? error.getResponse() : c.text(error.message, 502)));
   app.post("/login", async (c) => {
     const { user } = await c.req.parseBody();

@@ -282,3 +282,8 @@ test("delays are within the configured range, and most are short with an exponen
     [0, 1, 2, 3].map((to) => spread.message(9, to, false, 0)),
   );
 });
+
+test("an unknown option is an error", () => {
+  const options = { seed: 1, nodes: [], create: () => ({ onStart() {}, onMessage() {} }), loss: 0.1 };
+  assert.throws(() => new Simulation(options), /loss is not an option/);
+});

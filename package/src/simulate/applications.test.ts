@@ -8,6 +8,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import zlib from "node:zlib";
 
 import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "../entries/testing.ts";
 
@@ -15,6 +16,7 @@ type Body = (context: TestContext) => unknown;
 
 const CALM = { seeds: 3, faults: [] } as const;
 const savedFetch = fetch;
+const savedPbkdf2 = promisify(crypto.pbkdf2);
 
 async function failureOf(options: SimulateOptions, body: Body): Promise<SimulationFailure> {
   const error = await simulate(options, body).catch((thrown: unknown) => thrown);
@@ -121,11 +123,20 @@ test("work on the thread pool takes no virtual time, and ends in the order of th
   simulate(CALM, async () => {
     const order: string[] = [];
     await Promise.all([
-      promisify(crypto.pbkdf2)("password", "salt", 5000, 8, "sha256").then(() => order.push("slow")),
+      savedPbkdf2("password", "salt", 5000, 8, "sha256").then(() => order.push("slow")),
       crypto.subtle.digest("SHA-256", new Uint8Array(1)).then(() => order.push("quick")),
       assert.rejects(crypto.subtle.digest("unknown", new Uint8Array(1))),
     ]);
     assert.deepEqual([order, performance.now()], [["slow", "quick"], 0]);
+  }));
+
+test("a response can be compressed, and invalid compressed data is an ordinary error", () =>
+  simulate(CALM, async ({ serve }) => {
+    const text = crypto.randomBytes(50_000).toString("hex");
+    const compressed = () => new Response(text).body!.pipeThrough(new CompressionStream("gzip"));
+    serve(() => new Response(compressed(), { headers: { "content-encoding": "gzip" } }));
+    assert.equal(await (await fetch("http://test")).text(), text);
+    await assert.rejects(promisify(zlib.gunzip)("not gzip"), { code: "Z_DATA_ERROR" });
   }));
 
 test("a library's pool of random bytes causes a warning, but no failure and no duplicate id", async (t) => {

@@ -15,7 +15,7 @@ import { checkResource, patchEscapes } from "./escapes.ts";
 import { patchFetch } from "./fetch.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
-import { patchThreadPool } from "./thread-pool.ts";
+import { adoptCryptoJob, adoptZlib, patchWebCrypto } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
 
@@ -45,7 +45,7 @@ function install(): void {
   patchAbortSignals(patches);
   patchClocks(patches);
   patchRandomness(patches);
-  patchThreadPool(patches);
+  patchWebCrypto(patches);
   patchOutput(patches);
   patchEscapes(patches);
   patchFetch(patches);
@@ -60,6 +60,8 @@ function install(): void {
       if (process === undefined) return;
       if (type === "Timeout") adoptTimeout(process, resource);
       else if (type === "Immediate") adoptImmediate(process, resource);
+      else if (type === "ZLIB") adoptZlib(resource);
+      else if (type.endsWith("REQUEST") && !type.startsWith("HTTP")) adoptCryptoJob(process, resource);
       else checkResource(process, type, resource);
     },
   }).enable();

@@ -2,18 +2,28 @@
  * Lets hosts use the calls that compute on Node's thread pool, such as `crypto.subtle`, which JWT libraries need. They
  * finish at a moment that the seed does not decide. So virtual time stands still until they have, and their results
  * arrive in the order of the calls.
+ *
+ * As with timers, we take over the objects that Node creates for the work. That also reaches a function that was saved
+ * before the simulation, as in `const scrypt = promisify(crypto.scrypt)`.
  */
 
+import { AsyncResource } from "node:async_hooks";
 import crypto from "node:crypto";
-import zlib from "node:zlib";
 
 import { type AppProcess, outside } from "./app-process.ts";
 import { functionsOf } from "./escapes.ts";
-import type { Patches } from "./patches.ts";
+import { mainGlobal, type Patches } from "./patches.ts";
 
-type Callback = (...results: unknown[]) => void;
+type Callback = (...args: unknown[]) => unknown;
 
-export function patchThreadPool(patches: Patches): void {
+/** The native side of a `zlib` stream. One of the arguments of `init` is the function to call after each `write`. */
+interface ZlibHandle {
+  init: Callback;
+  write: Callback;
+  readonly writeSync: Callback;
+}
+
+export function patchWebCrypto(patches: Patches): void {
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
   for (const name of functionsOf(subtle)) {
     patches.divert(subtle, name, (process, _, original) => {
@@ -22,23 +32,38 @@ export function patchThreadPool(patches: Patches): void {
       return new Promise((resolve) => void process.after(0, () => resolve(result)));
     });
   }
-  for (const owner of [crypto, zlib]) {
-    for (const name of functionsOf(owner).filter((each) => `${each}Sync` in owner)) {
-      const real = Reflect.get(owner, name) as Callback;
-      patches.divert(owner, name, (process, args, original) =>
-        typeof args.at(-1) === "function" ? callInOrder(process, real, args) : original(),
-      );
-    }
-  }
 }
 
-function callInOrder(process: AppProcess, real: Callback, args: readonly unknown[]): void {
-  let finish!: (results: unknown[]) => void;
-  const finished = new Promise<unknown[]>((resolve) => (finish = resolve));
-  outside(() => real(...args.slice(0, -1), (...results: unknown[]) => finish(results)));
-  process.world.waitFor(finished);
-  // Going through a promise keeps the caller's async context.
-  void new Promise<unknown[]>((resolve) => void process.after(0, () => resolve(finished))).then((results) =>
-    (args.at(-1) as Callback)(...results),
-  );
+/** Takes over a job of `node:crypto` that Node is constructing. Only an asynchronous job is then given a callback. */
+export function adoptCryptoJob(process: AppProcess, job: object): void {
+  const set = (callback: Callback): void => {
+    let results: unknown[] = [];
+    const finished = new Promise<void>((resolve) => {
+      const value = (...args: unknown[]): void => {
+        results = args;
+        resolve();
+      };
+      Object.defineProperty(job, "ondone", { value });
+    });
+    process.world.waitFor(finished);
+    process.after(
+      0,
+      AsyncResource.bind(() => void callback.apply(job, results)),
+    );
+  };
+  Object.defineProperty(job, "ondone", { set, configurable: true });
+}
+
+/** Makes a `zlib` stream that Node is constructing work on the main thread. */
+export function adoptZlib(resource: object): void {
+  const handle = resource as ZlibHandle;
+  const { init } = handle;
+  handle.init = (...initArgs) => {
+    const onWritten = initArgs.find((each) => typeof each === "function") as Callback;
+    handle.write = (...args) => {
+      handle.writeSync(...args);
+      mainGlobal.process.nextTick(() => onWritten.call(handle));
+    };
+    return init.apply(handle, initArgs);
+  };
 }
