@@ -63,6 +63,7 @@ export interface HostOptions {
  * worker.resume();
  * worker.crash();
  * worker.restart();
+ * worker.jumpClock(-5000);
  * await worker.done;
  */
 export interface Host<Result = unknown> {
