@@ -96,3 +96,37 @@ test("a machine that is ahead of its log gives no digest until the log has caugh
     ["undefined", "number"],
   );
 });
+
+test("a restore is refused after the first command, and for a backup of a later version", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 2 })), REFUSED);
+  commit(applier, "1");
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
+});
+
+test("a command during a restore is refused", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  applier.apply(writeControl({ type: "begin", version: 1 }));
+  assert.equal(applier.apply(applier.codec.encode("1")), REFUSED);
+});
+
+test("apply gets the version that was in force for its command", async () => {
+  const versions: number[] = [];
+  const apply = (_line: string, _position: number, version: number) => versions.push(version);
+  const applier = new Applier({ version: 2, apply, snapshot: () => [], restore() {} }, memorySpool);
+  for (const version of [1, 2])
+    applier.apply(applier.codec.encode("x"), { index: version, timeMs: 0, term: 1, version });
+  await applier.drained();
+  assert.deepEqual(versions, [1, 2]);
+});
+
+test("another member's snapshot replaces a stored state that has a later position", async () => {
+  const sender = new Applier(new Journal(), memorySpool);
+  const receiver = new Applier<Journal>(new StoredJournal(["foreign", "lines"]), memorySpool);
+  commit(sender, "1");
+  const snapshot = sender.snapshot();
+  await Promise.all([snapshot.ready, receiver.drained()]);
+  transfer(snapshot, receiver);
+  await receiver.drained();
+  assert.deepEqual(receiver.machine.lines, ["1"]);
+});
