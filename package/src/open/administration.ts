@@ -58,7 +58,7 @@ export class Administration {
     });
   }
 
-  /** Changes a member. If it is a voter, it may be lost by that, so the others must have a working majority without it. */
+  /** Changes a member, unless the voters would then have no working majority. */
   private async change(
     node: string,
     changes: readonly MembershipChange[],
@@ -69,26 +69,38 @@ export class Administration {
     // The leader refuses the change if the members are no longer the ones that were checked, as after a second removal.
     const { configurationIndex: basedOn, configuration } = group.log;
     const { voters } = configuration;
-    // A member that belongs to no cluster yet knows no voters.
-    const isAtRisk = voters.length === 0 || (voters.length > 1 && voters.includes(node));
-    if (isAtRisk) await this.checkMajority(node, left(), options);
+    if (voters.length === 0) throw new QuorateError("unavailable", "this member belongs to no cluster yet");
+    const has = (type: MembershipChange["type"]): boolean => changes.some((change) => change.type === type);
+    const others = voters.filter((voter) => voter !== node);
+    const willVote = has("promote") || (voters.includes(node) && !has("remove") && !has("demote"));
+    const needed = ((others.length + Number(willVote)) >> 1) + 1;
+    // A member does not count at its new address, which may be wrong.
+    const asked = willVote && !has("describe") ? [...others, node] : others;
+    if (others.length > 0 && (willVote || voters.includes(node)))
+      await this.checkMajority(asked, needed, left(), options);
     await this.send(group.reconfigure(changes, { timeoutMs: left(), basedOn }), options);
   }
 
-  private async checkMajority(name: string, timeoutMs: number, { signal }: CallOptions): Promise<void> {
-    const { group } = this;
-    const asked = group.rollCall(name, LONGEST_TIMER_MS).catch((cause: unknown) => {
+  private async checkMajority(
+    voters: readonly string[],
+    needed: number,
+    timeoutMs: number,
+    { signal }: CallOptions,
+  ): Promise<void> {
+    const asked = this.group.rollCall(voters, needed, LONGEST_TIMER_MS).catch((cause: unknown) => {
       throw new QuorateError("unavailable", "the other members could not be asked", "never", { cause });
     });
     const { hasMajority, absent, unable } = await waitFor(asked, { signal, timeoutMs }, "no answer from the members");
-    const others = group.log.configuration.voters.filter((voter) => voter !== name);
     if (hasMajority) return;
-    const without = `without ${name}, the voters ${others.join(", ")} would have no working majority`;
-    if (absent.length > 0 && 2 * absent.length >= others.length) {
-      const advice = `no answer from ${absent.join(", ")}. Start or remove the members that are down first`;
-      throw new QuorateError("refused", `nothing was changed: ${without}: ${advice}`);
+    const need = `after this change, the cluster would need ${needed} working voters among ${voters.join(", ")}`;
+    if (voters.length - absent.length >= needed) {
+      throw new QuorateError("unavailable", `${need}, but ${unable.join(", ")} cannot serve calls now`);
     }
-    throw new QuorateError("unavailable", `${without}, because ${unable.join(", ") || "they"} cannot serve calls now`);
+    const advice =
+      absent.length > 0
+        ? `but there is no answer from ${absent.join(", ")}. Start or remove the members that are down first`
+        : "because a member does not count until it has moved. Change `members` on all members instead";
+    throw new QuorateError("refused", `nothing was changed: ${need}, ${advice}`);
   }
 
   private send<T>(request: Promise<T>, { signal }: CallOptions): Promise<T> {

@@ -9,9 +9,9 @@
 
 import { QuorateError } from "@quorate/calls";
 import type { Applied, ExternalState, PendingDigest, SnapshotSink, StateMachine } from "@quorate/consensus";
-import { type Codec, crc32c, invariant, uint } from "@quorate/kernel";
+import { type Codec, crc32c, decode, invariant, uint } from "@quorate/kernel";
 
-import { type Contents, type Control, readControl, REFUSED } from "./control.ts";
+import { commandCodec, type Contents, type Control, readControl, REFUSED } from "./control.ts";
 import { type Caller, type CommandJob, isThenable, Jobs } from "./jobs.ts";
 import { jsonCommands } from "./json-commands.ts";
 import { checkMachine, type Chunks, type CommandCodec, type Machine, Refusal, type SomeMachine } from "./machine.ts";
@@ -52,7 +52,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   private storedPosition = 0;
   private lastCommand: CommandJob | undefined;
   /** The snapshot or the backup that is waiting to be loaded into the application's state machine, if any. */
-  private nextRestore: ({ readonly spool: SharedSpool } & Contents) | undefined;
+  private nextRestore: ({ readonly spool: SharedSpool } & Omit<Contents, "version">) | undefined;
   /** How many restores of a backup have begun, and the pieces of the last one while it is unfinished. */
   private attempt = 0;
   private backup: SharedSpool | undefined;
@@ -153,7 +153,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.wantsCheckpoint = !isOwn;
     this.backup?.close();
     this.backup = isRestoring ? spool : undefined;
-    if (spool !== undefined && !isRestoring) this.replaceState({ spool, position, version, commands: 0 });
+    if (spool !== undefined && !isRestoring) this.replaceState({ spool, position, commands: 0 });
   }
 
   /** The replica asks {@link beginDigest} instead, because only the machine can look into its state. */
@@ -239,7 +239,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.committed = position + control.commands;
     this.committedVersion = control.version;
     this.wantsCheckpoint = true;
-    this.replaceState({ spool, position, version: control.version, commands: control.commands });
+    this.replaceState({ spool, position, commands: control.commands });
     return attempt;
   }
 
@@ -327,15 +327,15 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   private async restore(): Promise<void> {
-    const { spool, position, version, commands: length } = this.nextRestore!;
+    const { spool, position, commands: length } = this.nextRestore!;
     this.nextRestore = undefined;
     const reader = new ChunkReader(spool);
-    const commands = Array.from({ length }, () => reader.next()!);
+    const commands = Array.from({ length }, () => decode(commandCodec, reader.next()!));
     await this.untyped.restore(this.chunksOf(reader), position);
     spool.close();
     this.position = position;
     this.listener?.onRestored(position);
-    for (const bytes of commands) {
+    for (const { version, bytes } of commands) {
       if (this.jobs.isStopped) return;
       await this.applyCommand({ type: "command", position: this.position + 1, version, bytes, caller: undefined });
       await this.jobs.step();

@@ -4,11 +4,12 @@
  */
 
 import { type CallOptions, LONGEST_TIMER_MS, pause, QuorateError, waitFor } from "@quorate/calls";
+import type { VersionedCommand } from "@quorate/consensus";
 import { type BackupFormat, FrameWriter, type Group, publicError, readFrames } from "@quorate/host/portable";
 import { crc32c, decode, encode, struct, uint } from "@quorate/kernel";
 
 import type { Applier } from "./applier.ts";
-import { type Contents, type Control, readControl, REFUSED, writeControl } from "./control.ts";
+import { commandCodec, type Contents, type Control, readControl, REFUSED, writeControl } from "./control.ts";
 import type { Chunks } from "./machine.ts";
 import type { Requests } from "./requests.ts";
 import type { OutgoingSnapshot } from "./snapshots.ts";
@@ -59,8 +60,6 @@ class Steps {
 export async function storeSnapshot({ group, requests }: BackupParts, options: CallOptions): Promise<void> {
   const steps = new Steps(options);
   await requests.caughtUp(steps.short);
-  // A checkpoint needs an entry, and only Raft writes one before the first command.
-  if (group.appliedIndex === 0) return;
   await requests.call(steps.long, (call) => {
     const stored = async (): Promise<void> => {
       await group.checkpoint(LONGEST_TIMER_MS);
@@ -82,10 +81,12 @@ export async function openBackup(
   const steps = new Steps(options);
   const { snapshot, unconfirmed } = await requests.call<{
     readonly snapshot: OutgoingSnapshot;
-    readonly unconfirmed: readonly Uint8Array[];
+    readonly unconfirmed: readonly VersionedCommand[];
   }>(steps.short, (call) => {
+    if (isSurvivor && (group.hasNoState || group.members.length === 0)) {
+      return call.reject(refused("this member has no state of a cluster: use another"));
+    }
     requests.whenReadable(call, isSurvivor ? "stale" : "linearizable", () => {
-      if (isSurvivor && group.hasNoState) return call.reject(refused("this member has no state: use another"));
       call.resolve({ snapshot: applier.snapshot(), unconfirmed: isSurvivor ? group.unconfirmedCommands() : [] });
     });
   });
@@ -94,11 +95,8 @@ export async function openBackup(
     const { committed, position } = snapshot.header!;
     // The machine may be ahead of what this member knows to be committed.
     const commands = commandsOf(unconfirmed, committed).slice(position - committed);
-    const frames = framesOf(
-      snapshot,
-      { position, version: group.status().version, commands: commands.length },
-      commands,
-    );
+    const version = Math.max(group.status().version, commands.at(-1)?.version ?? 0);
+    const frames = framesOf(snapshot, { position, version, commands: commands.length }, commands);
     const next = async (): Promise<IteratorResult<Uint8Array>> => {
       // A closed replica has released the snapshot.
       requests.checkOpen();
@@ -118,11 +116,11 @@ export async function openBackup(
 }
 
 /** Picks the application's commands from those in a log. */
-function commandsOf(logged: readonly Uint8Array[], committed: number): readonly Uint8Array[] {
-  const commands: Uint8Array[] = [];
-  for (const bytes of logged) {
+function commandsOf(logged: readonly VersionedCommand[], committed: number): readonly VersionedCommand[] {
+  const commands: VersionedCommand[] = [];
+  for (const { version, bytes } of logged) {
     const control = readControl(bytes);
-    if (control === undefined || control.type === "command") commands.push(control?.bytes ?? bytes);
+    if (control === undefined || control.type === "command") commands.push({ version, bytes: control?.bytes ?? bytes });
     // After the first command, a restore has no effect.
     else if (committed + commands.length === 0)
       throw refused("the cluster was still restoring a backup: restore that one again");
@@ -133,13 +131,13 @@ function commandsOf(logged: readonly Uint8Array[], committed: number): readonly 
 function* framesOf(
   snapshot: OutgoingSnapshot,
   contents: Contents,
-  commands: readonly Uint8Array[],
+  commands: readonly VersionedCommand[],
 ): Generator<Uint8Array, void> {
   const frames = new FrameWriter(FORMAT);
   yield frames.write(FRAME.contents, encode(contentsCodec, contents));
   const pieces: Uint8Array[] = [];
   const chunks = new ChunkWriter({ write: (piece) => void pieces.push(piece) });
-  for (const command of commands) chunks.write(command);
+  for (const command of commands) chunks.write(encode(commandCodec, command));
   chunks.end();
   for (const piece of pieces) yield frames.write(FRAME.piece, piece);
   for (let piece = snapshot.nextOfMachine(); piece; piece = snapshot.nextOfMachine()) {
@@ -154,9 +152,8 @@ export async function restoreBackup(parts: BackupParts, backup: Chunks, options:
   const steps = new Steps(options);
   let attempt = REFUSED;
   const damaged = (what: string): Error => {
-    return refused(
-      `the backup ${what}${attempt === REFUSED ? "" : ". The cluster serves nothing until a restore succeeds"}`,
-    );
+    if (attempt === REFUSED) return refused(`the backup ${what}`);
+    return refused(`the backup ${what}. The cluster serves nothing until a restore succeeds`);
   };
   const frames = readFrames(FORMAT, backup, damaged);
   const nextFrame = async () => (await waitFor(frames.next(), steps.long, "the backup has not been read")).value;
@@ -197,7 +194,7 @@ export async function restoreBackup(parts: BackupParts, backup: Chunks, options:
 
 function reasonAgainst({ version }: Contents, { committed }: Applier): string {
   if (committed > 0) {
-    return "the cluster has a state already, which a restore never overwrites: restore into a new cluster, before it executes any command";
+    return "the cluster has a state already, from commands or an earlier restore: restore into a new cluster, before it executes any command";
   }
   return `the backup has version ${version} of the machine: start all members with that version or a later one`;
 }

@@ -3,7 +3,8 @@
  * cluster, so that the log decides which of two restores counts, and every member gets the same state.
  */
 
-import { bytes, decode, union, uint, Writer } from "@quorate/kernel";
+import type { VersionedCommand } from "@quorate/consensus";
+import { bytes, type Codec, decode, struct, union, uint, Writer } from "@quorate/kernel";
 
 export type Control =
   /** A command of the application that happens to begin with {@link MARK}. */
@@ -18,11 +19,14 @@ export type Control =
 export interface Contents {
   /** Position of the last command in the snapshot. */
   readonly position: number;
-  /** The version of `apply` that was in force. */
+  /** The latest version of `apply` that was in force. */
   readonly version: number;
   /** How many chunks are commands, which are applied after the snapshot. Only a survivor's backup has any. */
   readonly commands: number;
 }
+
+/** A command in a backup has its own version, because the version may have risen among the unconfirmed commands. */
+export const commandCodec: Codec<VersionedCommand> = struct<VersionedCommand>({ version: uint, bytes });
 
 /** The result of a command that has had no effect. Any other result is a position, or the number of an attempt. */
 export const REFUSED = 0;

@@ -276,7 +276,7 @@ export class RunningReplica<M extends SomeMachine> {
 
   /**
    * Takes a snapshot now, and resolves when it has replaced the log on this member's disk. This member then never applies a command
-   * again that was acknowledged before the call. The default of `timeoutMs` is an hour, because the state may be large.
+   * again that was acknowledged before the call, nor sends one to a new member. The default of `timeoutMs` is an hour, because the state may be large.
    *
    * @throws QuorateError `unavailable` after the timeout or without a majority, `cancelled` or `closed`.
    * @example
@@ -370,7 +370,7 @@ export class RunningReplica<M extends SomeMachine> {
    * Changes a member's address, or whether it votes. What you leave out stays as it is.
    *
    * @throws TypeError if the address is malformed, or if there is nothing to change.
-   * @throws QuorateError `refused` with the reason, for example if the other voters have no working majority without this one.
+   * @throws QuorateError `refused` with the reason, for example if the voters would have no working majority after the change.
    *   Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.updateMember("d", { address: "10.0.0.9:7001" });

@@ -71,6 +71,35 @@ scenario("no live voter can be removed, demoted or moved just after another has 
   await execute(a, "x");
 });
 
+scenario("a read replica that has died or hangs is not promoted while a voter is down", async (context) => {
+  const [a, , c] = await started(membersOf(context, "abc"));
+  const d = new Member(context, "d", {});
+  d.members = a.members;
+  await a.run((replica) => replica.addMember("d", d.address, { isVoter: false }));
+  await started([d]);
+  c.stop();
+  const promote = () => a.run((replica) => replica.updateMember("d", { isVoter: true, timeoutMs: 5000 }));
+  d.hangs = true;
+  await execute(a, "x");
+  await eventually(() => d.replica!.status().fault);
+  await assert.rejects(promote(), { code: "unavailable", outcome: "never" });
+  d.hangs = false;
+  await eventually(() => d.replica!.status().fault === undefined);
+  d.stop();
+  await assert.rejects(promote(), { code: "refused" });
+  await started([d]);
+  await promote();
+  await execute(a, "y");
+});
+
+scenario("a member whose vote the cluster needs cannot be given another address", async (context) => {
+  const [a, b] = await started(membersOf(context, "ab"));
+  await assert.rejects(
+    a.run((replica) => replica.updateMember(b.name, { address: "at-nowhere" })),
+    { code: "refused", message: /Change `members`/ },
+  );
+});
+
 scenario("of two removals that are only safe alone, one is refused", async (context) => {
   const members = membersOf(context, "abcd");
   await started(members);
@@ -81,9 +110,9 @@ scenario("of two removals that are only safe alone, one is refused", async (cont
   const second = a.run(async (replica) => {
     const { group } = replica["parts"];
     const rollCall = group.rollCall.bind(group);
-    group.rollCall = async (name: string) => {
+    group.rollCall = async (names: readonly string[], needed: number) => {
       group.rollCall = rollCall;
-      const attendance = await rollCall(name);
+      const attendance = await rollCall(names, needed);
       await replica.removeMember(b.name);
       return attendance;
     };
@@ -326,6 +355,29 @@ scenario("the leader's status shows a member that lags", async (context) => {
 });
 
 for (const protocol of PROTOCOLS) {
+  scenario(`on ${protocol}, the founders' data outlives a machine's disk before the first command`, async (context) => {
+    const members = membersOf(context, "abc", { protocol });
+    for (const member of members) member.ledger.lines.push("initial");
+    const [, , c] = await started(members);
+    await c.run((replica) => replica.snapshot());
+    c.stop();
+    c.ledger = { position: 0, lines: [], noise: 0 };
+    c.start();
+    assert.deepEqual(await c.lines(), ["initial"]);
+  });
+
+  scenario(`on ${protocol}, no old command can be replayed after a requested snapshot`, async (context) => {
+    const members = await started(membersOf(context, "abc", { protocol }));
+    await execute(members[0], "x");
+    for (const member of members) await member.lines();
+    await sleep(500);
+    for (const member of members) {
+      const { log, applied } = member.replica!["parts"].group["replica"];
+      await member.run((replica) => replica.snapshot());
+      assert.throws(() => log.entries(applied, applied), /the range is/);
+    }
+  });
+
   scenario(`on ${protocol}, a restart keeps no entries in memory that the machine has stored`, async (context) => {
     const members = membersOf(context, "ab", { protocol });
     const [a, b] = await started(members);
@@ -368,7 +420,34 @@ for (const protocol of PROTOCOLS) {
 
 // Restores.
 
-scenario("a member on existing data takes a snapshot and a backup before its log has any entry", async (context) => {
+scenario("a survivor's backup gives each unconfirmed command its own version", async (context) => {
+  const [a, b] = await started(membersOf(context, "ab"));
+  await execute(a, "x");
+  await b.lines();
+  // This member goes on accepting entries, but applies none.
+  Object.defineProperty(b.replica!["parts"].applier, "isBusy", { value: true });
+  await execute(a, "y");
+  for (const { replica } of [a, b]) Object.assign(replica!["parts"].group["replica"].execution.state, { supported: 2 });
+  await eventually(() => a.replica!.status().version === 2);
+  await execute(a, "z");
+  const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
+  const [c] = membersOf(context, "c") as [Member];
+  c.version = 2;
+  await started([c]);
+  await c.run((replica) => replica.restore(backup));
+  assert.deepEqual(await c.lines(), ["x/1", "y/1", "z/2"]);
+});
+
+scenario("a member that has lost its log says that it is no survivor", async (context) => {
+  const [a] = membersOf(context, "abc") as [Member];
+  a.start();
+  await assert.rejects(
+    a.run((replica) => replica.backup({ survivor: true })),
+    /has no state/,
+  );
+});
+
+scenario("a member on existing data takes a snapshot and a backup before its first command", async (context) => {
   const [x] = membersOf(context, "x", { protocol: "zab" }) as [Member];
   x.ledger.lines.push("initial");
   await started([x]);

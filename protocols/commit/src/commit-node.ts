@@ -311,7 +311,11 @@ export abstract class CommitNode implements AtomicCommit {
   private onOwnVote(ctx: Ctx, id: RequestId, tx: TxId, vote: Vote): void {
     const branch = this.branches.get(tx);
     if (branch?.state !== "working") {
-      return ctx.reply(id, { type: "rejected", reason: "unknown" });
+      ctx.reply(id, { type: "rejected", reason: "unknown" });
+      // If the transaction was aborted while the resource was still preparing, the first `settle` has found nothing to
+      // roll back (commit-P7).
+      if (vote === "yes" && parseTxId(tx) !== undefined) this.settleAgain(ctx, tx);
+      return;
     }
     ctx.reply(id, { type: "noted" });
     if (vote === "no" || (vote === "readOnly" && this.leavesReadOnly(ctx, tx))) {
@@ -325,12 +329,17 @@ export abstract class CommitNode implements AtomicCommit {
     this.doubtLater(ctx, tx, branch);
   }
 
-  /** Makes sure that the resource learns the outcome of a transaction that it holds prepared (commit-P7). */
   private onRecover(ctx: Ctx, id: RequestId, tx: TxId): void {
     if (parseTxId(tx) === undefined) return ctx.reply(id, { type: "rejected", reason: "unknown" });
     ctx.reply(id, { type: "noted" });
-    // A branch leads to a `settle` by itself.
-    if (this.branches.has(tx)) return;
+    this.settleAgain(ctx, tx);
+  }
+
+  /** Makes sure that the resource learns the outcome of a transaction that it holds prepared (commit-P7). */
+  private settleAgain(ctx: Ctx, tx: TxId): void {
+    const state = this.branches.get(tx)?.state;
+    // An undecided branch leads to a `settle` by itself.
+    if (state !== undefined) return isOutcome(state) ? ctx.output({ type: "settle", tx, outcome: state }) : undefined;
     // Without a branch, this node has either never voted yes, or the resource has applied the outcome since it made its
     // list. So whatever is still prepared must be rolled back. An ended transaction gets no new branch, because this node
     // would then tell other participants that it aborted, although it may have committed and been forgotten.

@@ -173,6 +173,31 @@ for (const [index, create] of PROTOCOLS.entries()) {
       assert.deepEqual([[...prepared], outcomes.size], [[], 1], `killed at ${killedAtMs} ms`);
     }
   });
+
+  test(`a resource that finishes preparing after the abort is told again (protocol ${index})`, () => {
+    for (const hasApplied of [false, true]) {
+      const settled: Outcome[] = [];
+      const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
+        seed: 1,
+        nodes: ["a", "b", "c"],
+        create: () => create(0, COMMIT_DEFAULTS),
+        onOutput(node, output) {
+          const { tx } = output;
+          if (node === "b" && output.type === "settle") settled.push(output.outcome);
+          else if (node !== "b" && output.type === "prepare")
+            simulation.request(node, { type: "vote", tx, vote: "yes" });
+        },
+      });
+      begin(simulation, "a", ["a", "b", "c"], new Map());
+      simulation.runFor(20_000);
+      if (hasApplied) simulation.request("b", { type: "applied", tx: "a.1.1" });
+      simulation.runFor(100);
+      assert.equal(settled.splice(0)[0], "aborted");
+      simulation.request("b", { type: "vote", tx: "a.1.1", vote: "yes" });
+      simulation.runFor(100);
+      assert.deepEqual(settled, ["aborted"]);
+    }
+  });
 }
 
 test("requests about unknown transactions are rejected", () => {
@@ -188,7 +213,7 @@ test("requests about unknown transactions are rejected", () => {
   ask({ type: "commit", tx: "a.1.9", participants: ["a"] });
   ask({ type: "commit", tx: "a.1.9", participants: [] });
   ask({ type: "abort", tx: "a.1.9" });
-  ask({ type: "vote", tx: "a.1.9", vote: "yes" });
+  ask({ type: "vote", tx: "a.1.9", vote: "no" });
   ask({ type: "applied", tx: "a.1.9" });
   simulation.runFor(100);
   assert.deepEqual(

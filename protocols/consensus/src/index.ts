@@ -37,7 +37,7 @@ export {
   type RowSink,
   type RowSource,
 } from "./replica/snapshot-format.ts";
-export type { ExternalState, PendingDigest } from "./replica/external-state.ts";
+export type { ExternalState, PendingDigest, VersionedCommand } from "./replica/external-state.ts";
 export { replicaFormat } from "./replica/format.ts";
 export { Replica } from "./replica/replica.ts";
 export type { Applied, SnapshotSink, SnapshotSource, Preview, StateMachine } from "./replica/state-machine.ts";

@@ -93,8 +93,8 @@ export class Compaction {
     const wanted = this.wantsTurn;
     // Keep the place in the queue through a short backlog, during which no checkpoint can begin.
     this.wantsTurn = wanted && !isPossible && stop === undefined;
-    // Before the first entry or snapshot, a stored state may belong to another cluster (replica-S29).
-    if (!isPossible || (applied === 0 && machine.external?.isStored === true)) return false;
+    // Before the first entry or snapshot, an external state may belong to another cluster (replica-S29).
+    if (!isPossible || (applied === 0 && machine.external !== undefined)) return false;
     if (!checkpoints.isDue(config.checkpointBytes, machine)) return false;
     this.wantsTurn = !this.hasTurn && !checkpoints.isOverdue(config.checkpointBytes, machine);
     return !this.wantsTurn;
@@ -123,8 +123,13 @@ export class Compaction {
   ): void {
     const meta = log.snapshotMeta(index);
     this.opened = undefined;
-    const needed = Math.min(keepAfter, this.neededAfter({ log, execution }, ctx.now));
-    log.compact(meta, this.config.keepBytes, needed);
+    if (this.requests.length > 0 && execution.machine.external !== undefined) {
+      // The application may have asked so that it can delete the code for old commands, which a new member must then
+      // never replay. Only the entries that are still on their way to the present members stay (replica-S34).
+      log.compact(meta, 0, Math.min(keepAfter, this.lagging.oldestIndex(log.peers, ctx.now)));
+    } else {
+      log.compact(meta, this.config.keepBytes, Math.min(keepAfter, this.neededAfter({ log, execution }, ctx.now)));
+    }
     this.checkpoints.offered(source, execution.machine);
     ctx.note({ type: "checkpoint", index });
     ctx.checkpoint(new CheckpointRecords<L>(epoch, source, log.image(meta)));

@@ -237,10 +237,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
-    if (type === "rollCall") {
-      const voters = this.log.configuration.voters.filter((voter) => voter !== request.without);
-      return this.rollCalls.begin(ctx, this.epoch, id, voters, this.isWorking);
-    }
+    if (type === "rollCall") return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);
@@ -398,8 +395,11 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (this.log.role !== "leader" || this.hasProposed || this.execution.isLost) return;
     const { settings } = this.execution;
     const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings);
-    if (areEqual(next, settings)) return;
-    this.hasProposed = true;
+    this.hasProposed = !areEqual(next, settings);
+    // The data with which an external state was founded needs a checkpoint, and that needs an entry. Only Raft writes
+    // one by itself, so the leader of an empty log repeats the settings (replica-S29).
+    const needsEntry = this.machine.external !== undefined && this.log.lastIndex === 0;
+    if (!this.hasProposed && !needsEntry) return;
     this.report(ctx, { type: "propose", data: settingsEntry(next) });
   }
 

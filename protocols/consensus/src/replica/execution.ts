@@ -14,6 +14,7 @@ import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./bat
 import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
 import type { Digests } from "./digests.ts";
 import { Lookahead, type OnOutcome } from "./lookahead.ts";
+import type { VersionedCommand } from "./external-state.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { outcomeCodec, ReplicatedState, StateSink, StateSource } from "./replicated-state.ts";
 import { type Admission, Sessions } from "./sessions.ts";
@@ -316,13 +317,18 @@ export class Execution<R> {
 
   /**
    * Returns the commands that would be executed if `entries` were committed after the last applied one, without
-   * executing them. The machine's clients must not use sessions.
+   * executing them, each with the cluster version that it would get. The machine's clients must not use sessions.
    */
-  commandsIn(entries: readonly Entry[]): readonly Uint8Array[] {
-    const commands: Uint8Array[] = [];
-    const preview = { next: (command: Uint8Array) => void commands.push(command) };
+  commandsIn(entries: readonly Entry[]): readonly VersionedCommand[] {
+    const commands: VersionedCommand[] = [];
+    let { version } = this.settings;
+    const preview = { next: (bytes: Uint8Array) => void commands.push({ version, bytes }) };
     const lookahead = new Lookahead<R>(preview, this.state.nodes.withoutResults(), this.applied);
-    for (const entry of entries) if (!readSettingsEntry(entry.data)) lookahead.onEntry(entry, () => {});
+    for (const entry of entries) {
+      const settings = entry.kind === "command" ? readSettingsEntry(entry.data) : undefined;
+      if (settings === undefined) lookahead.onEntry(entry, () => {});
+      else version = Math.max(version, settings.version);
+    }
     return commands;
   }
 

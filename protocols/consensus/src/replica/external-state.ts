@@ -9,6 +9,12 @@ export interface PendingDigest {
   readonly value: number | undefined;
 }
 
+/** A command with the cluster version under which it is applied. */
+export interface VersionedCommand {
+  readonly version: number;
+  readonly bytes: Uint8Array;
+}
+
 export interface ExternalState {
   /**
    * Whether the state outlives the replica's process. It may then hold data that never passed through this log, so a

@@ -40,8 +40,8 @@ export type ReplicaRequest =
    * usable state.
    */
   | { readonly type: "refresh"; readonly reason: string }
-  /** Makes a `ComparingReplica` ask the voters other than `without` whether they work (replica-S33). */
-  | { readonly type: "rollCall"; readonly without: NodeId }
+  /** Makes a `ComparingReplica` ask these members whether they work, until `needed` of them do (replica-S33). */
+  | { readonly type: "rollCall"; readonly members: readonly NodeId[]; readonly needed: number }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
 
@@ -85,14 +85,14 @@ export type ReplicaResponse<Result> =
   | { readonly type: "noted" }
   | LeaderResponse;
 
-/** The result of a roll call among some voters. */
+/** The result of a roll call among some members. */
 export interface Attendance {
   readonly type: "attendance";
-  /** Whether a majority of those voters works. If so, the lists may be incomplete. */
+  /** Whether as many of them work as are needed. If so, the lists may be incomplete. */
   readonly hasMajority: boolean;
-  /** The voters that have not answered. */
+  /** The members that have not answered. */
   readonly absent: readonly NodeId[];
-  /** The voters that have answered, but have no leader, no usable state, or a machine that hangs. */
+  /** The members that have answered, but have no leader, no usable state, or a machine that hangs. */
   readonly unable: readonly NodeId[];
 }
 
@@ -156,7 +156,7 @@ export interface Report extends Quotas {
   readonly digests: readonly Digest[];
 }
 
-/** Asks a voter whether it works. The answer repeats `epoch` and `round`. */
+/** Asks a member whether it works. The answer repeats `epoch` and `round`. */
 export interface RollCall {
   readonly type: "rollCall";
   readonly epoch: number;

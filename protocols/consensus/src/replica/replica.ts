@@ -1,7 +1,7 @@
 /**
  * A replicated state machine on top of any ordered log (Raft, Multi-Paxos or Zab). The log only orders entries. The
  * replica adds batching, forwarding to the leader, exactly-once execution, reads, checkpoints and snapshot transfer.
- * Its rules are replica-S1 to replica-S33 of PROTOCOL.md.
+ * Its rules are replica-S1 to replica-S34 of PROTOCOL.md.
  *
  * A command joins a batch in the `Outbox` (`enqueue`), and the batch goes to the leader (`sendBatches`), which proposes
  * it as one log entry (`propose`). Once the log has committed the entry (`output`), every replica executes it

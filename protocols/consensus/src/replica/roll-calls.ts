@@ -1,13 +1,12 @@
 /**
- * Finds out whether the other voters could go on without one of them, before that one is removed (replica-S33).
+ * Finds out whether the voters would have a working majority after a change of members (replica-S33).
  *
  * Heartbeats cannot tell: they still count a member that has died a moment ago, and they say nothing about its state.
- * So the replica asks each voter, and counts only the answers to this question.
+ * So the replica asks each of them, and counts only the answers to this question.
  */
 
 import type { Context, NodeId, RequestId, VocabularyOf } from "@quorate/kernel";
 
-import { isQuorum } from "../membership/quorum.ts";
 import type { Attendance, Present, RollCall } from "./messages.ts";
 
 type Ctx = Pick<
@@ -18,9 +17,14 @@ type Ctx = Pick<
 /** A roll call ends at this tick of the retry timer. The earlier ticks repeat the question, which may have been lost. */
 const LAST_TICK = 3;
 
-interface Pending {
-  readonly voters: readonly NodeId[];
-  /** For each voter that has answered, whether it can serve clients. */
+interface Roll {
+  readonly members: readonly NodeId[];
+  /** How many of them have to work. */
+  readonly needed: number;
+}
+
+interface Pending extends Roll {
+  /** For each member that has answered, whether it can serve clients. */
   readonly answers: Map<NodeId, boolean>;
   ticks: number;
 }
@@ -28,9 +32,9 @@ interface Pending {
 export class RollCalls {
   private readonly pending: Map<RequestId, Pending> = new Map();
 
-  /** Asks `voters` whether they work. The request `id` is answered as soon as a majority of them does. */
-  begin(ctx: Ctx, epoch: number, id: RequestId, voters: readonly NodeId[], isWorking: boolean): void {
-    const call = { voters, answers: new Map([[ctx.self, isWorking]]), ticks: 0 };
+  /** Asks the members whether they work. The request `id` is answered as soon as enough of them do. */
+  begin(ctx: Ctx, epoch: number, id: RequestId, { members, needed }: Roll, isWorking: boolean): void {
+    const call = { members, needed, answers: new Map([[ctx.self, isWorking]]), ticks: 0 };
     this.pending.set(id, call);
     if (!this.conclude(ctx, id, call)) ask(ctx, epoch, id, call);
   }
@@ -51,18 +55,18 @@ export class RollCalls {
   }
 
   /** Answers the request if its result is known. Returns whether it was. */
-  private conclude(ctx: Ctx, id: RequestId, { voters, answers, ticks }: Pending): boolean {
-    const hasMajority = isQuorum({ voters, outgoing: [] }, (voter) => answers.get(voter) === true);
-    const absent = voters.filter((voter) => !answers.has(voter));
+  private conclude(ctx: Ctx, id: RequestId, { members, needed, answers, ticks }: Pending): boolean {
+    const hasMajority = members.filter((member) => answers.get(member) === true).length >= needed;
+    const absent = members.filter((member) => !answers.has(member));
     if (!hasMajority && absent.length > 0 && ticks < LAST_TICK) return false;
     this.pending.delete(id);
-    const unable = voters.filter((voter) => answers.get(voter) === false);
+    const unable = members.filter((member) => answers.get(member) === false);
     ctx.replyEagerly(id, { type: "attendance", hasMajority, absent, unable });
     return true;
   }
 }
 
-function ask(ctx: Ctx, epoch: number, round: RequestId, { voters, answers }: Pending): void {
+function ask(ctx: Ctx, epoch: number, round: RequestId, { members, answers }: Pending): void {
   // Send without waiting for the disk, because this only asks a question.
-  for (const voter of voters) if (!answers.has(voter)) ctx.sendEagerly(voter, { type: "rollCall", epoch, round });
+  for (const member of members) if (!answers.has(member)) ctx.sendEagerly(member, { type: "rollCall", epoch, round });
 }

@@ -10,6 +10,7 @@
 
 import {
   type Attendance,
+  type VersionedCommand,
   type ComparingReplica,
   type Configuration,
   type EngineName,
@@ -337,11 +338,16 @@ export class Group<Result> {
   }
 
   /**
-   * Asks the voters other than `without` whether they can serve clients. It takes up to three seconds if some are down.
+   * Asks these members whether they can serve clients, until `needed` of them can. It takes up to three seconds if some are down.
    * @throws HostError `rejected` or `timeout`.
    */
-  async rollCall(without: NodeId, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Attendance> {
-    const response = await this.ask({ type: "rollCall", without: diskIdIn(this.disks, without) }, timeoutMs);
+  async rollCall(
+    names: readonly NodeId[],
+    needed: number,
+    timeoutMs: number = DEFAULT_TIMEOUT_MS,
+  ): Promise<Attendance> {
+    const disks = names.map((name) => diskIdIn(this.disks, name));
+    const response = await this.ask({ type: "rollCall", members: disks, needed }, timeoutMs);
     if (response.type === "attendance") return withNames(response);
     throw failure(response);
   }
@@ -456,7 +462,7 @@ export class Group<Result> {
    * Returns the commands in this node's log that {@link machine} has not got, whether they are committed or not. The
    * last survivor of a cluster needs them, because it may not have heard that they were acknowledged.
    */
-  unconfirmedCommands(): readonly Uint8Array[] {
+  unconfirmedCommands(): readonly VersionedCommand[] {
     const { log, execution, applied } = this.replica;
     return log.knownIndex > applied ? execution.commandsIn(log.entries(applied + 1, log.knownIndex)) : [];
   }
