@@ -1,0 +1,97 @@
+/** Tests what crashes do to HTTP connections, and the faults of clocks and timers. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { simulate } from "../entries/testing.ts";
+
+const CALM = { seeds: 3, faults: [] } as const;
+
+test("a response that has left its server arrives, even if the server then crashes", () =>
+  simulate(CALM, async ({ host, network }) => {
+    const bank = host("bank", (self) =>
+      self.serve(() => {
+        network.delay("bank", 1000);
+        setTimeout(bank.crash, 10);
+        return new Response("paid");
+      }),
+    );
+    assert.equal(await (await fetch("http://bank")).text(), "paid");
+  }));
+
+test("a client's crash aborts its request's signal, and a handler that obeys the signal does not fail the run", () =>
+  simulate(CALM, async ({ host }) => {
+    const signals: AbortSignal[] = [];
+    host("bank", (self) =>
+      self.serve(({ signal }) => {
+        signals.push(signal);
+        return sleep(60_000, new Response("paid"), { signal });
+      }),
+    );
+    const shop = host("shop", () => fetch("http://bank"));
+    await sleep(100);
+    shop.crash();
+    await sleep(100);
+    assert.equal(signals[0]?.aborted, true);
+  }));
+
+test("a stream may last longer than five minutes if its server keeps sending", () =>
+  simulate(CALM, async ({ host }) => {
+    const start = async (controller: ReadableStreamDefaultController): Promise<void> => {
+      for (const text of ["a", "b"]) controller.enqueue(await sleep(200_000, Buffer.from(text)));
+      controller.close();
+    };
+    host("feed", (self) => self.serve(() => new Response(new ReadableStream({ start }))));
+    assert.equal(await (await fetch("http://feed")).text(), "ab");
+  }));
+
+test("a request is not executed if its server restarts before it arrives", () =>
+  simulate(CALM, async ({ host, network }) => {
+    let executed = 0;
+    const bank = host("bank", (self) => self.serve(() => Response.json(++executed)));
+    network.delay("test", 1000);
+    setTimeout(bank.restart, 100);
+    await assert.rejects(fetch("http://bank"));
+    await sleep(2000);
+    assert.equal(executed, 0);
+  }));
+
+test("a host that serves HTTP is crashed although its function has returned", async () => {
+  let hasRestarted = false;
+  await simulate({ seeds: 20, faults: ["crash"] }, async ({ host }) => {
+    let hasServed = false;
+    host("bank", (self) => {
+      hasRestarted ||= hasServed;
+      hasServed = true;
+      self.serve(() => new Response("paid"));
+      setInterval(() => {}, 100);
+    });
+    await sleep(5000);
+  });
+  assert.ok(hasRestarted);
+});
+
+test("timers are exact again after calm", () =>
+  simulate({ seeds: 20, faults: ["late-timer"] }, async ({ calm }) => {
+    for (let i = 0; i < 10; i++) await sleep(10);
+    calm();
+    await sleep(10);
+    const before = Date.now();
+    for (let i = 0; i < 10; i++) await sleep(10);
+    assert.equal(Date.now() - before, 100);
+  }));
+
+test("a host's date can jump back", async () => {
+  let hasJumpedBack = false;
+  await simulate({ seeds: 30, faults: ["clock"] }, ({ hosts }) =>
+    hosts(1, async () => {
+      for (let i = 0; i < 10; i++) {
+        const before = Date.now();
+        await sleep(10);
+        hasJumpedBack ||= Date.now() < before;
+      }
+    }),
+  );
+  assert.ok(hasJumpedBack);
+});
