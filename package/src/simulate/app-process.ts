@@ -43,6 +43,8 @@ export class AppProcess implements Process<Vocabulary> {
   readonly pid: number;
   /** The reading of the host's monotonic clock when this process started. */
   readonly startMs: number;
+  /** The host's date at that time. */
+  readonly startWallMs: number;
   isAlive = true;
   /** Handles a message from another host. */
   receive: (from: NodeId, message: unknown) => void = () => {};
@@ -57,8 +59,6 @@ export class AppProcess implements Process<Vocabulary> {
   private readonly begin: () => void;
   private count = 0;
   private steps = 0;
-  /** How late the timers fire that the current step starts. It is drawn for the first of them. */
-  private lateMs: number | undefined;
 
   /** @param begin - Called once the process has started, and can schedule tasks. */
   constructor(name: NodeId, world: World, clock: HostClock, begin: () => void) {
@@ -68,6 +68,7 @@ export class AppProcess implements Process<Vocabulary> {
     this.clock = clock;
     this.pid = world.nextPid++;
     this.startMs = clock.monotonicMs;
+    this.startWallMs = clock.wallMs;
   }
 
   /** Returns this host's random numbers for one purpose. They continue across restarts, so that ids do not repeat. */
@@ -109,14 +110,10 @@ export class AppProcess implements Process<Vocabulary> {
     };
   }
 
-  /**
-   * Like {@link after}, but for the user's timers, which follow the host's own clock and may fire late. All timers of
-   * one step are equally late, because code may rely on the order of timers that it starts together.
-   */
+  /** Like {@link after}, but for the user's timers, which follow the host's own clock. */
   setTimer(ms: number, run: () => void, isCancelled: () => boolean): () => void {
     const { clock } = this;
-    this.lateMs ??= clock.latenessMs === 0 ? 0 : this.random("timers").below(clock.latenessMs + 1);
-    const dueMs = clock.monotonicMs + ms + this.lateMs;
+    const dueMs = clock.monotonicMs + ms;
     // The clock may slow down while the timer waits, and a timer must never fire early.
     const arm = (): (() => void) => this.after(clock.msUntil(dueMs), fire, undefined, isCancelled);
     const fire = (): void => {
@@ -154,7 +151,6 @@ export class AppProcess implements Process<Vocabulary> {
 
   private step(task: () => void): void {
     this.world.runAfterStep(() => {
-      this.lateMs = undefined;
       this.world.countStep(this.pid);
       try {
         running.run(this, task);

@@ -207,7 +207,7 @@ test("a clock drifts, but its host's timers never fire early by it, and a reliab
     const [date] = await hosts(1, () => sleep(1000).then(() => Date.now()), { reliable: true });
     assert.equal(date, Date.now());
   });
-  assert.deepEqual(seen, new Set([99, 100, 101]));
+  assert.deepEqual(seen, new Set([100, 101]));
 });
 
 test("a test can set a host's date, which does not move its timers", () =>
@@ -231,15 +231,33 @@ test("late timers let two tasks of one host lose an update", async () => {
     };
     await hosts(1, increments);
   });
-  assert.match(faults.join("\n"), /^At \d+ ms, host1's timers begin to fire up to \d+ ms late$/);
+  assert.match(faults.join("\n"), /^At \d+ ms, host1's sleeps of 1 ms begin to take up to \d+ ms longer$/);
 });
 
-test("timers that are started together keep their order, even if they are late", () =>
-  simulate({ seeds: 30, faults: ["late-timer"] }, ({ hosts }) =>
+test("late timers reveal a forgotten await", async () => {
+  await failureOf({ seeds: 50, faults: ["late-timer"] }, async ({ hosts }) => {
+    await hosts(1, async () => {
+      let stored = "";
+      const put = (value: string) => new Promise((resolve) => setTimeout(resolve, 1)).then(() => (stored = value));
+      void put("pending");
+      await put("paid");
+      await sleep(100);
+      assert.equal(stored, "paid");
+    });
+  });
+});
+
+test("all timers but sleeps of one millisecond keep Node's order", () =>
+  simulate({ seeds: 30, faults: ["late-timer", "clock"] }, ({ hosts }) =>
     hosts(1, async () => {
       const order: number[] = [];
-      await Promise.all([1, 1, 2, 3].map((ms, i) => sleep(ms).then(() => order.push(i))));
-      assert.deepEqual(order, [0, 1, 2, 3]);
+      for (let i = 0; i < 6; i++) {
+        setTimeout(() => order.push(i), 1);
+        void sleep(100).then(() => order.push(6 + i));
+        await new Promise(setImmediate);
+      }
+      await sleep(200);
+      assert.deepEqual(order, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     }),
   ));
 

@@ -74,22 +74,18 @@ export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: 
   return new SimulationFailure(lines.join("\n"), outcome, traceFile);
 }
 
-/** Returns the error for two passing runs of one seed whose hosts took their steps at different times. */
-export function notDeterministic(first: Outcome, second: Outcome): SimulationFailure {
-  const lines = [
-    `Seed ${first.seed} ran differently when it was repeated, so the test is not deterministic.`,
-    ...differenceOf(first, second, ({ atMs, node }) => `${atMs} ${node}`),
-    STATE_ADVICE,
-  ];
-  return new SimulationFailure(lines.join("\n"), second);
-}
-
-/** Returns a warning if two runs of one seed did the same things at the same times, but with different values. */
-export function valuesWarning(first: Outcome, second: Outcome): string | undefined {
-  const difference = differenceOf(first, second, ({ text }) => text);
-  if (difference.length === 0) return undefined;
-  const title = `Seed ${first.seed} repeats its timing, but not all of its values, so a failure that depends on them may not repeat.`;
-  return [title, ...difference, ID_ADVICE].join("\n");
+/**
+ * Returns a warning if two passing runs of one seed differ. That is no error, because ordinary id libraries cause it,
+ * and each run is still one that could really happen.
+ */
+export function repetitionWarning(first: Outcome, second: Outcome): string | undefined {
+  const hasTiming = first.schedule === second.schedule;
+  const difference = differenceOf(first, second, ({ atMs, node, text }) => (hasTiming ? text : `${atMs} ${node}`));
+  if (hasTiming && difference.length === 0) return undefined;
+  const title = hasTiming
+    ? `Seed ${first.seed} repeats its timing, but not all of its values, so a failure that depends on them may not repeat.`
+    : `Seed ${first.seed} ran differently when it was repeated, so a failure may not repeat.`;
+  return [title, ...difference, hasTiming ? ID_ADVICE : STATE_ADVICE].join("\n");
 }
 
 /** Shows the first lines of two timelines that differ in `aspect`. Returns no lines if there are none. */

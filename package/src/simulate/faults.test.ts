@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 import { simulate } from "../entries/testing.ts";
 
@@ -35,6 +37,26 @@ test("a client's crash aborts its request's signal, and a handler that obeys the
     await sleep(100);
     assert.equal(signals[0]?.aborted, true);
   }));
+
+test("an error of a response's stream breaks the connection, and does not fail the run", () =>
+  simulate(CALM, async ({ host }) => {
+    const pull = (): Promise<void> => sleep(100).then(() => Promise.reject(new Error("the upstream has gone")));
+    host("gateway", (self) => self.serve(() => new Response(new ReadableStream({ pull }))));
+    const response = await fetch("http://gateway");
+    await assert.rejects(response.text(), TypeError);
+  }));
+
+test("the garbage collector does not end a response that nobody reads", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as () => void;
+  await simulate({ seeds: 1, faults: [] }, async ({ host }) => {
+    let cancelled = 0;
+    host("feed", (self) => self.serve(() => new Response(new ReadableStream({ cancel: () => void cancelled++ }))));
+    await fetch("http://feed").then(() => {});
+    for (let i = 0; i < 1000; i++) await sleep(10).then(i % 500 === 0 ? collect : undefined);
+    assert.equal(cancelled, 0);
+  });
+});
 
 test("a stream may last longer than five minutes if its server keeps sending", () =>
   simulate(CALM, async ({ host }) => {
@@ -74,12 +96,12 @@ test("a host that serves HTTP is crashed although its function has returned", as
 
 test("timers are exact again after calm", () =>
   simulate({ seeds: 20, faults: ["late-timer"] }, async ({ calm }) => {
-    for (let i = 0; i < 10; i++) await sleep(10);
+    for (let i = 0; i < 10; i++) await sleep(1);
     calm();
     await sleep(10);
     const before = Date.now();
-    for (let i = 0; i < 10; i++) await sleep(10);
-    assert.equal(Date.now() - before, 100);
+    for (let i = 0; i < 10; i++) await sleep(1);
+    assert.equal(Date.now() - before, 10);
   }));
 
 test("a host's date can jump back", async () => {

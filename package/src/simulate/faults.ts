@@ -61,8 +61,11 @@ export interface Injected extends Listed {
  */
 const DURATIONS_MS = [20, 100, 500, 2000, 8000, 16_000, 40_000];
 const WAYS = ["from", "to", "both"] as const;
-const CLOCK_CHANGES = ["forward", "back", "fast", "slow"] as const;
-/** A drifting clock is off by 1%. That is far more than real clocks drift, but a run lasts only minutes. */
+const CLOCK_CHANGES = ["forward", "back", "slow"] as const;
+/**
+ * A drifting clock loses 1%. That is far more than real clocks drift, but a run lasts only minutes. No clock gains,
+ * because it would skip milliseconds, and timers that are due one after the other would then fire in any order.
+ */
 const DRIFT_PERMILLE = 10;
 const LATENESS_MS = [2, 5, 20];
 
@@ -222,10 +225,10 @@ export class Faults {
     if (kind === "late-timer") {
       if (clock.latenessMs > 0) return;
       clock.latenessMs = forMs;
-      text = `timers begin to fire up to ${forMs} ms late`;
+      text = `sleeps of 1 ms begin to take up to ${forMs} ms longer`;
     } else if (host?.tolerates?.("clock") !== true) return;
-    else if (change === "fast" || change === "slow") {
-      clock.drift(change === "fast" ? DRIFT_PERMILLE : -DRIFT_PERMILLE);
+    else if (change === "slow") {
+      clock.drift(-DRIFT_PERMILLE);
       text = `clock begins to run ${DRIFT_PERMILLE / 10}% ${change}`;
     } else {
       const ms = change === "back" ? -forMs : forMs;
@@ -234,7 +237,12 @@ export class Faults {
     }
     this.record(listed, `${node}'s ${text}`);
     this.world.note(node, `its ${text}`, "fault");
-    this.active.set(fault, () => clock.repair());
+    this.active.set(fault, () => {
+      const before = clock.wallMs;
+      clock.repair();
+      if (clock.wallMs !== before)
+        this.world.note(node, `its clock is set right, and ${jumpText(clock.wallMs - before)}`);
+    });
   }
 
   private disrupt(listed: Listed): void {

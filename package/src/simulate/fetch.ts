@@ -9,7 +9,7 @@
 import { performance } from "node:perf_hooks";
 
 import { AppHost } from "./app-host.ts";
-import type { AppProcess } from "./app-process.ts";
+import { type AppProcess, currentProcess } from "./app-process.ts";
 import { escape } from "./escapes.ts";
 import { Exchange, type Receiver } from "./http.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
@@ -71,7 +71,10 @@ function dispatch(
   { method, headers, body }: Dispatched,
   handler: OldHandler | NewHandler,
 ): boolean {
-  const abort = (reason: unknown): void => exchange.fail(reason);
+  const abort = (reason: unknown): void => {
+    // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does it.
+    if (currentProcess() !== undefined) exchange.fail(reason);
+  };
   const { begin, ...receiver } =
     "onRequestStart" in handler ? newReceiver(handler, abort) : oldReceiver(handler, abort);
   const exchange = new Exchange(process, `${method} ${url}`, {

@@ -8,7 +8,7 @@ export class HostClock {
   faultMs = 0;
   /** The same for the test's own calls of `jumpClock`, which `calm` leaves in place. */
   testMs = 0;
-  /** The longest time by which a timer fires late. */
+  /** The longest time by which a sleep of one millisecond ends late. */
   latenessMs = 0;
 
   private readonly time: { readonly now: number };

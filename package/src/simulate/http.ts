@@ -138,14 +138,20 @@ export class Exchange {
     const cancel = (): void => void reader?.cancel().catch(() => {});
     if (signal.aborted || method === "HEAD") cancel();
     else signal.addEventListener("abort", cancel);
-    for (let next = await reader?.read(); next?.done === false; next = await reader?.read()) {
-      const chunk = Buffer.from(next.value as Uint8Array);
-      if (chunk.length > 0) this.write(shown(chunk), () => receiver.data(chunk));
+    try {
+      for (let next = await reader?.read(); next?.done === false; next = await reader?.read()) {
+        const chunk = Buffer.from(next.value as Uint8Array);
+        if (chunk.length > 0) this.write(shown(chunk), () => receiver.data(chunk));
+      }
+      this.write("", () => {
+        this.close();
+        receiver.end();
+      });
+    } catch (error) {
+      // The handler has returned, so it cannot catch an error of its stream. A real server closes the connection.
+      const broken = socketError("ECONNRESET", `${this.server!.name} has broken off its response`);
+      this.write(`(broken off: ${String(error)})`, () => this.fail(broken));
     }
-    this.write("", () => {
-      this.close();
-      receiver.end();
-    });
     this.server!.after(0, () => (this.hasSentAll = true));
   }
 

@@ -50,7 +50,7 @@ export interface Self {
 export interface HostOptions {
   /**
    * Whether the simulator never crashes or pauses this host by itself, and leaves its clock right. Its messages are
-   * still delayed and lost, and its timers may be a few milliseconds late.
+   * still delayed and lost, and its sleeps of one millisecond may take longer.
    */
   readonly reliable?: boolean;
 }

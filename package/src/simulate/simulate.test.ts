@@ -287,10 +287,11 @@ for (const [route, escape] of [
   });
 }
 
-test("a run that differs when it is repeated is reported, whether it passes or fails", async () => {
+test("a run that differs when it is repeated is reported, whether it passes or fails", async (t) => {
   let runs = 0;
-  const passing = await failureOf(CALM, ({ log }) => sleep(++runs).then(() => log(`run ${runs}`)));
-  assert.match(passing.error.message, /not deterministic[^]*run 2\n.*run 3/);
+  const { mock } = t.mock.method(process, "emitWarning", () => {});
+  await simulate({ ...CALM, seeds: 1 }, ({ log }) => sleep(++runs).then(() => log(`run ${runs}`)));
+  assert.match(String(mock.calls[0]?.arguments[0]), /ran differently[^]*run 2\n.*run 3/);
   const failing = await failureOf(CALM, () => assert.notEqual(++runs, 6));
   assert.match(failing.error.message, /^Seed 2 failed[^]*AssertionError[^]*ran differently when it was repeated/);
 });

@@ -6,7 +6,7 @@ import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 
 import { currentProcess } from "./app-process.ts";
 import { EscapeError } from "./escapes.ts";
-import { failureOf, notDeterministic, SimulationFailure, valuesWarning } from "./failure.ts";
+import { failureOf, repetitionWarning, SimulationFailure } from "./failure.ts";
 import type { FaultKind } from "./faults.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 import { inSandbox } from "./sandbox.ts";
@@ -49,7 +49,7 @@ const REPEAT_EVERY = 100;
  * random numbers, so a failure can be repeated exactly. The test's function may run more than once for a seed, and must
  * create all of its state itself.
  * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
- *   thrown if the code uses a real socket, file or child process, or if its timing differs when a seed is repeated.
+ *   thrown if the code uses a real socket, file or child process.
  * @throws QuorateError `cancelled` or `unavailable` if `signal` or `timeoutMs` ends it before the last seed.
  * @throws TypeError or RangeError for an invalid option.
  * @example
@@ -98,14 +98,13 @@ async function pass(scenario: Scenario, seed: number, detail: Detail): Promise<O
   return outcome;
 }
 
-/** Runs a seed twice, and throws if it fails or if its timing differs. Returns a warning if only values differ. */
+/** Runs a seed twice, and throws if it fails. Returns a warning if the runs differ. */
 async function passTwice(scenario: Scenario, seed: number): Promise<string | undefined> {
   const run = (): Promise<Outcome> => pass(scenario, seed, "timeline");
   let [one, other] = [await run(), await run()];
   // Many libraries set themselves up at their first use, so the first run alone may differ from all later ones.
   if (one.schedule !== other.schedule) [one, other] = [other, await run()];
-  if (one.schedule !== other.schedule) throw notDeterministic(one, other);
-  return valuesWarning(one, other);
+  return repetitionWarning(one, other);
 }
 
 /** Shrinks a failure, and records the shrunk run for the report. A failure that does not repeat is reported as it was. */

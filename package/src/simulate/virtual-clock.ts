@@ -41,7 +41,10 @@ export function patchClocks(patches: Patches): void {
   // follow the virtual time, it calls the function under this symbol instead (see tools/pack/host-globals.cjs).
   patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
 
-  for (const each of new Set([globalThis.performance, nodePerformance])) patches.divert(each, "now", uptimeMs);
+  for (const each of new Set([globalThis.performance, nodePerformance])) {
+    patches.divert(each, "now", uptimeMs);
+    patches.divertValue(each, "timeOrigin", ({ startWallMs }) => startWallMs);
+  }
   patches.divert(process, "uptime", (host) => uptimeMs(host) / 1000);
   patches.divert(process.hrtime, "bigint", ({ clock }) => BigInt(clock.monotonicMs) * 1_000_000n);
   patches.divert(process, "hrtime", ({ clock }, [since]) => {

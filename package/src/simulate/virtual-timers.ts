@@ -65,6 +65,7 @@ export function patchTimers(patches: Patches): void {
 export function adoptTimeout(process: AppProcess, resource: object): void {
   const timeout = resource as NodeTimeout;
   const delayMs = Math.trunc(timeout._idleTimeout);
+  const standsForIo = delayMs === 1 && isResolver(timeout._onTimeout);
   timeout._idleTimeout = LONGEST_DELAY_MS;
   const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   let cancel: (() => void) | undefined;
@@ -76,7 +77,7 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   };
   const arm = (): NodeTimeout => {
     cancel?.();
-    cancel = process.setTimer(delayMs, fire, isCleared);
+    cancel = process.setTimer(delayMs + (standsForIo ? latenessOf(process) : 0), fire, isCleared);
     return timeout;
   };
   timeout.refresh = arm;
@@ -84,6 +85,23 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   // A timer of a dead process is cleared as soon as Node has finished constructing it.
   else void Promise.resolve().then(() => real.clearTimeout(timeout));
   arm();
+}
+
+/**
+ * Whether a timer's callback resolves a promise, as in every `sleep`. Only those functions are native and have no name.
+ * A sleep of one millisecond is how a fake stands in for I/O, so it may take longer. All other timers keep Node's
+ * order, because libraries rely on it.
+ */
+function isResolver(callback: Callback): boolean {
+  return callback.name === "" && String(callback).endsWith("{ [native code] }");
+}
+
+/** Most I/O is quick, so that a task can take several steps while another one waits for a single slow call. */
+function latenessOf(process: AppProcess): number {
+  const { latenessMs } = process.clock;
+  if (latenessMs === 0) return 0;
+  const random = process.random("timers");
+  return random.chance(1, 3) ? 1 + random.below(latenessMs) : 0;
 }
 
 /** Takes over an `Immediate` that Node is constructing. Node will call a placeholder instead of the callback. */
