@@ -86,6 +86,20 @@ test("a piece of a restore that a later one has replaced does not get into that 
   assert.deepEqual([piece(first!), piece(second!)], [REFUSED, second]);
 });
 
+test("a restore that lacks a piece does not end", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
+  applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
+  const end = writeControl({ type: "end", attempt, length: 8, position: 1, version: 1, commands: 0 });
+  assert.equal(applier.apply(end), REFUSED);
+  assert.ok(applier.isRestoring);
+});
+
+test("a stored state asks for a checkpoint at once, because the log lacks the data that it began with", () => {
+  assert.ok(new Applier(new StoredJournal([]), memorySpool).wantsCheckpoint);
+  assert.ok(!new Applier(new Journal(), memorySpool).wantsCheckpoint);
+});
+
 test("a machine that is ahead of its log gives no digest until the log has caught up", async () => {
   const applier = new Applier<Journal>(Object.assign(new StoredJournal(["1", "2"]), { digest: () => 7 }), memorySpool);
   await applier.drained();
