@@ -25,7 +25,7 @@ export class SqliteMachine {
     return this.db.prepare("SELECT position FROM _replica").pluck().get();
   }
 
-  // Members compare this checksum of all results so far, and so notice if one of them computes something else.
+  // Members compare this checksum of all writes and their results, and so notice if one of them computes something else.
   digest() {
     return this.db.prepare("SELECT digest FROM _replica").pluck().get();
   }
@@ -35,7 +35,7 @@ export class SqliteMachine {
     const transaction = this.db.transaction(() => {
       const statement = this.db.prepare(sql);
       const result = statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
-      const digest = crc32(JSON.stringify([sql, args, result]), this.digest());
+      const digest = crc32(JSON.stringify([sql, args, statement.readonly || result]), this.digest());
       this.db.prepare("UPDATE _replica SET position = ?, digest = ?").run(position, digest);
       return result;
     });

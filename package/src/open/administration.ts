@@ -20,7 +20,7 @@ export class Administration {
     this.requests = requests;
   }
 
-  /** Adds a member. That cannot cost the majority, because a member votes only once it has caught up. */
+  /** Adds a member. That cannot cost the majority, because a member votes only once its machine has caught up. */
   async add(node: string, address: string | undefined, isVoter: boolean, options: CallOptions): Promise<void> {
     const change = { type: "add", node, as: isVoter ? "voter" : "learner", address } as const;
     await this.retry(options, (left) => this.send(this.group.reconfigure([change], { timeoutMs: left() }), options));

@@ -34,8 +34,8 @@ export type Job =
   | CommandJob
   /** A job that runs alone, such as a snapshot. If it throws or rejects, the machine has failed. */
   | { readonly type: "task"; readonly run: () => unknown }
-  /** A read or a digest. If it returns a promise, it may call `leave` to say that later jobs need not wait for that. */
-  | { readonly type: "query"; readonly run: (leave: () => void) => Promise<void> | undefined };
+  /** A read or a digest. Later jobs wait for it even if its caller has given up, because it may still be using the machine. */
+  | { readonly type: "query"; readonly run: () => Promise<void> | undefined };
 
 export interface Worker {
   applyCommand(job: CommandJob): Promise<void> | undefined;
@@ -150,15 +150,10 @@ export class Jobs {
   private begin(job: Job): unknown {
     if (job.type === "command") return this.worker.applyCommand(job);
     if (job.type === "task") return job.run();
-    let hasLeft = false;
-    const leave = (): void => {
-      if (!hasLeft && --this.queries === 0) this.wake?.();
-      hasLeft = true;
-    };
+    const running = job.run();
+    if (running === undefined) return undefined;
     this.queries++;
-    const running = job.run(leave);
-    if (running === undefined) leave();
-    else void this.track(running, "").then(leave);
+    void this.track(running, "").then(() => (--this.queries === 0 ? this.wake?.() : undefined));
     return undefined;
   }
 }

@@ -121,7 +121,7 @@ for (const hasIsolatedSnapshots of [false, true]) {
   });
 }
 
-test("asynchronous reads run side by side, and a command waits for them only until they time out", async (t) => {
+test("asynchronous reads run side by side, and a command waits even for one that was cancelled", async (t) => {
   const [members, end] = [new Members(t, "a"), gate()];
   const replica = await members.open("a");
   let begun = 0;
@@ -133,13 +133,17 @@ test("asynchronous reads run side by side, and a command waits for them only unt
   end.open();
   assert.deepEqual(await Promise.all([...reads, executed]), [0, 0, 1]);
 
-  const [never, controller] = [gate(), new AbortController()];
-  const hanging = replica.read(() => (begun++, never.opened), { signal: controller.signal });
-  await until(() => begun === 3);
+  const [cleanup, controller] = [gate(), new AbortController()];
+  let signal: AbortSignal | undefined;
+  const cancelled = replica.read((_, call) => (({ signal } = call), cleanup.opened), { signal: controller.signal });
+  await until(() => signal?.aborted === false);
   controller.abort();
-  await assert.rejects(hanging, { code: "cancelled" });
-  assert.equal(await replica.execute("y"), 2);
-  never.open();
+  await assert.rejects(cancelled, { code: "cancelled" });
+  assert.equal(signal?.aborted, true);
+  const waiting = replica.execute("y");
+  await until(() => replica.status().queuedCommands === 1);
+  cleanup.open();
+  assert.equal(await waiting, 2);
 });
 
 test("after a snapshot on demand, a restart applies no earlier command again", async (t) => {

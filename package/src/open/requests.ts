@@ -120,7 +120,7 @@ export class Requests {
   private async endStart(): Promise<void> {
     const { group, applier } = this;
     const isNew = (): boolean => applier.committed === 0 && group.status().version < applier.version;
-    // The wait has a limit, because a member with older code, or one that is down, keeps the version from rising.
+    // The wait has a limit, because a member with older code keeps the version from rising.
     for (let ms = 0; ms < VERSION_MS && this.closedError === undefined && isNew(); ms += POLL_MS) await pause(POLL_MS);
     this.isStarting = false;
     this.release();

@@ -217,14 +217,18 @@ export class RunningReplica<M extends SomeMachine> {
   /**
    * Calls `query` with this member's machine, and resolves to its result. The read is linearizable: the machine contains every
    * command that was acknowledged before the call, on any member. Other reads may run beside it, but no command is applied
-   * until `query` has finished or the call has timed out. So it must not wait for another call of this replica. It must not change
-   * the state, and should return a copy of anything mutable.
+   * until `query` has finished. So it must not wait for another call of this replica, and a long query should stop when its `signal`
+   * aborts, which happens if the call is cancelled or times out. It must not change the state, and should return a copy of anything
+   * mutable.
    *
    * @throws QuorateError `unavailable` after the timeout, `cancelled` or `closed`. Errors of `query` are passed on.
    * @example
    * const total = await replica.read((counter) => counter.total);
    */
-  read<Value>(query: (machine: M) => Value, options?: ReadOptions): Promise<Awaited<Value>> {
+  read<Value>(
+    query: (machine: M, call: { readonly signal: AbortSignal }) => Value,
+    options?: ReadOptions,
+  ): Promise<Awaited<Value>> {
     return new Promise((resolve, reject) => {
       if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
       if (options !== undefined) checkCall(options, READ_OPTIONS);
@@ -234,15 +238,8 @@ export class RunningReplica<M extends SomeMachine> {
       const { applier } = this.parts;
       if (applier.jobs.isOverloaded) throw overloaded();
       const call = requests.calls.add("never", options, resolve, reject);
-      const ask = inCallerContext(() => answer(call, () => query(applier.machine)));
-      const run = (leave: () => void): Promise<void> | undefined => {
-        const running = call.isWaiting ? ask() : undefined;
-        if (running === undefined) return undefined;
-        // Once the caller has given up, nobody sees the result, so commands need not wait for the query any longer.
-        if (call.isWaiting) call.onEnd(leave);
-        else leave();
-        return running;
-      };
+      const ask = inCallerContext(() => answer(call, () => query(applier.machine, lazySignalOf(call))));
+      const run = (): Promise<void> | undefined => (call.isWaiting ? ask() : undefined);
       const onReadable = (): void => applier.jobs.add({ type: "query", run });
       // Defer a stale read to the next event loop iteration. It would otherwise finish without yielding, and a loop
       // that polls the state would starve the replica.
@@ -497,6 +494,18 @@ export class RunningReplica<M extends SomeMachine> {
     for (const listener of this.listeners[event])
       notify(this.parts.logger, `a listener for ${event}`, () => listener(value));
   }
+}
+
+/** Offers a signal that aborts when the call ends. It is created on demand, because most queries are too quick to need one. */
+function lazySignalOf(call: Call): { readonly signal: AbortSignal } {
+  return {
+    get signal() {
+      if (!call.isWaiting) return AbortSignal.abort();
+      const controller = new AbortController();
+      call.onEnd(() => controller.abort());
+      return controller.signal;
+    },
+  };
 }
 
 /** Settles a call with the result of a query. Returns a promise only if the query does. */

@@ -34,6 +34,7 @@ export class LedgerMachine {
     this.member = member;
     this.state = structuredClone(member.ledger);
     this.version = member.version;
+    if (!member.isStored) Object.assign(this, { position: undefined });
   }
 
   position(): number {
@@ -86,6 +87,8 @@ export class Member {
   blocks = new Map<number, Uint8Array>();
   ledger: Ledger = { position: 0, lines: [], noise: 0 };
   version = 1;
+  /** False for a machine without `position`. Such a member must not be restarted. */
+  isStored = true;
   hangs = false;
   snapshotMs = 30;
   paddingBytes = 0;

@@ -140,6 +140,22 @@ scenario("a new member votes only when it has the state, so that its predecessor
   assert.deepEqual(await c.lines(), ["x/1"]);
 });
 
+scenario("a new member whose machine hangs gets no vote, even if its state is in memory", async (context) => {
+  const members = membersOf(context, "abcd");
+  for (const member of members) member.isStored = false;
+  const d = members.pop()!;
+  for (const member of members) member.members = addressesOf(members);
+  const [a] = await started(members);
+  await execute(a, "x");
+  d.hangs = true;
+  d.start();
+  await a.run((replica) => replica.addMember("d", d.address));
+  await sleep(2500);
+  assert.equal(votersOf(a), "abc");
+  d.hangs = false;
+  await eventually(() => votersOf(a) === "abcd");
+});
+
 scenario("a voter whose machine hangs does not count as working before a removal", async (context) => {
   const [a, b, c] = await started(membersOf(context, "abc"));
   c.hangs = true;
@@ -218,6 +234,20 @@ scenario("the first command of a new cluster has the machine's version", async (
   }
   await Promise.all(members.map((member) => execute(member, "x")));
   assert.deepEqual(await members[0]!.lines(), ["x/3", "x/3", "x/3"]);
+});
+
+scenario("a new cluster gets its founders' version although one of them has stopped", async (context) => {
+  const members = membersOf(context, "abc");
+  const [a, , c] = members as [Member, Member, Member];
+  for (const member of members) {
+    member.version = 3;
+    member.start();
+  }
+  await eventually(() => c.replica);
+  // This member helps to found the cluster, but never reports its version.
+  Object.defineProperty(c.replica!["parts"].group["replica"], "sendReport", { value() {} });
+  await execute(a, "x");
+  assert.deepEqual(await a.lines(), ["x/3"]);
 });
 
 scenario("the data with which a cluster was founded outlives each founder's disks", async (context) => {
@@ -303,6 +333,18 @@ scenario("a leader whose apply hangs hands over, says why it serves nothing, and
   assert.equal(a.replica!.status().queuedCommands, 1);
   await a.run((replica) => replica.close());
   assert.match(a.logged.join(), /still running/);
+});
+
+scenario("a new disk does not wait for the snapshot of a member whose machine hangs", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  b.hangs = true;
+  await execute(a, "x");
+  await sleep(5000);
+  for (let i = 0; i < 3; i++) {
+    c.wipe();
+    c.start();
+    assert.deepEqual(await c.lines(), ["x/1"]);
+  }
 });
 
 scenario("members take turns with their snapshots", async (context) => {
@@ -436,6 +478,21 @@ scenario("a survivor's backup gives each unconfirmed command its own version", a
   await started([c]);
   await c.run((replica) => replica.restore(backup));
   assert.deepEqual(await c.lines(), ["x/1", "y/1", "z/2"]);
+});
+
+scenario("a survivor's backup does not repeat commands that its machine has stored", async (context) => {
+  const [a, b] = await started(membersOf(context, "ab"));
+  await b.run((replica) => replica.snapshot());
+  // This member's disk does not learn that the command is committed.
+  Object.defineProperty(b.replica!["parts"].group["replica"]["commitMark"], "onIdle", { value() {} });
+  await execute(b, "x");
+  b.ledger = structuredClone(b.machine!.state);
+  a.stop();
+  b.start();
+  const backup = await b.run((replica) => bytesOf(replica.backup({ survivor: true })));
+  const [c] = await started(membersOf(context, "c"));
+  await c.run((replica) => replica.restore(backup));
+  assert.deepEqual(await c.lines(), ["x/1"]);
 });
 
 scenario("a member that has lost its log says that it is no survivor", async (context) => {

@@ -83,6 +83,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * (replica-S29).
    */
   private isNew = false;
+  /** How many commands an external state had been given when this replica first caught up. */
+  private caughtUpAt: number | undefined;
   /** The bytes of committed entries that were waiting when the machine's present pause began. */
   private pausedAtBytes: number | undefined;
   /**
@@ -92,6 +94,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
   /** Whether this leader has already proposed new cluster settings since it last sent its periodic report. */
   private hasProposed = false;
+  private startedAt = 0;
   /**
    * Members that needed a snapshot at a time when this replica's own state was unusable, so that it could not send one.
    * The log is told of these failures when the `report` timer next fires.
@@ -127,8 +130,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   /** Whether this member can serve clients now, so that it counts in a roll call. */
   private get isWorking(): boolean {
-    const hasState = this.hasCaughtUp && this.fault === "" && !this.isNew;
-    return hasState && this.leader !== undefined && !this.isMachineStalled;
+    return this.hasCaughtUp && this.fault === "" && this.leader !== undefined && this.isMachineReady;
+  }
+
+  /** False while an external state hangs, or has not yet executed the commands with which this replica has caught up. */
+  private get isMachineReady(): boolean {
+    const { external } = this.machine;
+    if (external === undefined) return true;
+    if (this.hasCaughtUp) this.caughtUpAt ??= external.committed;
+    return !this.isNew && !this.isMachineStalled && external.position >= (this.caughtUpAt ?? Infinity);
   }
 
   // Handlers.
@@ -164,6 +174,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override onStart(ctx: Ctx<L, R>): void {
+    this.startedAt = ctx.now;
     // Only the founders' disks have no tag.
     this.isNew = this.machine.external?.isStored === true && tagOf(ctx.self) !== "" && this.applied === 0;
     super.onStart(ctx);
@@ -180,6 +191,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { repair, execution } = this;
     if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
+    // Stay silent, so that the receiver gives up on a snapshot that this machine will never deliver (replica-S30).
+    if (message.type === "pieceRequest" && this.progress.isGivenUp) return;
     if (message.type === "turn") return this.turns.onMessage(ctx, from, message);
     if (message.type === "rollCall") {
       // Answer without waiting for the disk, because the answer promises nothing.
@@ -365,14 +378,14 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.report(ctx, { type: "health", slow });
   }
 
-  /** A new disk may have the whole log but no state. If it voted, an operator would take it for a full copy (replica-S29). */
+  /** A member may have the whole log although its machine has no state, or is about to fail. Its vote could then cost the majority. */
   private limitPromotions(): void {
-    if (this.machine.external?.isStored === true) this.log.limitPromotions?.(this.reports.sources);
+    if (this.machine.external !== undefined) this.log.limitPromotions?.(this.reports.sources);
   }
 
   private get ownReport(): Report {
     const { supported, settings, stop, digests } = this.execution;
-    const isUsable = stop === undefined && !this.isNew;
+    const isUsable = stop === undefined && this.isMachineReady;
     return {
       type: "report",
       supported,
@@ -394,7 +407,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // The present settings are part of the state, so a replica that has lost its state does not know them.
     if (this.log.role !== "leader" || this.hasProposed || this.execution.isLost) return;
     const { settings } = this.execution;
-    const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings);
+    // After a restart, the commands may still be in the log, and the others' reports on their way.
+    const isInformed = this.applied === this.log.lastIndex && ctx.now - this.startedAt >= REPORT_MS;
+    const isUnused = isInformed && this.machine.external?.committed === 0;
+    const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings, isUnused);
     this.hasProposed = !areEqual(next, settings);
     // The data with which an external state was founded needs a checkpoint, and that needs an entry. Only Raft writes
     // one by itself, so the leader of an empty log repeats the settings (replica-S29).
@@ -423,7 +439,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
     }
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
-      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or choose with quorate consensus refresh (with open, recover from the right member)`;
+      const remedy = this.machine.external ? "recover from the right member" : "choose with quorate consensus refresh";
+      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or ${remedy}`;
     }
     if (fault === this.fault) return;
     this.fault = fault;

@@ -21,6 +21,9 @@ export interface ExternalState {
    * new disk begins with another member's snapshot instead of the first entry.
    */
   readonly isStored: boolean;
+  /** How many commands the replica has handed over, and how many of them the machine has executed. */
+  readonly committed: number;
+  readonly position: number;
   /** Whether the stored state already contains the next command, so that applying it only counts it. */
   readonly isAhead: boolean;
   /** Whether the state needs a checkpoint although the log is short. The replica clears this when it begins one. */

@@ -60,9 +60,11 @@ export class Reports {
    *
    * Each quota is the highest value that a majority of the voters allows (replica-S18). So a single misconfigured
    * member cannot change a quota, and a single member that is down cannot block a change.
+   * @param isUnused - Whether the cluster has executed no command. A silent member then does not hold the version back,
+   *   because the first commands would get version 1, whose rules the others may not have any more.
    */
-  settings(own: Own, configuration: Configuration, current: ClusterSettings): ClusterSettings {
-    const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
+  settings(own: Own, configuration: Configuration, current: ClusterSettings, isUnused: boolean): ClusterSettings {
+    const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? (isUnused ? Infinity : 0));
     const agreed = (name: keyof Quotas): number => {
       const quotas = configuration.voters.map((each) => this.of(each, own)?.[name]);
       // A voter that has not reported could have any quota. So compute the cluster's quota twice: once as if all such
