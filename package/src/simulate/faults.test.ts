@@ -117,3 +117,42 @@ test("a host's date can jump back", async () => {
   );
   assert.ok(hasJumpedBack);
 });
+
+test("the response to a HEAD request ends, even if the handler returns an endless stream", () =>
+  simulate(CALM, async ({ host }) => {
+    let isCancelled = false;
+    const cancel = (): void => void (isCancelled = true);
+    host("bank", (self) => self.serve(() => new Response(new ReadableStream({ cancel }))));
+    await fetch("http://bank", { method: "HEAD" });
+    assert.ok(isCancelled);
+  }));
+
+test("a client that is cut off does not learn at once that its server has crashed", () =>
+  simulate(CALM, async ({ host, network }) => {
+    const bank = host("bank", (self) => self.serve(() => sleep(60_000, new Response("paid"))));
+    const failed = assert.rejects(fetch("http://bank"));
+    await sleep(100);
+    network.isolate("bank");
+    bank.crash();
+    const before = Date.now();
+    await failed;
+    assert.equal(Date.now() - before, 10_000);
+  }));
+
+test("clocks no longer drift after calm", () =>
+  simulate({ seeds: 30, faults: ["clock"] }, async ({ host, call, calm }) => {
+    host("worker", (self) => self.onMessage(() => Date.now()));
+    for (let i = 0; i < 10; i++) await call("worker", "time");
+    calm();
+    await sleep(100_000);
+    const workerMs = Number(await call("worker", "time"));
+    assert.ok(Math.abs(Date.now() - workerMs) < 100);
+  }));
+
+test("calm also drops the delays that have not hit a message yet", () =>
+  simulate({ seeds: 30, faults: ["delay"] }, async ({ host, call, calm }) => {
+    host("worker", (self) => self.onMessage(() => "pong"));
+    for (let i = 0; i < 10; i++) await sleep(10);
+    calm();
+    await call("worker", "ping", { timeoutMs: 100 });
+  }));
