@@ -75,7 +75,7 @@ export function failureOf(outcome: Outcome, faultsBefore: number, isRepeatable: 
 }
 
 /**
- * Returns a warning if two passing runs of one seed differ. That is no error, because ordinary id libraries cause it,
+ * Returns a warning if two runs of one seed differ. That is no error, because ordinary id libraries cause it,
  * and each run is still one that could really happen.
  */
 export function repetitionWarning(first: Outcome, second: Outcome): string | undefined {
@@ -90,9 +90,9 @@ export function repetitionWarning(first: Outcome, second: Outcome): string | und
 
 /** Shows the first lines of two timelines that differ in `aspect`. Returns no lines if there are none. */
 function differenceOf(first: Outcome, second: Outcome, aspect: (line: Line) => string): string[] {
-  const linesOf = ({ timeline, endMs }: Outcome): Line[] => [
+  const linesOf = ({ timeline, endMs, failure }: Outcome): Line[] => [
     ...timeline,
-    { atMs: endMs, node: TEST, text: "passes", isFault: false },
+    { atMs: endMs, node: TEST, text: failure ? "fails" : "passes", isFault: false },
   ];
   const [one, other] = [linesOf(first), linesOf(second)];
   const index = one.findIndex((line, i) => i >= other.length || aspect(line) !== aspect(other[i]!));

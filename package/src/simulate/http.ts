@@ -107,7 +107,8 @@ export class Exchange {
       return this.breakAfter(this.noticeMs(server, client), "ECONNREFUSED", `${server.name} is down`);
     this.awaitServer();
     const onCrash = (): void => {
-      if (!this.hasSentAll) this.breakAfter(this.noticeMs(server, client), "ECONNRESET", `${server.name} has crashed`);
+      if (!this.hasSentAll)
+        this.breakAfter(this.noticeMs(server, client), "UND_ERR_SOCKET", `${server.name} has crashed`);
     };
     this.cleanups.push(
       server.onCrash(onCrash),
@@ -149,7 +150,7 @@ export class Exchange {
       });
     } catch (error) {
       // The handler has returned, so it cannot catch an error of its stream. A real server closes the connection.
-      const broken = socketError("ECONNRESET", `${this.server!.name} has broken off its response`);
+      const broken = socketError("UND_ERR_SOCKET", `${this.server!.name} has broken off its response`);
       this.write(`(broken off: ${String(error)})`, () => this.fail(broken));
     }
     this.server!.after(0, () => (this.hasSentAll = true));
@@ -198,7 +199,8 @@ export class Exchange {
 
   private awaitServer(): void {
     this.cancelSilence();
-    const giveUp = (): void => this.fail(socketError("ETIMEDOUT", `${this.server!.name} has sent nothing for 300 s`));
+    const giveUp = (): void =>
+      this.fail(socketError("UND_ERR_HEADERS_TIMEOUT", `${this.server!.name} has sent nothing for 300 s`));
     this.cancelSilence = this.client.after(SILENCE_MS, giveUp);
   }
 

@@ -15,7 +15,7 @@ import { checkResource, patchEscapes } from "./escapes.ts";
 import { patchFetch } from "./fetch.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
-import { adoptCryptoJob, adoptZlib, patchWebCrypto } from "./thread-pool.ts";
+import { adoptCryptoJob, adoptZlib, awaitAddon, isOfAddon, patchWebCrypto } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
 
@@ -55,13 +55,14 @@ function install(): void {
   // This lets named imports, as in `import { readFile } from "node:fs"`, see the patches.
   syncBuiltinESMExports();
   const hook = createHook({
-    init(_id, type, _trigger, resource) {
+    init(asyncId, type, _trigger, resource) {
       const process = type === "PROMISE" ? undefined : currentProcess();
       if (process === undefined) return;
       if (type === "Timeout") adoptTimeout(process, resource);
       else if (type === "Immediate") adoptImmediate(process, resource);
       else if (type === "ZLIB") adoptZlib(resource);
       else if (type.endsWith("REQUEST") && !type.startsWith("HTTP")) adoptCryptoJob(process, resource);
+      else if (isOfAddon(type, resource)) awaitAddon(process, asyncId, type);
       else checkResource(process, type, resource);
     },
   }).enable();

@@ -80,7 +80,8 @@ export async function simulate(options: SimulateOptions, test: (context: TestCon
       if (performance.now() > endMs)
         throw new QuorateError("unavailable", `only ${i} of ${count} seeds have run within ${timeoutMs} ms`);
       if (i % REPEAT_EVERY !== 0) {
-        await pass(scenario, first + i, "nothing");
+        // If seeds do not repeat, a failure's timeline cannot be recorded afterwards.
+        await pass(scenario, first + i, hasWarned ? "timeline" : "nothing");
         continue;
       }
       const warning = await passTwice(scenario, first + i);
@@ -98,10 +99,12 @@ async function pass(scenario: Scenario, seed: number, detail: Detail): Promise<O
   return outcome;
 }
 
-/** Runs a seed twice, and throws if it fails. Returns a warning if the runs differ. */
+/** Runs a seed twice, and throws if it fails the first time. Returns a warning if the runs differ. */
 async function passTwice(scenario: Scenario, seed: number): Promise<string | undefined> {
-  const run = (): Promise<Outcome> => pass(scenario, seed, "timeline");
-  let [one, other] = [await run(), await run()];
+  // A repeat may fail through no fault of the code: a library that still holds random numbers from the first run
+  // draws the same ones again, and issues an id twice.
+  const run = (): Promise<Outcome> => runOnce(scenario, seed, "timeline");
+  let [one, other] = [await pass(scenario, seed, "timeline"), await run()];
   // Many libraries set themselves up at their first use, so the first run alone may differ from all later ones.
   if (one.schedule !== other.schedule) [one, other] = [other, await run()];
   return repetitionWarning(one, other);

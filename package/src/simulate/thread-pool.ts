@@ -7,11 +7,12 @@
  * before the simulation, as in `const scrypt = promisify(crypto.scrypt)`.
  */
 
-import { AsyncResource } from "node:async_hooks";
+import { AsyncResource, createHook } from "node:async_hooks";
 import crypto from "node:crypto";
+import { clearTimeout, setTimeout } from "node:timers";
 
-import { type AppProcess, outside } from "./app-process.ts";
-import { functionsOf } from "./escapes.ts";
+import { type AppProcess, outside, running } from "./app-process.ts";
+import { escape, functionsOf } from "./escapes.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
 type Callback = (...args: unknown[]) => unknown;
@@ -22,6 +23,9 @@ interface ZlibHandle {
   write: Callback;
   readonly writeSync: Callback;
 }
+
+/** How long virtual time waits for the work of a native addon, in real milliseconds. */
+const ADDON_MS = 30_000;
 
 export function patchWebCrypto(patches: Patches): void {
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
@@ -52,6 +56,32 @@ export function adoptCryptoJob(process: AppProcess, job: object): void {
     );
   };
   Object.defineProperty(job, "ondone", { set, configurable: true });
+}
+
+/** Whether a native addon has created this resource. Node's other types are in capitals, and scripts use `AsyncResource`. */
+export function isOfAddon(type: string, resource: object): boolean {
+  return type !== "TickObject" && /[a-z]/.test(type) && !(resource instanceof AsyncResource);
+}
+
+/** Stops virtual time until an addon, such as bcrypt, has called back with the result of its work. */
+export function awaitAddon(process: AppProcess, asyncId: number, type: string): void {
+  const finished = new Promise<void>((resolve) => {
+    const end = (id: number): void => {
+      if (id !== asyncId) return;
+      hook.disable();
+      clearTimeout(timer);
+      resolve();
+    };
+    const giveUp = (): void => {
+      escape(process, "another thread", `the native addon's ${type}`);
+      end(asyncId);
+    };
+    // Newer versions of Node call an addon's callback without the async context in which its work began.
+    const before = (id: number): void => (id === asyncId ? running.enterWith(process) : undefined);
+    const hook = createHook({ before, after: end, destroy: end }).enable();
+    const timer = outside(() => setTimeout(giveUp, ADDON_MS));
+  });
+  process.world.waitFor(finished);
 }
 
 /** Makes a `zlib` stream that Node is constructing work on the main thread. */

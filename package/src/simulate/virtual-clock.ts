@@ -21,7 +21,8 @@ const poolRandom = new Random(2 ** 40);
 
 export function patchClocks(patches: Patches): void {
   const wallMs = ({ clock }: AppProcess): number => clock.wallMs;
-  const uptimeMs = ({ clock, startMs }: AppProcess): number => clock.monotonicMs - startMs;
+  // A real process is never 0 ms old, and libraries such as lru-cache take that time to mean "not set".
+  const uptimeMs = ({ clock, startMs }: AppProcess): number => 1 + clock.monotonicMs - startMs;
   const simulatedNow = (): number | undefined => {
     const process = currentProcess();
     return process && wallMs(process);
@@ -43,7 +44,7 @@ export function patchClocks(patches: Patches): void {
 
   for (const each of new Set([globalThis.performance, nodePerformance])) {
     patches.divert(each, "now", uptimeMs);
-    patches.divertValue(each, "timeOrigin", ({ startWallMs }) => startWallMs);
+    patches.divertValue(each, "timeOrigin", ({ startWallMs }) => startWallMs - 1);
   }
   patches.divert(process, "uptime", (host) => uptimeMs(host) / 1000);
   patches.divert(process.hrtime, "bigint", ({ clock }) => BigInt(clock.monotonicMs) * 1_000_000n);

@@ -45,10 +45,20 @@ const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** The real timers of each process, which we clear when it ends so that they do not keep Node running. */
 const postponed = new WeakMap<AppProcess, NodeTimeout[]>();
 const clearedImmediates = new WeakSet<object>();
+/** Set during a `setTimeout` that does not ask for 1 ms. Node turns 0 into 1, but such a wait keeps its order. */
+let isYielding = false;
 
 /** Lets simulated hosts use Node's timers, even if the test runner has replaced the global functions with fakes. */
 export function patchTimers(patches: Patches): void {
-  const names = ["setTimeout", "setInterval", "setImmediate", "clearTimeout", "clearInterval"] as const;
+  patches.divert(globalThis, "setTimeout", (_, args) => {
+    isYielding = args[1] !== 1;
+    try {
+      return Reflect.apply(real.setTimeout, undefined, args);
+    } finally {
+      isYielding = false;
+    }
+  });
+  const names = ["setInterval", "setImmediate", "clearTimeout", "clearInterval"] as const;
   for (const name of names) patches.divert(globalThis, name, (_, args) => Reflect.apply(real[name], undefined, args));
   patches.divert(globalThis, "clearImmediate", (_, [immediate]) => {
     if (typeof immediate === "object" && immediate !== null) clearedImmediates.add(immediate);
@@ -65,7 +75,7 @@ export function patchTimers(patches: Patches): void {
 export function adoptTimeout(process: AppProcess, resource: object): void {
   const timeout = resource as NodeTimeout;
   const delayMs = Math.trunc(timeout._idleTimeout);
-  const standsForIo = delayMs === 1 && isResolver(timeout._onTimeout);
+  const standsForIo = delayMs === 1 && !isYielding && isResolver(timeout._onTimeout);
   timeout._idleTimeout = LONGEST_DELAY_MS;
   const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   let cancel: (() => void) | undefined;

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createId } from "@paralleldrive/cuid2";
 import { Mutex } from "async-mutex";
 import axios from "axios";
+import bcrypt from "bcrypt";
 import { ExponentialBackoff, handleAll, retry } from "cockatiel";
 import dayjs from "dayjs";
 import createDebug from "debug";
@@ -15,6 +16,7 @@ import jwt from "jsonwebtoken";
 import ky from "ky";
 import lodash from "lodash";
 import { LRUCache } from "lru-cache";
+import { LRUCache as LRUCache10 } from "lru-cache-10";
 import { http, HttpResponse } from "msw";
 import { setupServer } from "msw/node";
 import { nanoid } from "nanoid";
@@ -25,6 +27,7 @@ import pRetry from "p-retry";
 import pino from "pino";
 import { simulate } from "quorate/testing";
 import { interval, lastValueFrom, take } from "rxjs";
+import { uid } from "uid";
 import { ulid } from "ulid";
 import * as uuid from "uuid";
 import * as uuid11 from "uuid-11";
@@ -52,6 +55,7 @@ function run(use, check = () => {}) {
 const IDS = {
   nanoid: () => nanoid(),
   ulid: () => ulid(),
+  uid: () => uid(32),
   cuid2: () => createId(),
   "uuid 9": () => uuid9.v4() + uuid9.v1(),
   "uuid 11": () => uuid11.v4() + uuid11.v7(),
@@ -99,6 +103,12 @@ for (const [name, use] of Object.entries({
   "p-limit": () => pLimit(1)(() => sleep(10, 1)),
   "async-mutex": () => new Mutex().runExclusive(() => sleep(10, 1)),
   "lru-cache": () => new LRUCache({ max: 5, ttl: 600_000, fetchMethod: () => sleep(10, 1) }).fetch("key"),
+  "lru-cache 10": async () => {
+    const cache = new LRUCache10({ max: 5, ttl: 1000 }).set("key", 0);
+    await sleep(1500);
+    return cache.get("key") ?? 1;
+  },
+  bcrypt: async () => Number(await bcrypt.compare("password", await bcrypt.hash("password", 4))),
   rxjs: () => lastValueFrom(interval(50).pipe(take(2))),
   lodash: () => new Promise((resolve) => lodash.debounce(resolve, 50)(1)),
   dayjs: () => dayjs().add(1, "day").diff(dayjs(), "day"),
