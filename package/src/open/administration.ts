@@ -2,7 +2,7 @@
 
 import { type CallOptions, cancelled, LONGEST_TIMER_MS, pause, QuorateError, waitFor } from "@quorate/calls";
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
-import { type Group, HostError, publicError } from "@quorate/host/portable";
+import { type Group, HostError, publicError, transferLeadership } from "@quorate/host/portable";
 
 import type { Requests } from "./requests.ts";
 
@@ -54,7 +54,7 @@ export class Administration {
       if (to !== undefined && voters.length > 0 && ![...voters, ...outgoing].includes(to)) {
         throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
       }
-      return this.send(this.group.transfer(to, left()), options);
+      return this.send(transferLeadership(this.group, to, left()), options);
     });
   }
 

@@ -14,8 +14,8 @@ function commit(applier: Applier<Journal>, ...lines: string[]): void {
   for (const line of lines) applier.apply(applier.codec.encode(line));
 }
 
-function transfer(source: SnapshotSource, to: Applier<Journal>): void {
-  const sink = to.receive();
+function transfer(source: SnapshotSource, to: Applier<Journal>, isOwn: boolean = false): void {
+  const sink = to.receive(isOwn);
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
   sink.finish?.();
   to.install(sink);
@@ -143,4 +143,24 @@ test("another member's snapshot replaces a stored state that has a later positio
   transfer(snapshot, receiver);
   await receiver.drained();
   assert.deepEqual(receiver.machine.lines, ["1"]);
+});
+
+test("a backup of data without commands counts as one position, so that no second restore replaces it", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
+  applier.apply(writeControl({ type: "end", attempt, length: 0, position: 0, version: 1, commands: 0 }));
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
+});
+
+test("a machine at position 0 restores its own checkpoint, and only another member's needs a new one", async () => {
+  const founder = new Applier(new Journal(), memorySpool);
+  founder.machine.lines.push("initial");
+  for (const isOwn of [true, false]) {
+    const receiver = new Applier<Journal>(new StoredJournal([]), memorySpool);
+    const snapshot = founder.snapshot();
+    await Promise.all([snapshot.ready, receiver.drained()]);
+    transfer(snapshot, receiver, isOwn);
+    await receiver.drained();
+    assert.deepEqual([receiver.machine.lines, receiver.wantsCheckpoint], [["initial"], !isOwn]);
+  }
 });

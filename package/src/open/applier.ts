@@ -45,6 +45,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    */
   wantsCheckpoint: boolean;
   snapshotBytes = 0;
+  isTakingSnapshot = false;
 
   /** `machine` without its command type. Commands are type-checked where they enter, in `execute`. */
   private readonly untyped: Machine<unknown, unknown>;
@@ -124,7 +125,13 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.pauses += pause;
     this.jobs.add({
       type: "task",
-      run: () => this.takeSnapshot(snapshot, header).finally(() => (this.pauses -= pause)),
+      run: () => {
+        this.isTakingSnapshot = true;
+        return this.takeSnapshot(snapshot, header).finally(() => {
+          this.isTakingSnapshot = false;
+          this.pauses -= pause;
+        });
+      },
     });
     return snapshot;
   }

@@ -32,8 +32,10 @@ export class Requests {
    * lose their results. And in a new cluster, they would be applied with version 1.
    */
   private isStarting: boolean;
+  /** Whether this member is to become a voter, and is not one yet. */
+  private isJoining = false;
 
-  constructor(group: Group<number>, applier: Applier, timeoutMs: number) {
+  constructor(name: string, group: Group<number>, applier: Applier, timeoutMs: number) {
     this.group = group;
     this.applier = applier;
     this.timeoutMs = timeoutMs;
@@ -46,7 +48,10 @@ export class Requests {
     group.listen(({ type }) => {
       // Act after the replica's step, whose end may clear a fault.
       if (type === "caughtUp") queueMicrotask(() => void this.endStart());
-      else if (type === "fault") queueMicrotask(() => this.release());
+      else if (type === "fault" || type === "configuration") {
+        this.isJoining = group.members.some(({ node, part }) => node === name && part === "promotable");
+        queueMicrotask(() => this.release());
+      }
     });
   }
 
@@ -55,7 +60,8 @@ export class Requests {
     const { group, applier } = this;
     if (group.fault !== "") return group.fault;
     if (group.isMachineStalled) return "the state machine of this member has made no progress for several seconds";
-    return applier.isRestoring ? RESTORING : undefined;
+    if (applier.isRestoring) return RESTORING;
+    return this.isJoining ? "this member is still catching up, and does not vote yet" : undefined;
   }
 
   /** @throws QuorateError `closed` */
@@ -83,7 +89,11 @@ export class Requests {
       if (isHeldBack(response)) return this.hold(call, 0, () => this.whenReadable(call, level, onReadable));
       if (response.type !== "readable") return this.onRejected(call, response);
       if (this.applier.isRestoring) return call.reject(new QuorateError("unavailable", RESTORING));
-      if (level === "linearizable") this.applier.onCaughtUp();
+      if (level === "linearizable") {
+        this.applier.onCaughtUp();
+        // A read serves as a health check. If it passed now, an operator might stop the next member, and lose the majority.
+        if (this.isJoining) return this.hold(call, 0, () => this.whenReadable(call, level, onReadable));
+      }
       if (call.isWaiting) onReadable();
     });
   }

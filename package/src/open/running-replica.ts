@@ -155,7 +155,7 @@ export class RunningReplica<M extends SomeMachine> {
     const { name, group, applier, timeoutMs = CALL_MS } = parts;
     this.name = name;
     this.parts = parts;
-    this.requests = new Requests(group, applier, timeoutMs);
+    this.requests = new Requests(name, group, applier, timeoutMs);
     this.administration = new Administration(group, this.requests);
     group.listen((output) => this.onOutput(output));
     applier.listener = {

@@ -191,6 +191,30 @@ scenario("a member whose digest differs says so, and takes the majority's state"
   assert.deepEqual([a.restores, b.restores, a.replica!.status().fault], [1, 0, undefined]);
 });
 
+scenario("a disputed state is not copied to a new disk, with which it would outvote the right one", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  c.wipe();
+  a.machine!.state.noise = 1;
+  await execute(a, "x");
+  await eventually(() => a.replica!.status().fault && b.replica!.status().fault);
+  c.start();
+  await sleep(8000);
+  assert.equal(c.restores, 0);
+});
+
+scenario("a member with a new disk passes no health check until it votes", async (context) => {
+  const [a, , c] = await started(membersOf(context, "abc"));
+  await execute(a, "x");
+  Object.assign(c, { snapshotMs: 3000 }).wipe();
+  await started([c]);
+  assert.equal(votersOf(c), "abc");
+});
+
+scenario("a follower that asks for a transfer of the leadership learns of its success", async (context) => {
+  const [, b, c] = await started(membersOf(context, "abc"));
+  assert.equal(await b.run((replica) => replica.transferLeadership(c.name)), c.name);
+});
+
 scenario("a release that adds a digest does not make the first member with it look wrong", async (context) => {
   const members = membersOf(context, "abc");
   const [a, b, c] = await started(members);
@@ -345,6 +369,16 @@ scenario("a new disk does not wait for the snapshot of a member whose machine ha
     c.start();
     assert.deepEqual(await c.lines(), ["x/1"]);
   }
+});
+
+scenario("a new disk gets a snapshot that takes longer than a minute to begin", async (context) => {
+  const [a, b, c] = await started(membersOf(context, "abc"));
+  await execute(a, "x");
+  await eventually(() => a.snapshots.length > 0 && b.snapshots.length > 0);
+  a.snapshotMs = b.snapshotMs = 90_000;
+  c.wipe();
+  c.start();
+  await eventually(() => c.restores > 0);
 });
 
 scenario("members take turns with their snapshots", async (context) => {

@@ -7,6 +7,7 @@ export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
 export { StorageError } from "@quorate/storage";
 export { type BackupFormat, type Frame, FrameWriter, readFrames } from "./core/backup-frames.ts";
+export { transferLeadership } from "./core/group/transfer.ts";
 export { HostError, type HostErrorData } from "./core/errors.ts";
 export { publicError } from "./core/public-error.ts";
 export {

@@ -15,6 +15,7 @@ import {
   memberAddress,
   type MemberProblem,
   type Ports,
+  transferLeadership,
 } from "@quorate/host";
 import type { Member, NamedPort } from "@quorate/service";
 
@@ -162,7 +163,7 @@ export class ClusterMembers {
     const leaders = new Map<string, string>();
     for (const group of this.options.groups()) {
       if (group.status().leader !== node) continue;
-      leaders.set(group.name, await successorOf(node, group));
+      leaders.set(group.name, await transferLeadership(group, undefined, TRANSFER_MS));
     }
     return leaders;
   }
@@ -264,27 +265,6 @@ export class ClusterMembers {
     if (asked.type === "noAnswer" || asked.report.name !== name) return "down";
     const seen = asked.report.groups.find((each) => each.name === group.name);
     return seen?.reason === "" && seen.leader !== null ? "working" : "unable";
-  }
-}
-
-/**
- * Transfers the group's leadership away from `node`, and resolves to the new leader.
- * @throws HostError
- */
-async function successorOf(node: string, group: AnyGroup): Promise<string> {
-  try {
-    return await group.transfer(undefined, TRANSFER_MS);
-  } catch (error) {
-    const data = error instanceof HostError ? error.data : undefined;
-    if (data?.code !== "rejected" || data.definite) throw error;
-    // The transfer may have worked despite the error. A follower that sees the new leader stops waiting for the old
-    // leader's response, and reports an unknown outcome. So wait for a new leader to appear.
-    for (let waitedMs = 0; waitedMs < TRANSFER_MS; waitedMs += RETRY_MS) {
-      const { leader } = group.status();
-      if (leader !== undefined && leader !== node) return leader;
-      await pause(RETRY_MS);
-    }
-    throw error;
   }
 }
 

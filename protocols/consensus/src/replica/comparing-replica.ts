@@ -191,8 +191,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { repair, execution } = this;
     if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
-    // Stay silent, so that the receiver gives up on a snapshot that this machine will never deliver (replica-S30).
-    if (message.type === "pieceRequest" && this.progress.isGivenUp) return;
+    // If the machine hangs before it has even begun the snapshot, stay silent, so that the receiver turns to another
+    // member. The snapshot itself may take any time (replica-S30).
+    if (message.type === "pieceRequest" && this.progress.isGivenUp && !this.machine.external!.isTakingSnapshot) return;
     if (message.type === "turn") return this.turns.onMessage(ctx, from, message);
     if (message.type === "rollCall") {
       // Answer without waiting for the disk, because the answer promises nothing.
@@ -282,10 +283,11 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     compaction.hasTurn = (log.configuration.voters.length === 1 && log.role === "leader") || turns.isOwn(ctx);
     super.onIdle(ctx);
     // A machine that hangs would keep its turn for ever.
-    const isDue = compaction.wantsTurn && !this.isMachineStalled;
+    const { isPaused, isTakingSnapshot } = machine.external!;
+    const hangs = isTakingSnapshot ? this.progress.isGivenUp : this.isMachineStalled;
     const facts = {
-      isDue,
-      isPaused: machine.external!.isPaused && !this.progress.isGivenUp,
+      isDue: compaction.wantsTurn && !this.isMachineStalled,
+      isPaused: isPaused && !hangs,
       isBehind: this.execution.next !== undefined,
     };
     if (turns.update(ctx, facts)) turns.announce(ctx, members(log.configuration));
@@ -492,7 +494,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    if (this.execution.stop === undefined && !this.hasNoState) return super.sendSnapshot(ctx, to, requestedBy);
+    // A disputed state is not copied, because the copy would then outvote a member that may be right (replica-S16).
+    const isTrusted = this.execution.stop === undefined && this.dispute === undefined;
+    if (isTrusted && !this.hasNoState) return super.sendSnapshot(ctx, to, requestedBy);
     // Report the failure only if this node's log asked for the snapshot. If another node asked, that node gives up
     // after a timeout.
     if (requestedBy === undefined) this.unsent.push(to);

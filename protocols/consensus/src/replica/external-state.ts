@@ -34,6 +34,8 @@ export interface ExternalState {
   readonly pausesForSnapshots: boolean;
   /** Whether such a snapshot is queued or running now. */
   readonly isPaused: boolean;
+  /** Whether the machine's queue is waiting for a snapshot that has begun. */
+  readonly isTakingSnapshot: boolean;
   /** A counter that rises whenever the machine gets some work done. Undefined while it has nothing to do. */
   readonly progress: number | undefined;
   /** Begins a digest of the state after the commands so far. Returns undefined if the machine offers none. */
@@ -43,7 +45,7 @@ export interface ExternalState {
 /** A machine counts as stalled after this many report intervals in which it had work, but made no progress. */
 const STALLED_INTERVALS = 3;
 
-/** After this many, nobody waits for it any more. A snapshot may well take longer than a stall before its first byte. */
+/** After this many, it loses its turn for a snapshot. A snapshot may well take longer than a stall before its first byte. */
 const GIVEN_UP_INTERVALS = 60;
 
 /** Notices a machine that hangs, for example because its database does (replica-S30). */
