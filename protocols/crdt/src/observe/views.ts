@@ -37,7 +37,7 @@ function emptyView(type: AnyType, state: State): View {
   if (type instanceof MapType) return mapView(type.fields, state);
   if (type instanceof MapOfType) return mapOfView(type.entries, state);
   if (type instanceof ListType) return listView(type, state);
-  if (type instanceof SetType) return setView(type);
+  if (type instanceof SetType) return setView(type, state);
   if (type instanceof TreeType) return treeView(type, state, (store) => viewOf(type.values, store, state));
   return type === jsonDocument ? jsonView(state) : leafView(type, state);
 }
@@ -70,7 +70,7 @@ function mapOfView(entries: AnyType, state: State): View {
   return (store, path, changes) => {
     for (const key of changedKeys(store, views, changes)) {
       const [entry, view, at] = [partOf(store, key), views.get(key), [...path, key]];
-      if (!entries.isPresent(entry)) {
+      if (!entries.isPresent(entry, state)) {
         if (views.delete(key)) changes?.push({ type: "remove", path: at });
       } else if (view === undefined) {
         views.set(key, viewOf(entries, entry, state));
@@ -80,11 +80,11 @@ function mapOfView(entries: AnyType, state: State): View {
   };
 }
 
-function setView(type: SetType<string | number, unknown>): View {
+function setView(type: SetType<string | number, unknown>, state: State): View {
   const shown = new Set<Key>();
   return (store, path, changes) => {
     for (const key of changedKeys(store, shown, changes)) {
-      const isElement = type.isElement(partOf(store, key));
+      const isElement = type.isElement(partOf(store, key), state);
       if (isElement === shown.has(key)) continue;
       if (isElement) shown.add(key);
       else shown.delete(key);
@@ -120,7 +120,7 @@ function listView(type: ListType<AnyType>, state: State): View {
 function jsonView(state: State): View {
   let shown: { readonly type: AnyType; readonly view: View } | undefined;
   return (store, path, changes) => {
-    const [type, part] = shownPart(store);
+    const [type, part] = shownPart(store, state);
     if (shown?.type === type) return shown.view(part, path, changes);
     shown = { type, view: viewOf(type, part, state) };
     changes?.push({ type: "set", path, value: type.read(part, state) });

@@ -56,7 +56,7 @@ class JsonType extends Type<Json | undefined, JsonHandle> {
   }
 
   read(store: Store | undefined, state: State): Json | undefined {
-    const [type, part] = shownPart(store);
+    const [type, part] = shownPart(store, state);
     return type.read(part, state) as Json | undefined;
   }
 
@@ -64,9 +64,9 @@ class JsonType extends Type<Json | undefined, JsonHandle> {
     return new JsonHandle(this, cursor);
   }
 
-  override isPresent(store: Store | undefined): boolean {
+  override isPresent(store: Store | undefined, state: State): boolean {
     const children = (store as Node | undefined)?.children;
-    return kindOf(store) !== "plain" || children?.has(PLAIN) === true;
+    return kindOf(store, state) !== "plain" || children?.has(PLAIN) === true;
   }
 }
 
@@ -74,17 +74,17 @@ class JsonType extends Type<Json | undefined, JsonHandle> {
  * Returns the kind of value that a node shows. If concurrent writes left several, an object wins over an array, and an
  * array over a plain value.
  */
-function kindOf(store: Store | undefined): "object" | "array" | "plain" {
+function kindOf(store: Store | undefined, state: State): "object" | "array" | "plain" {
   const children = (store as Node | undefined)?.children;
   if (children === undefined) return "plain";
-  if (children.has(OBJECT) || entries().isPresent(children.get(ENTRIES))) return "object";
-  if (children.has(ARRAY) || elements().isPresent(children.get(ELEMENTS))) return "array";
+  if (children.has(OBJECT) || entries().isPresent(children.get(ENTRIES), state)) return "object";
+  if (children.has(ARRAY) || elements().isPresent(children.get(ELEMENTS), state)) return "array";
   return "plain";
 }
 
 /** Returns the type and the store of the part that a JSON node shows as its value. */
-export function shownPart(store: Store | undefined): readonly [AnyType, Store | undefined] {
-  const key = SHOWN[kindOf(store)];
+export function shownPart(store: Store | undefined, state: State): readonly [AnyType, Store | undefined] {
+  const key = SHOWN[kindOf(store, state)];
   return [jsonDocument.child(key), (store as Node | undefined)?.children.get(key)];
 }
 
@@ -127,7 +127,7 @@ class JsonHandle extends Handle<Json | undefined> {
   }
 
   get kind(): "object" | "array" | "plain" {
-    return kindOf(this.cursor.peek());
+    return kindOf(this.cursor.peek(), this.cursor.state);
   }
 
   /** The handle at a path, `undefined` if there is none and `make` is false. */

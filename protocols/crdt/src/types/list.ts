@@ -76,11 +76,11 @@ class ElementType extends Type<undefined, undefined> {
   }
 
   /** A position alone does not make an element exist: a move does not restore a removed element. */
-  override isPresent(store: Store | undefined): boolean {
+  override isPresent(store: Store | undefined, state: State): boolean {
     const children = (store as Node | undefined)?.children;
     if (children === undefined) return false;
     if (children.has(PRESENCE)) return true;
-    return this.value.isPresent(children.get(VALUE));
+    return this.value.isPresent(children.get(VALUE), state);
   }
 
   override readonly collects = true;
@@ -92,7 +92,7 @@ class ElementType extends Type<undefined, undefined> {
   override settle(cursor: Cursor, stability: Stability): number {
     const dropped = super.settle(cursor, stability);
     const leaf = cursor.peekNode()?.children.get(MOVED) as Leaf | undefined;
-    if (leaf === undefined || !stability.quiet || this.isPresent(cursor.peek())) return dropped;
+    if (leaf === undefined || !stability.quiet || this.isPresent(cursor.peek(), cursor.state)) return dropped;
     const moves = leaf.dots.length;
     cursor.clear();
     return dropped + moves;
@@ -226,18 +226,10 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
     return new ListHandle(this, cursor);
   }
 
-  override isPresent(store: Store | undefined): boolean {
-    if (store === undefined) return false;
-    for (const child of (store as Node).children.values()) {
-      if (this.element.isPresent(child)) return true;
-    }
-    return false;
-  }
-
   /** Returns the current position of the element with this key, or `undefined` if the list has no such element. */
   placeOf(node: Node | undefined, key: Key, state: State): string | undefined {
     const element = node?.children.get(key) as Node | undefined;
-    if (!this.element.isPresent(element)) return undefined;
+    if (!this.element.isPresent(element, state)) return undefined;
     const leaf = element!.children.get(MOVED) as Leaf | undefined;
     return lastOf<string>(leaf, state)?.value ?? (key as string);
   }

@@ -103,7 +103,7 @@ export class MapOfHandle<T extends AnyType> extends Handle<{ readonly [key: stri
   }
 
   has(key: string): boolean {
-    return this.entries.isPresent(this.place(key).peek());
+    return this.entries.isPresent(this.place(key).peek(), this.cursor.state);
   }
 
   /** The keys, sorted. */
@@ -159,7 +159,7 @@ export class MapOfType<T extends AnyType> extends Type<{ readonly [key: string]:
   read(store: Store | undefined, state: State): { readonly [key: string]: ValueOf<T> } {
     const values: [string, ValueOf<T>][] = [];
     for (const [key, child] of (store as Node | undefined)?.children ?? []) {
-      if (!this.entries.isPresent(child)) continue;
+      if (!this.entries.isPresent(child, state)) continue;
       values.push([key as string, this.entries.read(child, state) as ValueOf<T>]);
     }
     return Object.fromEntries(values.toSorted(([a], [b]) => (a < b ? -1 : 1)));

@@ -28,13 +28,13 @@ abstract class AnySetHandle<T> extends Handle<ReadonlySet<T>> {
   has(element: T): boolean {
     const key = this.set.elements.toKey(element);
     const store = this.cursor.peekNode()?.children.get(key);
-    return this.set.isElement(store);
+    return this.set.isElement(store, this.cursor.state);
   }
 
   get size(): number {
     let size = 0;
     for (const store of this.cursor.peekNode()?.children.values() ?? []) {
-      if (this.set.isElement(store)) size += 1;
+      if (this.set.isElement(store, this.cursor.state)) size += 1;
     }
     return size;
   }
@@ -79,15 +79,15 @@ export class SetType<T, H> extends Type<ReadonlySet<T>, H> {
     return typeof key === "string" && this.elements.fromKey(key) !== undefined;
   }
 
-  isElement(store: Store | undefined): boolean {
-    return this.member.isPresent(store);
+  isElement(store: Store | undefined, state: State): boolean {
+    return this.member.isPresent(store, state);
   }
 
   /** Reads the set. The elements are sorted by key, so that every replica returns the same order. */
-  override read(store: Store | undefined, _state: State): ReadonlySet<T> {
+  override read(store: Store | undefined, state: State): ReadonlySet<T> {
     const keys: string[] = [];
     for (const [key, child] of (store as Node | undefined)?.children ?? []) {
-      if (this.isElement(child)) keys.push(key as string);
+      if (this.isElement(child, state)) keys.push(key as string);
     }
     return new Set(keys.toSorted().map((key) => this.elements.fromKey(key)!));
   }

@@ -5,7 +5,18 @@ import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
 
-import { lww, type NodeName, Replica, ROOT, tree, type TreeNode } from "../index.ts";
+import {
+  disableWinsFlag,
+  lww,
+  map,
+  mapOf,
+  type NodeName,
+  removeWinsSet,
+  Replica,
+  ROOT,
+  tree,
+  type TreeNode,
+} from "../index.ts";
 
 const type = tree(lww.string);
 type Tree = Replica<readonly TreeNode<string | undefined>[], ReturnType<typeof type.handle>>;
@@ -132,4 +143,23 @@ test("three thousand moves are replayed once after a late one, and stable ones a
   assert.ok(a!.encode().length < before / 15);
   sync(a!, b!);
   assert.deepEqual(a!.encode(), b!.encode());
+});
+
+test("a key that has only the records of removals does not exist, so collecting them changes no value", () => {
+  const schema = map({
+    trees: mapOf(type),
+    nested: mapOf(map({ folders: type, isOn: disableWinsFlag })),
+    sets: mapOf(mapOf(removeWinsSet.string)),
+  });
+  const replica = new Replica(schema, "a");
+  replica.mutate(({ trees, nested, sets }) => {
+    for (const notes of [trees.at("notes"), nested.at("notes").folders]) notes.remove(notes.create());
+    nested.at("notes").isOn.disable();
+    sets.at("notes").at("tags").add("old");
+    sets.at("notes").at("tags").remove("old");
+  }, 1);
+  const empty = { trees: {}, nested: {}, sets: {} };
+  assert.deepEqual(replica.value, empty);
+  assert.ok(replica.stable(replica.version) > 0);
+  assert.deepEqual(replica.value, empty);
 });

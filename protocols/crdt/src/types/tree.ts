@@ -246,6 +246,11 @@ export class TreeType<T extends AnyType> extends Type<readonly TreeNode<ValueOf<
     return new TreeHandle(this, cursor);
   }
 
+  /** A tree exists while it shows a node. The records of removed nodes are garbage. */
+  override isPresent(store: Store | undefined, state: State): boolean {
+    return (this.outline(store as Node | undefined, state).children.get(ROOT)?.length ?? 0) > 0;
+  }
+
   /** Returns the cached shape of the tree. After a merge, it is rebuilt by replaying all moves. */
   outline(node: Node | undefined, state: State): Outline {
     const derived = node?.derived as Outline | undefined;

@@ -47,9 +47,17 @@ export abstract class Type<Value, Handle> implements Shape {
   abstract read(store: Store | undefined, state: State): Value;
   abstract handle(cursor: Cursor): Handle;
 
-  /** Whether a value with this store counts as existing in the list or map that contains it. */
-  isPresent(store: Store | undefined): boolean {
-    return hasDots(store);
+  /**
+   * Whether a value with this store counts as existing in the list or map that contains it. Garbage does not count,
+   * because collecting it would then change the container's value.
+   */
+  isPresent(store: Store | undefined, state: State): boolean {
+    if (store === undefined || this.leaf || !this.collects) return hasDots(store);
+    for (const [key, child] of (store as Node).children) {
+      // A key that this type does not know is a field of another release's schema.
+      if (this.isKey(key) ? this.child(key).isPresent(child, state) : hasDots(child)) return true;
+    }
+    return false;
   }
 
   /** Makes an element exist without content. */
