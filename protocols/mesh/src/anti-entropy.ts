@@ -4,11 +4,12 @@
  * changes are no longer kept. Digests also spread proposals for pruning.
  */
 
+import type { Dot } from "@quorate/clocks";
 import type { NodeId } from "@quorate/kernel";
 
 import { FIRST } from "./generation.ts";
 import type { Pruning } from "./pruning.ts";
-import type { Replica } from "./replica.ts";
+import type { Replica, StateHeader } from "./replica.ts";
 import { StateTransfer } from "./state-transfer.ts";
 import type { Ctx, Digest, MeshConfig, MeshMessage } from "./vocabulary.ts";
 
@@ -25,9 +26,9 @@ export class AntiEntropy {
    */
   hasCaughtUp = false;
   readonly transfer: StateTransfer;
-  /** Whether any digest has come from a member that has data. */
-  private hasFoundData = false;
-  private replies = 0;
+  /** A change that this member has heard of but could not apply, and the member that has it. */
+  private gap: { readonly from: NodeId; readonly dot: Dot } | undefined = undefined;
+  private fetchedAt = -Infinity;
   private readonly intervalMs: number;
   private changedAt = -Infinity;
   private differences = 0;
@@ -38,14 +39,6 @@ export class AntiEntropy {
   }
 
   /**
-   * Whether the mesh appears to be empty. That is so if at least `digests` replies have arrived, and no member has
-   * reported any data. At least one reply is needed even if `digests` is 0.
-   */
-  hasFoundNoData(digests: number): boolean {
-    return this.replies >= Math.max(1, digests) && !this.hasFoundData;
-  }
-
-  /**
    * Records that the local data has just changed. For the next interval, this member's digests say so. A member whose
    * digest differs then knows that the change may still be in flight, rather than lost.
    */
@@ -53,25 +46,23 @@ export class AntiEntropy {
     this.changedAt = ctx.now;
   }
 
-  sendDigest(ctx: Ctx, to: NodeId, replica: Replica, pruning: Pruning, isReply = false): void {
+  sendDigest(ctx: Ctx, to: NodeId, replica: Replica, pruning: Pruning, wallMs: number, asked?: Digest): void {
     const { proposal, weight } = pruning;
     ctx.sendEagerly(to, {
       type: "digest",
-      isReply,
+      isReply: asked !== undefined,
       generation: replica.generation.id,
       proposal: proposal.id,
       round: proposal.round,
       weight,
       version: replica.digest,
       isQuiet: this.isQuiet(ctx),
+      wallMs,
+      askedMs: asked?.wallMs ?? 0,
     });
   }
 
   onDigest(ctx: Ctx, from: NodeId, theirs: Digest, replica: Replica, pruning: Pruning): void {
-    if (theirs.isReply) this.replies++;
-    else this.sendDigest(ctx, from, replica, pruning, true);
-    const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
-    this.hasFoundData ||= hasData;
     if (theirs.generation !== replica.generation.id) {
       // The sender has pruned a different set of actors than this member, so fetch its full state. That is unnecessary
       // if the sender is merely one step behind and already proposes our set. It will soon prune those actors by
@@ -84,6 +75,7 @@ export class AntiEntropy {
       ctx.sendEagerly(from, { type: "proposal", proposal: pruning.proposal, ageMs: pruning.ageMs });
     }
     if (!theirs.isReply) return;
+    const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
     if (theirs.version === replica.digest) return hasData ? this.onCaughtUp() : undefined;
     const isSettled = theirs.isQuiet && this.isQuiet(ctx);
     if (this.hasCaughtUp && !isSettled && ++this.differences < DIFFERENCES) return;
@@ -101,6 +93,32 @@ export class AntiEntropy {
     ctx.sendEagerly(from, missing === undefined ? { type: "offer" } : { type: "changes", ...missing });
     const lacks = version.actors.some((actor) => replica.counterOf(actor) < version.get(actor));
     if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
+  }
+
+  /** Starts to fetch the data of a member that has said what it holds. */
+  catchUp(ctx: Ctx, from: NodeId, held: StateHeader, replica: Replica): void {
+    if (held.generation.id !== replica.generation.id) this.transfer.start(ctx, from);
+    else if (this.transfer.source === undefined) this.sendVersion(ctx, from, replica, false);
+  }
+
+  /**
+   * Records that `from` has a change which this replica could not apply yet, or on which a published message depends.
+   * What is missing is usually on its way. If it has not come after a short wait, {@link onGapTimer} fetches it, because
+   * under load the digests would take several intervals to show the loss.
+   */
+  onGap(ctx: Ctx, from: NodeId, dot: Dot): void {
+    if (this.gap !== undefined) return;
+    this.gap = { from, dot };
+    // Fetch at most once per interval, so that the answers cannot congest a slow link.
+    ctx.setTimer("gap", Math.ceil(Math.max(this.intervalMs / 4, this.fetchedAt + this.intervalMs - ctx.now)));
+  }
+
+  onGapTimer(ctx: Ctx, replica: Replica): void {
+    const { from, dot } = this.gap!;
+    this.gap = undefined;
+    if (replica.hasSeen(dot) || this.transfer.source !== undefined) return;
+    this.fetchedAt = ctx.now;
+    this.sendVersion(ctx, from, replica, true);
   }
 
   onCaughtUp(): void {

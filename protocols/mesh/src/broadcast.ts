@@ -1,5 +1,9 @@
 /**
- * Sends changes to all members along Plumtree's spanning tree, so that each member receives each change about once.
+ * Sends changes and published messages to all members.
+ *
+ * In a small mesh, a member sends its own straight to every other member. That takes no more packets than a tree, and a
+ * member that stands still delays nobody else. In a large mesh they travel along Plumtree's spanning tree, so that each
+ * member needs only a few connections, and one packet can carry the traffic of many sources.
  *
  * Plumtree prunes a link on which a duplicate arrives. If many members broadcast at once, their messages meet at
  * different links of the same cycle and prune them all. The tree falls apart, the repairs add new cycles, and it never
@@ -43,10 +47,10 @@ type TreeMessage = BroadcastVocabulary["Message"];
 
 interface Held {
   readonly to: NodeId;
-  readonly message: TreeMessage;
+  readonly message: Extract<TreeMessage, { type: "gossip" }>;
 }
 
-/** A context for Plumtree that queues the changes which Plumtree forwards, so that `release` can send them together. */
+/** A context for Plumtree that queues the payloads which Plumtree forwards, so that `release` can send them together. */
 class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
   private readonly held: Held[];
 
@@ -56,8 +60,7 @@ class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
   }
 
   override sendEagerly(to: NodeId, message: TreeMessage): void {
-    // Messages from `publish` are forwarded at once, because users notice their latency.
-    if (message.type === "gossip" && !message.id.startsWith(PUBLISHED)) this.held.push({ to, message });
+    if (message.type === "gossip") this.held.push({ to, message });
     else super.sendEagerly(to, message);
   }
 }
@@ -69,7 +72,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   readonly pacing: Pacing;
   private readonly tree: Plumtree;
   private readonly patience: Patience;
-  /** This member's changes that wait for the next round, and other members' changes that wait to be forwarded. */
+  /** This member's changes that wait for the next round, and other members' payloads that wait to be forwarded. */
   private readonly unsent: Change[] = [];
   private readonly held: Held[] = [];
   /** The source whose messages shape the tree, and the time until which it keeps that role without a new mark. */
@@ -86,7 +89,8 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.pacing = new Pacing(intervalMs);
     this.patience = new Patience(intervalMs);
     this.tree = new Plumtree({
-      view: { keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
+      // Shuffles are rare, because each opens a connection, and SWIM knows all members if the spare neighbours run out.
+      view: { keepAliveMs: 2 * intervalMs, shuffleMs: 60 * intervalMs },
       // Message ids are announced late and in large batches, because they are only needed after a failure. After an
       // announcement, a member waits `graftMs` for the message itself. That is longer than pacing can delay a change on
       // its way through the tree, so a slow link is not mistaken for a broken one.
@@ -117,22 +121,40 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     for (const change of changes) this.unsent.push(change);
   }
 
-  /** Sends all changes that are waiting, unless pacing holds them back. Call it at the end of each event-loop turn. */
-  release(ctx: Ctx): void {
-    if (this.unsent.length + this.held.length === 0 || !this.pacing.admit(ctx)) return;
+  /**
+   * Whether something is waiting, and pacing lets a round go now. Ask at the end of each event-loop turn.
+   * @param hasMessages - Whether this member has published messages that wait for the round.
+   */
+  isDue(ctx: Ctx, hasMessages: boolean): boolean {
+    if (!hasMessages && this.unsent.length + this.held.length === 0) return false;
+    return this.pacing.admit(ctx, hasMessages || this.held.some(({ message }) => message.id.startsWith(PUBLISHED)));
+  }
+
+  /**
+   * Sends a round: all that is waiting, and then the `published` messages, which so follow the writes before them.
+   * @param everyone - In a small mesh, the addresses of all other members.
+   */
+  release(ctx: Ctx, published: readonly MessageBatch[], everyone: readonly NodeId[] | undefined): void {
     for (const { to, message } of this.held.splice(0)) ctx.sendEagerly(to, this.message(message));
+    if (everyone === undefined) return this.sendAlongTree(ctx, published);
+    const parts: MeshMessage[] = [];
+    for (const changes of batches(this.unsent.splice(0), BATCH_BYTES)) parts.push({ type: "written", changes });
+    for (const batch of published) parts.push({ type: "published", batch });
+    for (const to of everyone) for (const part of parts) ctx.sendEagerly(to, part);
+  }
+
+  private sendAlongTree(ctx: Ctx, published: readonly MessageBatch[]): void {
     for (const batch of batches(this.unsent.splice(0), BATCH_BYTES)) {
       const { actor, counter } = batch[0]!.dot;
       const id = this.newId(ctx, actor, counter);
       const payload = encode(changesCodec, batch);
       this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
     }
-  }
-
-  publish(ctx: Ctx, batch: MessageBatch): void {
-    const id = this.newId(ctx, PUBLISHED + batch.publisher, batch.first);
-    const payload = encode(messageBatchCodec, batch);
-    this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
+    for (const batch of published) {
+      const id = this.newId(ctx, PUBLISHED + batch.publisher, batch.first);
+      const payload = encode(messageBatchCodec, batch);
+      this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
+    }
   }
 
   /** Returns the published messages that the last call of {@link onMessage} has received, if any. */

@@ -2,7 +2,7 @@
 
 import { actorCodec, dotCodec, versionVectorCodec } from "@quorate/clocks";
 import { bareSwimCodec, plumtreeCodecs } from "@quorate/gossip";
-import { bool, bytes, type Codec, demand, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
+import { bool, bytes, type Codec, demand, list, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
@@ -29,6 +29,7 @@ export const messageBatchCodec: Codec<MessageBatch> = struct<MessageBatch>({
   publisher: actorCodec,
   name: text,
   first: uint,
+  writes: uint,
   messages: via(
     list(struct<Publication>({ topic: text, data: publishedData })),
     (messages) => messages,
@@ -51,16 +52,33 @@ const generation = struct<Generation>({
 
 const header = struct<StateHeader>({ generation, version: versionVectorCodec });
 const rows = list(text);
+const agedBatch = struct<{ batch: MessageBatch; ageMs: number }>({ batch: messageBatchCodec, ageMs: uint });
 
 export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   swim: [1, { message: bareSwimCodec }],
   tree: [2, { message: plumtreeCodecs.messages }],
-  cursors: [20, { purpose: oneOf(["gossip", "question", "answer"]), cursors: versionVectorCodec }],
+  written: [12, { changes: changesCodec }],
+  published: [17, { batch: messageBatchCodec }],
+  hello: [13, { seed: text }],
+  welcome: [14, { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec }],
+  bequest: [15, { heir: text, held: header }],
+  inherited: [16, { heir: text, isTaken: bool }],
+  cursors: [20, { cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint }],
-  resent: [22, { publisher: actorCodec, dropped: uint, batches: list(messageBatchCodec) }],
+  resent: [22, { publisher: actorCodec, dropped: uint, droppedAgeMs: uint, batches: list(agedBatch) }],
   digest: [
     3,
-    { isReply: bool, generation: uint, proposal: uint, round: uint, weight: uint, version: uint, isQuiet: bool },
+    {
+      isReply: bool,
+      generation: uint,
+      proposal: uint,
+      round: uint,
+      weight: uint,
+      version: uint,
+      isQuiet: bool,
+      wallMs: uint,
+      askedMs: uint,
+    },
   ],
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],

@@ -13,6 +13,8 @@ export {
 export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
 export { Confirmations } from "./confirmations.ts";
 export { type Generation, isPruned } from "./generation.ts";
+export { Handover } from "./handover.ts";
+export { Joining } from "./joining.ts";
 export { metaOf } from "./membership.ts";
 export { MeshNode, type MeshParts } from "./mesh-node.ts";
 export type { MessageBatch, Publication } from "./message-store.ts";

@@ -4,15 +4,7 @@
  */
 
 import type { Actor } from "@quorate/clocks";
-import {
-  type JoinFailure,
-  lan,
-  type MemberRecord,
-  plainWire,
-  randomMembers,
-  Swim,
-  type SwimVocabulary,
-} from "@quorate/gossip";
+import { lan, type MemberRecord, plainWire, randomMembers, type SwimVocabulary } from "@quorate/gossip";
 import {
   decode,
   Embedded,
@@ -26,6 +18,7 @@ import {
 } from "@quorate/kernel";
 
 import { bornMs } from "./generation.ts";
+import { NeighbourSwim } from "./neighbours.ts";
 import type { Ctx, Member, MeshConfig, MeshMessage, MeshNote, MeshVocabulary, Tags } from "./vocabulary.ts";
 
 /** Maximum number of failed members whose addresses are remembered and retried. */
@@ -36,7 +29,7 @@ const FAILED_MAX = 32;
  */
 const RETRY_INTERVALS = 4;
 /** The request ids that this class uses for its requests to SWIM. */
-const JOIN = 1;
+const MEET = 1;
 const RETRY = 2;
 const LEAVE = 3;
 const SET_TAGS = 4;
@@ -61,8 +54,6 @@ function memberOf({ address, meta }: MemberRecord): Member {
 
 export type MembershipEvent =
   | { readonly type: "join" | "leave" | "update"; readonly actor: Actor; readonly member: Member }
-  /** Every seed has either answered the join or failed. */
-  | { readonly type: "contacted"; readonly failures: readonly JoinFailure[] }
   | { readonly type: "left" };
 
 export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
@@ -72,8 +63,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   readonly events: MembershipEvent[] = [];
   /** The addresses through which this member joins. Each is retried as long as no member has that address. */
   seeds: readonly NodeId[];
+  /** Whether an exchange that {@link meet} has started is still in progress. */
+  isMeeting = false;
   private readonly config: MeshConfig;
-  private swim: Swim | undefined = undefined;
+  private swim: NeighbourSwim | undefined = undefined;
   /** The member at each address. */
   private readonly actors: Map<NodeId, Actor> = new Map();
   private readonly failed: Set<NodeId> = new Set();
@@ -83,6 +76,11 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.seeds = config.seeds;
   }
 
+  /** Whether the mesh is so small that every member talks to all others. */
+  get isSmall(): boolean {
+    return this.swim!.isSmall;
+  }
+
   /**
    * Starts SWIM with `actor` as this member's name. If the process had another name before, it keeps the members that
    * it knew, until SWIM finds them dead.
@@ -90,7 +88,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   start(ctx: Ctx, actor: Actor): void {
     const { name, tags = {}, intervalMs } = this.config;
     const earlier = this.swim?.states;
-    this.swim = new Swim(
+    this.swim = new NeighbourSwim(
       lan({
         name: actor,
         wire: plainWire,
@@ -106,7 +104,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
         // Disable SWIM's fallback pings over streams, because all of the mesh's messages use streams already.
         streamPings: false,
       }),
+      ctx.self,
     );
+    this.isMeeting = false;
+    for (const [other, { address }] of this.members) if (address !== ctx.self) this.swim.add(other, address);
     const part = new Embedded(ctx, this);
     if (earlier !== undefined) this.onLeave(earlier.self);
     this.swim.onStart(part);
@@ -115,8 +116,21 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     }
   }
 
-  join(ctx: Ctx): void {
-    this.request(ctx, JOIN, { type: "join", addresses: this.seeds, replay: false });
+  /** Exchanges member lists with the members at these addresses, so that each side learns of the other. */
+  meet(ctx: Ctx, addresses: readonly NodeId[]): void {
+    this.isMeeting = true;
+    this.request(ctx, MEET, { type: "join", addresses, replay: false });
+  }
+
+  /** Does the same with all members that match `filter`, but nothing waits for their answers. */
+  greet(ctx: Ctx, filter: (address: NodeId) => boolean): void {
+    for (const address of this.others(ctx).filter(filter))
+      this.swim!.pushPull(new Embedded(ctx, this), { address, purpose: "repair" });
+  }
+
+  /** The addresses of all other members. */
+  others(ctx: Ctx): readonly NodeId[] {
+    return [...this.actors.keys()].filter((address) => address !== ctx.self);
   }
 
   setTags(ctx: Ctx, tags: Tags): void {
@@ -136,11 +150,15 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.request(ctx, RETRY, { type: "join", addresses: [address], replay: false });
   }
 
-  /** Addresses of up to `count` other members that are alive and match `filter`. */
+  /** Addresses of up to `count` other members that are alive and match `filter`. Neighbours are preferred, because they are connected already. */
   sample(ctx: Ctx, count: number, filter = (_address: NodeId): boolean => true): readonly NodeId[] {
     const matches = ({ state, address }: MemberRecord): boolean =>
       state === "alive" && address !== ctx.self && filter(address);
-    return randomMembers(ctx, this.swim!.states, count, matches).map(({ address }) => address);
+    const swim = this.swim!;
+    const near = swim.contacts(ctx, count, matches);
+    const isFar = (member: MemberRecord): boolean => matches(member) && !near.includes(member);
+    const far = swim.isSmall ? [] : randomMembers(ctx, swim.states, count - near.length, isFar);
+    return [...near, ...far].map(({ address }) => address);
   }
 
   onMessage(ctx: Ctx, from: NodeId, message: SwimVocabulary["Message"]): void {
@@ -180,6 +198,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.members.set(actor, member);
     this.actors.set(address, actor);
     this.failed.delete(address);
+    if (address !== ctx.self) this.swim!.add(actor, address);
     this.events.push({ type: "join", actor, member });
   }
 
@@ -189,6 +208,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.members.delete(actor);
     this.events.push({ type: "leave", actor, member });
     this.actors.delete(address);
+    this.swim!.remove(actor);
     if (state === "dead") this.failed.add(address);
     if (this.failed.size > FAILED_MAX) this.failed.delete([...this.failed][0]!);
   }
@@ -222,8 +242,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
 
   reply(_ctx: Ctx, id: number, response: SwimVocabulary["Response"]): void {
     if (response.type === "left") this.events.push(response);
-    if (response.type !== "joined" || id !== JOIN) return;
-    this.events.push({ type: "contacted", failures: response.failures });
+    if (id === MEET) this.isMeeting = false;
   }
 
   output(ctx: Ctx, output: SwimVocabulary["Output"]): void {

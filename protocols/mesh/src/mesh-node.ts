@@ -6,12 +6,13 @@
  * - A write changes the local replica at once (`replica.ts`). Its _delta_, here called a change, has a new _dot_ and
  *   names the dots that it replaces. Replicas apply changes in causal order, so a version vector is the whole _causal
  *   context_.
- * - Plumtree (Leitão, Pereira and Rodrigues, _Epidemic broadcast trees_, 2007) broadcasts the changes (`broadcast.ts`),
- *   and periodic anti-entropy repairs losses (`anti-entropy.ts`).
+ * - The changes go straight to every member of a small mesh, and over Plumtree (Leitão, Pereira and Rodrigues, _Epidemic
+ *   broadcast trees_, 2007) in a large one (`broadcast.ts`). Periodic anti-entropy repairs losses (`anti-entropy.ts`).
  * - A new member receives the state in pieces (`state-transfer.ts`), and each replica removes expired entries by its
  *   own clock (`expiry.ts`).
  * - SWIM (Das, Gupta and Motivala, 2002) tracks who is a member (`membership.ts`).
- * - Published messages travel over the same Plumtree, and have a repair of their own (`messaging.ts`).
+ * - A join waits for the data of all seeds (`joining.ts`), and a leaving member hands its data over (`handover.ts`).
+ * - Published messages travel in the same way as changes, and have a repair of their own (`messaging.ts`).
  * - Each run of a process is a new actor, so version vectors would grow forever. Pruning removes the metadata of actors
  *   that stay absent (`pruning.ts`).
  *
@@ -25,9 +26,12 @@ import { type NodeId, type Process, type RequestId, unreachable } from "@quorate
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Change, Write } from "./change.ts";
+import { ClockCheck } from "./clock-check.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Expiry } from "./expiry.ts";
 import { actorBornAt, bornMs, FIRST, type Generation, isPruned } from "./generation.ts";
+import { Handover, HEIRS } from "./handover.ts";
+import { Joining } from "./joining.ts";
 import { Journal } from "./journal.ts";
 import { Membership, type MembershipEvent } from "./membership.ts";
 import { Messaging } from "./messaging.ts";
@@ -35,20 +39,16 @@ import { Pruning } from "./pruning.ts";
 import { Replica, type StateHeader } from "./replica.ts";
 import type {
   Ctx,
+  Digest,
   Member,
   MeshConfig,
   MeshMessage,
   MeshRecord,
   MeshRequest,
-  MeshResponse,
   MeshVocabulary,
   Piece,
 } from "./vocabulary.ts";
 
-/** A join request is answered after at most this time, even if the other members' data has not arrived. */
-const JOIN_MS = 30_000;
-/** Number of members to which a leaving member offers its data and its recent messages. */
-const HEIRS = 4;
 /** The state of pruning is saved to disk this many times per `pruneAfterMs`. */
 const SAVES = 32;
 
@@ -58,7 +58,9 @@ export interface MeshParts {
   readonly pruning?: Pruning;
   readonly confirmations?: Confirmations;
   readonly expiry?: Expiry;
-  readonly messaging?: Messaging;
+  readonly messaging?: (replica: Replica) => Messaging;
+  readonly joining?: Joining;
+  readonly handover?: Handover;
 }
 
 export class MeshNode implements Process<MeshVocabulary> {
@@ -74,15 +76,15 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly confirmations: Confirmations;
   private readonly journal: Journal;
   private readonly expiry: Expiry;
+  private readonly joining: Joining;
+  private readonly handover: Handover;
+  private readonly clockCheck: ClockCheck = new ClockCheck();
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   /** The time of day minus the driver's clock. */
   private wallOffsetMs = 0;
   private tickedAt = 0;
   private savedAt = 0;
-  private joining: RequestId[] = [];
-  /** How many seeds answered the join. It is Infinity until every seed has answered or failed. */
-  private answered = Infinity;
   private leaving: RequestId[] = [];
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
@@ -90,7 +92,9 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.replica = parts.replica ?? new Replica(config.bufferBytes);
     this.pruning = parts.pruning ?? new Pruning(config);
     this.confirmations = parts.confirmations ?? new Confirmations();
-    this.messaging = parts.messaging ?? new Messaging(config);
+    this.messaging = parts.messaging?.(this.replica) ?? new Messaging(config, this.replica);
+    this.joining = parts.joining ?? new Joining();
+    this.handover = parts.handover ?? new Handover();
     this.membership = new Membership(config);
     this.broadcast = new Broadcast(config);
     this.antiEntropy = new AntiEntropy(config);
@@ -119,6 +123,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     // after it had recorded the pruning, but before it had recorded that the proposal is finished.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
     this.broadcast.start(ctx);
+    this.messaging.start(ctx);
     this.becomeNew(ctx);
     ctx.setTimer("tick", 1, this.config.intervalMs);
   }
@@ -126,7 +131,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   onRequest(ctx: Ctx, id: RequestId, request: MeshRequest): void {
     switch (request.type) {
       case "join":
-        return this.onJoin(ctx, id);
+        return this.joining.start(ctx, id, this.membership.seeds);
       case "seeds":
         this.membership.seeds = request.addresses;
         return ctx.replyEagerly(id, { type: "done" });
@@ -152,6 +157,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "abandon":
         this.confirmations.abandon(request.request);
         return ctx.replyEagerly(id, { type: "done" });
+      case "handOver":
+        return this.handover.start(id);
       case "leave":
         return this.onLeave(ctx, id);
       default:
@@ -161,20 +168,32 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   onMessage(ctx: Ctx, from: NodeId, message: MeshMessage): void {
     if (message.type === "swim") return this.membership.onMessage(ctx, from, message.message);
-    // Ignore our own messages, which arrive if a seed is an alias of this member's address.
-    if (from === ctx.self) return;
     this.flush(ctx);
     const { replica, pruning, antiEntropy } = this;
     switch (message.type) {
       case "tree":
         return this.onTree(ctx, from, message.message);
+      case "written":
+        return this.onBroadcast(ctx, from, message.changes);
+      case "published":
+        return this.messaging.receive(ctx, from, message.batch);
+      case "hello": {
+        const [{ actor }, cursors] = [this, this.messaging.cursors(ctx, this.members)];
+        return ctx.sendEagerly(from, { type: "welcome", seed: message.seed, actor, held: replica.header, cursors });
+      }
+      case "welcome":
+        if (this.joining.onWelcome(ctx, from, message)) this.messaging.adopt(ctx, message.cursors);
+        return;
+      case "bequest":
+        return this.handover.onBequest(ctx, from, message, replica, antiEntropy);
+      case "inherited":
+        return this.handover.onAnswer(ctx, message.heir, message.isTaken);
       case "cursors":
       case "resend":
       case "resent":
         return this.messaging.onMessage(ctx, from, message, this.members);
       case "digest":
-        if (message.generation === pruning.proposal.id) this.prune(ctx);
-        return antiEntropy.onDigest(ctx, from, message, replica, pruning);
+        return this.onDigest(ctx, from, message);
       case "proposal":
         return this.onProposal(message.proposal, message.ageMs);
       case "version":
@@ -202,13 +221,17 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   onTimer(ctx: Ctx, timer: MeshVocabulary["Timer"]): void {
     if (timer === "tick") return this.onTick(ctx);
-    if (timer === "join") return this.endJoin(ctx, { type: "incomplete" });
+    if (timer === "seeds") return this.joining.onTimer();
+    if (timer === "gap") return this.antiEntropy.onGapTimer(ctx, this.replica);
     if (timer === "confirm") return this.confirmations.onTimer();
     if (timer === "pace") return this.broadcast.pacing.onTimer();
     if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
     // This timer only causes another `onIdle`, which reports the next keys.
     if (timer === "report") return;
-    if (timer === "repair") return this.messaging.onRepairTimer(ctx, this.members);
+    if (timer === "repair") {
+      const gap = this.messaging.onRepairTimer(ctx, this.members);
+      return gap && this.antiEntropy.onGap(ctx, gap.from, gap.dot);
+    }
     // After the prefix comes the timer's name within SWIM or Plumtree.
     const name = timer.slice(timer.indexOf(":") + 1);
     if (timer.startsWith("swim:")) this.membership.onTimer(ctx, name as SwimVocabulary["Timer"]);
@@ -227,6 +250,11 @@ export class MeshNode implements Process<MeshVocabulary> {
   onUnreachable(ctx: Ctx, address: NodeId): void {
     this.membership.onUnreachable(ctx, address);
     this.broadcast.onUnreachable(ctx, address);
+    this.joining.onUnreachable(address);
+    this.handover.onUnreachable(address);
+    // Give up a state whose sender has gone, so that this member can ask another one at once.
+    const { transfer } = this.antiEntropy;
+    if (transfer.source === address) transfer.end(ctx, this.replica);
   }
 
   /** At the end of each event-loop turn, sends the turn's writes and reports which keys have changed. */
@@ -234,11 +262,12 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
     this.flush(ctx);
-    this.broadcast.release(ctx);
-    this.sendPublished(ctx);
+    this.messaging.unblock(ctx);
+    if (this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
     this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
-    const isComplete = antiEntropy.hasCaughtUp || antiEntropy.hasFoundNoData(this.answered);
-    if (isComplete && this.messaging.hasAnswer && this.members.size > 1) this.endJoin(ctx, { type: "done" });
+    // Enter the broadcast overlay when the join ends, so that the application receives messages from its first moment on.
+    if (this.joining.settle(ctx, replica, membership, antiEntropy)) this.ensureNeighbour(ctx);
+    this.handover.settle(ctx, replica, membership, this.joining.isActive);
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }
@@ -265,50 +294,23 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.save(ctx);
   }
 
-  private onJoin(ctx: Ctx, id: RequestId): void {
-    this.flush(ctx);
-    this.joining.push(id);
-    ctx.setTimer("join", JOIN_MS);
-    this.membership.join(ctx);
-    this.messaging.join(ctx, this.membership.seeds);
-    for (const seed of this.membership.seeds) {
-      this.antiEntropy.sendDigest(ctx, seed, this.replica, this.pruning);
-    }
-  }
-
   /**
-   * Removes this member's presence entries and leaves the mesh. Meanwhile it offers its data and messages to a few
-   * other members. In a rolling update many members leave at once, so this one may hold the last copy of another
-   * member's writes.
+   * Removes this member's presence entries and leaves the mesh. Meanwhile it tells a few other members which messages
+   * it has, so that they can fetch any that only this one still keeps.
    */
   private onLeave(ctx: Ctx, id: RequestId): void {
     for (const entry of this.tracked()) this.write(ctx, { ...entry, type: "write", value: undefined });
     this.flush(ctx);
-    this.sendPublished(ctx);
-    const heirs = this.membership.sample(ctx, HEIRS);
-    for (const heir of heirs) this.antiEntropy.sendVersion(ctx, heir, this.replica, false);
-    this.messaging.gossip(ctx, heirs, this.members);
+    this.sendRound(ctx);
+    this.messaging.gossip(ctx, this.membership.sample(ctx, HEIRS), this.members);
     this.leaving.push(id);
     this.membership.leave(ctx);
-  }
-
-  private endJoin(ctx: Ctx, response: MeshResponse): void {
-    if (this.joining.length === 0) return;
-    // Enter the broadcast overlay now, so that the application receives messages from its first moment on.
-    this.ensureNeighbour(ctx);
-    ctx.cancelTimer("join");
-    this.messaging.isJoining = false;
-    for (const id of this.joining.splice(0)) ctx.replyEagerly(id, response);
   }
 
   private onMembership(ctx: Ctx, events: readonly MembershipEvent[]): void {
     const actors = new Set<Actor>();
     for (const event of events) {
-      if (event.type === "contacted") {
-        const others = this.membership.seeds.filter((seed) => seed !== ctx.self);
-        this.answered = others.length - event.failures.length;
-        if (this.members.size === 1) this.endJoin(ctx, { type: "alone", failures: event.failures });
-      } else if (event.type === "left") {
+      if (event.type === "left") {
         for (const id of this.leaving.splice(0)) ctx.replyEagerly(id, { type: "done" });
       } else {
         actors.add(event.actor);
@@ -325,7 +327,15 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (member.address === ctx.self) return;
     ctx.outputEagerly({ type, member });
     if (type === "update") return;
-    if (type === "leave") return this.confirmations.onLeave(member.address);
+    if (type === "leave") {
+      for (const part of [this.confirmations, this.handover, this.clockCheck]) part.onLeave(member.address);
+      return;
+    }
+    // In a small mesh nobody relays, so offer the new member what this one has sent before it knew of it.
+    if (this.membership.isSmall && !this.joining.isActive) {
+      this.antiEntropy.sendVersion(ctx, member.address, this.replica, false);
+      this.messaging.gossip(ctx, [member.address], this.members);
+    }
     // Connect to the new member in the broadcast overlay. Each of the n members does so with probability 1/n, so about
     // one of them does. After a partition, this joins the overlays of the two sides again.
     if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
@@ -334,16 +344,22 @@ export class MeshNode implements Process<MeshVocabulary> {
   // The broadcast.
 
   private onTree(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): void {
-    this.receive(ctx, this.broadcast.onMessage(ctx, from, message));
+    this.onBroadcast(ctx, from, this.broadcast.onMessage(ctx, from, message));
     const batch = this.broadcast.takePublished();
     if (batch !== undefined) this.messaging.receive(ctx, from, batch);
   }
 
-  private sendPublished(ctx: Ctx): void {
-    for (const batch of this.messaging.flush(ctx, this.actor)) {
-      this.ensureNeighbour(ctx);
-      this.broadcast.publish(ctx, batch);
-    }
+  private onBroadcast(ctx: Ctx, from: NodeId, changes: readonly Change[]): void {
+    this.receive(ctx, changes);
+    const dot = changes.at(-1)?.dot;
+    if (dot !== undefined && !this.replica.hasSeen(dot)) this.antiEntropy.onGap(ctx, from, dot);
+  }
+
+  private sendRound(ctx: Ctx): void {
+    const { membership } = this;
+    this.ensureNeighbour(ctx);
+    const published = this.messaging.flush(ctx, this.actor);
+    this.broadcast.release(ctx, published, membership.isSmall ? membership.others(ctx) : undefined);
   }
 
   /** Connects to a random member if this one has no neighbour, because a broadcast would otherwise reach nobody. */
@@ -372,13 +388,22 @@ export class MeshNode implements Process<MeshVocabulary> {
     const changes = this.replica.takeUnsent();
     if (changes.length === 0) return;
     this.applied(ctx, changes);
-    this.ensureNeighbour(ctx);
     this.broadcast.send(changes);
   }
 
   private receive(ctx: Ctx, changes: readonly Change[]): void {
     const applied = this.replica.receive(changes);
     if (applied.length > 0) this.applied(ctx, applied);
+  }
+
+  private onDigest(ctx: Ctx, from: NodeId, digest: Digest): void {
+    const { replica, pruning, antiEntropy } = this;
+    if (digest.generation === pruning.proposal.id) this.prune(ctx);
+    const wallMs = Math.floor(this.wallMs(ctx));
+    if (digest.isReply)
+      this.clockCheck.onSample(ctx, from, digest.askedMs, digest.wallMs, wallMs, this.members.size - 1);
+    else antiEntropy.sendDigest(ctx, from, replica, pruning, wallMs, digest);
+    antiEntropy.onDigest(ctx, from, digest, replica, pruning);
   }
 
   /** Applies changes that anti-entropy has fetched, and asks for the next ones if there are more. */
@@ -415,10 +440,12 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.antiEntropy.transfer.onTick(ctx, replica);
     this.journal.shorten(ctx, replica);
     membership.reconnect(ctx);
+    this.joining.onTick(ctx);
+    this.handover.onTick();
     const partners = membership.sample(ctx, 1);
     this.messaging.onTick(ctx, partners, this.members);
     for (const partner of partners) {
-      this.antiEntropy.sendDigest(ctx, partner, replica, pruning);
+      this.antiEntropy.sendDigest(ctx, partner, replica, pruning, Math.floor(this.wallMs(ctx)));
       if (!this.broadcast.hasNeighbours) this.broadcast.link(ctx, partner);
     }
   }
@@ -456,12 +483,16 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (header === undefined) return;
     // Decide again for each piece, because this replica may prune actors while the transfer is in progress.
     const decision = this.pruning.decide(replica, header, piece.weight);
-    if (decision !== "ignore") {
+    if (decision === "ignore") this.joining.onOutranked(from);
+    else {
+      if (piece.offset === 0) replica.expect(header);
       replica.stage(piece.rows);
       if (piece.offset === 0) this.journal.append(ctx, { type: "state" });
       this.journal.append(ctx, { type: "rows", rows: piece.rows });
       if (!transfer.advance(ctx, piece, header)) return;
       this.onState(ctx, header, piece.weight, decision);
+      // Fetch the changes that follow the snapshot now, while the sender still keeps them.
+      antiEntropy.sendVersion(ctx, from, replica, true);
     }
     transfer.end(ctx, replica);
     antiEntropy.onCaughtUp();

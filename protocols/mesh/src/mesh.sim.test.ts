@@ -237,22 +237,6 @@ test("a member that has written before its first contact loses nothing, also wit
   assert.deepEqual(cluster.pruned, []);
 });
 
-test("a join reports that the data has not arrived", () => {
-  const cluster = new Cluster("a b");
-  const { simulation } = cluster;
-  simulation.crash("b");
-  // Write more than the buffer of recent changes holds, so that the state transfer takes three round trips.
-  for (let i = 0; i < 1000; i++) cluster.write("a", `u${i}`, "");
-  cluster.wait(0.1);
-  const responses: string[] = [];
-  simulation.start("b");
-  simulation.request("b", { type: "join" }, ({ type }) => responses.push(type));
-  simulation.runFor(10);
-  simulation.crash("a");
-  simulation.runFor(31_000);
-  assert.deepEqual([responses, cluster.at("b").store.has(USERS)], [["incomplete"], false]);
-});
-
 test("idle traffic does not depend on the amount of data", () => {
   const [few, many] = [1, 2000].map((elements) => {
     const cluster = new Cluster("a b c");

@@ -19,13 +19,23 @@ export interface MessageBatch {
   readonly name: string;
   /** The sequence number of the first message. Each publisher numbers its messages from 1. */
   readonly first: number;
+  /** How many changes the publisher had made before. No member delivers the batch until it has them (mesh-R26). */
+  readonly writes: number;
   readonly messages: readonly Publication[];
 }
 
-interface Stored {
+export interface Stored {
   readonly batch: MessageBatch;
   readonly bytes: number;
   readonly storedAt: number;
+  /** The batch was published at this time or earlier, on this member's clock. */
+  readonly publishedAt: number;
+}
+
+/** Says that a publisher's messages up to `last` are not kept, and were published at `publishedAt` or earlier. */
+export interface Dropped {
+  readonly last: number;
+  readonly publishedAt: number;
 }
 
 /** Estimates the memory that a message takes. The constant stands for the objects around its data. */
@@ -38,6 +48,8 @@ export function lastOf({ first, messages }: MessageBatch): number {
 }
 
 export class MessageStore {
+  /** For each publisher, the latest of its messages that this member does not keep. */
+  readonly dropped: Map<Actor, Dropped> = new Map();
   /** The batches by publisher and first sequence number, in the order of their arrival. */
   private readonly batches: Map<string, Stored> = new Map();
   private readonly limitBytes: number;
@@ -51,13 +63,13 @@ export class MessageStore {
     return this.batches.get(`${publisher}.${first}`)?.batch;
   }
 
-  add(batch: MessageBatch, now: number): void {
+  add(batch: MessageBatch, now: number, publishedAt: number): void {
     const key = `${batch.publisher}.${batch.first}`;
     if (this.batches.has(key)) return;
     const bytes = batch.messages.reduce((sum, each) => sum + publicationBytes(each), 0);
     // When the buffer is full, free a quarter of it at once, so that the next batches fit without another eviction.
     if (this.bytes + bytes > this.limitBytes) this.dropWhile(() => this.bytes + bytes > 0.75 * this.limitBytes);
-    this.batches.set(key, { batch, bytes, storedAt: now });
+    this.batches.set(key, { batch, bytes, storedAt: now, publishedAt });
     this.bytes += bytes;
   }
 
@@ -77,15 +89,19 @@ export class MessageStore {
   }
 
   /** Returns a publisher's consecutive batches from sequence number `first` on, up to about `limitBytes`. */
-  run(publisher: Actor, first: number, limitBytes: number): readonly MessageBatch[] {
-    const run: MessageBatch[] = [];
+  run(publisher: Actor, first: number, limitBytes: number): readonly Stored[] {
+    const run: Stored[] = [];
     let stored = this.batches.get(`${publisher}.${first}`);
     for (let bytes = 0; stored !== undefined && bytes < limitBytes;) {
-      run.push(stored.batch);
+      run.push(stored);
       bytes += stored.bytes;
       stored = this.batches.get(`${publisher}.${lastOf(stored.batch) + 1}`);
     }
     return run;
+  }
+
+  markDropped(publisher: Actor, last: number, publishedAt: number): void {
+    if (last > (this.dropped.get(publisher)?.last ?? 0)) this.dropped.set(publisher, { last, publishedAt });
   }
 
   private dropWhile(shouldDrop: (oldest: Stored) => boolean): void {
@@ -93,6 +109,7 @@ export class MessageStore {
       if (!shouldDrop(stored)) return;
       this.batches.delete(key);
       this.bytes -= stored.bytes;
+      this.markDropped(stored.batch.publisher, lastOf(stored.batch), stored.publishedAt);
     }
   }
 }

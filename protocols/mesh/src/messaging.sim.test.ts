@@ -1,102 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decode, encode, type NodeId } from "@quorate/kernel";
-import { Simulation } from "@quorate/lab";
+import type { NodeId } from "@quorate/kernel";
 
 import { collectionOf } from "./change.ts";
-import { meshMessageCodec } from "./codec.ts";
-import { MeshNode } from "./mesh-node.ts";
-import type { MeshOutput, MeshRequest, MeshVocabulary } from "./vocabulary.ts";
+import { Deployment, started } from "./deployment.fixture.ts";
 
 const VISITS = collectionOf("counter", "visits");
+const PRICE = collectionOf("register", "price");
 
-/** Simulated members with production settings, whose seeds are the running members, as behind a DNS name. */
-class Deployment {
-  readonly simulation: Simulation<MeshVocabulary, MeshNode>;
-  readonly running: NodeId[] = [];
-  /** The messages that each node has delivered since its join, with an entry such as `missed 3` for each gap. */
-  readonly received = new Map<NodeId, string[]>();
-
-  /** How many payloads the broadcast has sent. */
-  payloads = 0;
-
-  constructor(nodes: readonly NodeId[], seed = 1, latencyMs: [number, number] = [1, 20]) {
-    this.simulation = new Simulation<MeshVocabulary, MeshNode>({
-      seed,
-      nodes,
-      down: true,
-      latencyMs,
-      create: (name) =>
-        new MeshNode({
-          name,
-          seeds: [...this.running],
-          wallMs: 1e9 + this.simulation.now,
-          pruneAfterMs: 86_400_000,
-          intervalMs: 1000,
-          bufferBytes: 1 << 20,
-          isDurable: false,
-        }),
-      observer: {
-        output: (node, output) => this.received.get(node)?.push(...textsOf(output)),
-        sent: (_from, _to, message) => {
-          if (message.type === "tree" && message.message.type === "gossip") this.payloads++;
-          if (message.type !== "resent" && message.type !== "cursors") return;
-          assert.deepEqual(decode(meshMessageCodec, encode(meshMessageCodec, message)), message);
-        },
-      },
-    });
-  }
-
-  /** Starts members at the same moment, and runs until they have joined. */
-  join(...nodes: readonly NodeId[]): void {
-    this.running.push(...nodes);
-    for (const node of nodes) {
-      this.simulation.start(node);
-      this.simulation.request(node, { type: "join" }, () => this.received.set(node, []));
-    }
-    while (!nodes.every((node) => this.received.has(node))) this.simulation.runFor(10);
-  }
-
-  kill(node: NodeId): void {
-    this.running.splice(this.running.indexOf(node), 1);
-    this.simulation.crash(node);
-  }
-
-  /** Lets members leave as the host does: each waits for another to confirm its writes, and exits once it has left. */
-  leave(nodes: readonly NodeId[]): void {
-    const { simulation } = this;
-    const [confirmed, left]: [NodeId[], NodeId[]] = [[], []];
-    const replicate: MeshRequest = { type: "replicate", replicas: 2, timeoutMs: 5000 };
-    for (const node of nodes) simulation.request(node, replicate, () => confirmed.push(node));
-    while (nodes.some((node) => simulation.isUp(node))) {
-      simulation.runFor(1);
-      for (const node of confirmed.splice(0)) simulation.request(node, { type: "leave" }, () => left.push(node));
-      for (const node of left.splice(0)) this.kill(node);
-    }
-  }
-
-  request(node: NodeId, request: MeshRequest): void {
-    this.simulation.request(node, request, () => {});
-  }
-
-  publish(node: NodeId, data: string): void {
-    this.request(node, { type: "publish", topic: "news", data });
-    this.simulation.runFor(5);
-  }
-}
-
-function textsOf(output: MeshOutput): readonly string[] {
-  if (output.type === "missed") return [`missed ${output.count}`];
-  return output.type === "messages" ? output.batch.messages.map(({ data }) => String(data)) : [];
-}
-
-function started(...nodes: readonly NodeId[]): Deployment {
-  const deployment = new Deployment([...nodes, "late", "later"]);
-  for (const node of nodes) deployment.join(node);
-  deployment.simulation.runFor(3000);
-  return deployment;
-}
+const named = (count: number): NodeId[] => Array.from({ length: count }, (_, i) => `n${i}`);
 
 test("the last message before a silence arrives after a partition of half a minute", () => {
   const mesh = started("a", "b", "c");
@@ -154,6 +67,77 @@ test("a departed publisher's messages do not reach a member that joins through a
   mesh.join("later");
   mesh.simulation.runFor(20_000);
   assert.deepEqual(mesh.received.get("later"), []);
+});
+
+test("a member that finds the mesh late gets the messages since its start, and no earlier ones", () => {
+  const mesh = started("a", "b");
+  for (let i = 0; i < 100; i++) mesh.publish("a", "old");
+  mesh.simulation.runFor(50);
+  mesh.simulation.partition(["late"]);
+  mesh.join("late");
+  assert.equal(mesh.responses.get("late"), "alone");
+  mesh.publish("a", "new");
+  mesh.simulation.heal();
+  mesh.simulation.runFor(30_000);
+  assert.deepEqual(mesh.received.get("late"), ["new"]);
+});
+
+for (const size of [3, 20]) {
+  test(`among ${size} members, a message arrives after its publisher's earlier writes, also across a break`, () => {
+    const mesh = started(...named(size));
+    mesh.onMessage = (node, text) => {
+      const [price] = mesh.at(node).replica.store.at(PRICE, "");
+      assert.ok(Number(price?.value) >= Number(text), `${node} reads ${price?.value} at message ${text}`);
+    };
+    const texts = Array.from({ length: 200 }, (_, i) => `${i}`);
+    for (const text of texts) {
+      if (text === "100") mesh.simulation.partition(["n1"]);
+      if (text === "120") mesh.simulation.heal();
+      mesh.request("n0", { type: "write", collection: PRICE, key: "", value: text });
+      mesh.simulation.runFor(10);
+      mesh.publish("n0", text);
+    }
+    mesh.simulation.runFor(5000);
+    for (const node of mesh.running) assert.deepEqual(mesh.received.get(node), texts);
+  });
+}
+
+for (const size of [3, 6, 12]) {
+  test(`among ${size} members, one that stands still does not delay the messages between the others`, () => {
+    const nodes = named(size);
+    const mesh = started(...nodes);
+    for (const still of nodes.slice(0, 3)) {
+      const others = nodes.filter((node) => node !== still);
+      mesh.simulation.pause(still);
+      for (let round = 0; round < 15; round++) {
+        for (const node of others) mesh.request(node, { type: "publish", topic: "news", data: "1" });
+        const before = others.map((node) => mesh.received.get(node)!.length);
+        // This is the network's longest delay, so there is no time for a timer or a second hop.
+        mesh.simulation.runFor(21);
+        for (const [at, node] of others.entries())
+          assert.equal(mesh.received.get(node)!.length, before[at]! + others.length);
+        mesh.simulation.runFor(179);
+      }
+      mesh.simulation.resume(still);
+      mesh.simulation.runFor(5000);
+    }
+  });
+}
+
+test("sustained messages share packets, and an occasional one does not wait behind sustained writes", () => {
+  const mesh = new Deployment(["a", "b"], 1, [1, 1]);
+  mesh.join("a", "b");
+  for (let i = 0; i < 1000; i++) mesh.publish("a", "1");
+  mesh.simulation.runFor(21);
+  assert.equal(mesh.received.get("b")!.length, 1000);
+  assert.ok(mesh.sent.get("published")! < 300, `${mesh.sent.get("published")} packets in five seconds`);
+  for (let i = 1; i <= 3000; i++) {
+    mesh.request("a", { type: "increment", collection: VISITS, amount: 1 });
+    mesh.simulation.runFor(1);
+    if (i % 500 !== 0) continue;
+    mesh.publish("a", `${i}`);
+    assert.equal(mesh.received.get("b")!.at(-1), `${i}`);
+  }
 });
 
 test("the broadcast tree settles while all members write over a slow network", () => {

@@ -23,12 +23,17 @@ class Peer {
   readonly got: (number | string)[] = [];
   readonly sent: (readonly [to: string, message: MessagingMessage])[] = [];
   timers = 0;
+  /** How many of the publisher's writes this member has. */
+  writes = 0;
   // Messaging uses only the parts of a context that this class has.
   readonly ctx = this as unknown as Ctx;
 
   constructor(name: string) {
     this.self = name;
-    this.messaging = new Messaging({ name, intervalMs: INTERVAL_MS, bufferBytes: 1 << 20 } as MeshConfig);
+    this.messaging = new Messaging({ name, intervalMs: INTERVAL_MS, bufferBytes: 1 << 20 } as MeshConfig, {
+      counterOf: () => this.writes,
+      hasSeen: ({ counter }) => counter <= this.writes,
+    });
   }
 
   sendEagerly(to: string, message: MessagingMessage): void {
@@ -43,14 +48,15 @@ class Peer {
     this.timers++;
   }
 
+  note(): void {}
+
   choose(): number {
     return 0;
   }
 
   /** Receives the publisher's messages with these sequence numbers, each in a batch of its own. */
   receive(...numbers: readonly number[]): this {
-    const messages = [{ topic: "t", data: "1" }];
-    for (const first of numbers) this.messaging.receive(this.ctx, "p", { publisher: "p", name: "p", first, messages });
+    for (const first of numbers) this.messaging.receive(this.ctx, "p", batchOf(first));
     return this;
   }
 
@@ -62,6 +68,13 @@ class Peer {
   ask(other: Peer, message: MessagingMessage): void {
     other.hear(this.self, message);
     this.hear(other.self, other.sent.pop()![1]);
+  }
+
+  /** Starts this member at a later time than the others. */
+  startAt(now: number): this {
+    this.now = now;
+    this.messaging.start(this.ctx);
+    return this;
   }
 
   /** Lets time pass, so that old messages are dropped. */
@@ -79,9 +92,11 @@ class Peer {
 }
 
 const resend = (after: number): MessagingMessage => ({ type: "resend", publisher: "p", after });
-const cursors = (purpose: "gossip" | "question" | "answer", cursor?: number): MessagingMessage => {
-  return { type: "cursors", purpose, cursors: VersionVector.of(cursor === undefined ? [] : [["p", cursor]]) };
-};
+const cursors = (cursor: number): MessagingMessage => ({ type: "cursors", cursors: VersionVector.of([["p", cursor]]) });
+
+function batchOf(first: number, writes = 0): MessageBatch {
+  return { publisher: "p", name: "p", first, writes, messages: [{ topic: "t", data: "1" }] };
+}
 
 test("only the publisher may declare messages lost", () => {
   const [publisher, other] = ["p", "b"].map((name) =>
@@ -90,7 +105,7 @@ test("only the publisher may declare messages lost", () => {
       .tickAt(KEEP_MS + 1)
       .receive(3),
   );
-  const a = new Peer("a").receive(3);
+  const a = new Peer("a").tickAt(KEEP_MS + 1).receive(3);
   a.ask(other!, resend(0));
   assert.deepEqual(a.got, [], "another member may still have what b lacks");
   a.ask(publisher!, resend(0));
@@ -98,14 +113,14 @@ test("only the publisher may declare messages lost", () => {
 });
 
 test("a publisher that keeps no message declares all of them lost, but none that it has not published", () => {
-  const a = new Peer("a");
+  const a = new Peer("a").tickAt(KEEP_MS + 1);
   a.ask(new Peer("p").receive(1, 2).tickAt(KEEP_MS + 1), resend(0));
   assert.deepEqual(a.receive(3).got, ["missed 2", 3]);
 });
 
 test("messages are delivered in order and once, and those that have arrived are not skipped", () => {
   const a = new Peer("a").receive(2, 1, 1, 2, 4, 6);
-  a.hear("p", { type: "resent", publisher: "p", dropped: 5, batches: [] });
+  a.hear("p", { type: "resent", publisher: "p", dropped: 5, droppedAgeMs: 0, batches: [] });
   assert.deepEqual(a.got, [1, 2, "missed 1", 4, "missed 1", 6]);
 });
 
@@ -123,7 +138,7 @@ test("a member asks for a missing message after a short wait, and gives up when 
 
 test("a member asks again at once only if the answer has helped and was not enough", () => {
   const a = new Peer("a");
-  a.hear("b", cursors("gossip", 3));
+  a.hear("b", cursors(3));
   a.ask(new Peer("b"), resend(0));
   assert.deepEqual(a.sent, []);
   a.ask(new Peer("b").receive(1), resend(0));
@@ -132,15 +147,50 @@ test("a member asks again at once only if the answer has helped and was not enou
   assert.deepEqual([a.got, a.sent], [[1, 2, 3], []]);
 });
 
-test("only the answer to its own question lets a joining member skip earlier messages", () => {
-  const [joining, joined] = [new Peer("a"), new Peer("b")];
-  joining.messaging.join(joining.ctx, []);
-  joining.hear("p", cursors("gossip", 9));
-  assert.equal(joining.messaging.hasAnswer, false);
-  for (const peer of [joining, joined]) peer.receive(3).hear("p", cursors("answer", 2));
-  assert.deepEqual([joining.got, joined.got], [[3], []]);
-  joining.hear("b", cursors("answer", 1));
-  assert.deepEqual(joining.receive(2, 3, 4).got, [3, 4], "an answer never moves the cursor back");
+test("a seed's cursors move a joining member forward, and never back", () => {
+  const a = new Peer("a").receive(3);
+  for (const cursor of [2, 1]) a.messaging.adopt(a.ctx, VersionVector.of([["p", cursor]]));
+  assert.deepEqual(a.receive(2, 3, 4).got, [3, 4]);
+});
+
+test("a member passes over the messages from before its start, whether or not they are still kept", () => {
+  const kept = new Peer("p")
+    .receive(1)
+    .tickAt(KEEP_MS + 1)
+    .receive(2)
+    .tickAt(KEEP_MS + 20)
+    .receive(3);
+  const dropped = new Peer("p")
+    .receive(1, 2)
+    .tickAt(KEEP_MS + 20)
+    .receive(3);
+  for (const publisher of [kept, dropped]) {
+    const a = new Peer("a").startAt(KEEP_MS + 10).tickAt(KEEP_MS + 20);
+    a.ask(publisher, resend(0));
+    assert.deepEqual(a.got, [3]);
+  }
+});
+
+test("a message keeps its age when a repair passes it on", () => {
+  const b = new Peer("b").tickAt(100);
+  b.ask(new Peer("p").receive(1).tickAt(100), resend(0));
+  const a = new Peer("a").startAt(50).tickAt(100);
+  a.ask(b, resend(0));
+  assert.deepEqual([b.got, a.receive(2).got], [[1], [2]]);
+});
+
+test("a message waits for its publisher's earlier writes, and counts as missed if they never come", () => {
+  const a = new Peer("a");
+  for (const number of [1, 2]) a.messaging.receive(a.ctx, "p", batchOf(number, number));
+  a.hear("p", { type: "resent", publisher: "p", dropped: 2, droppedAgeMs: 0, batches: [] });
+  a.now = INTERVAL_MS;
+  assert.deepEqual(a.messaging.onRepairTimer(a.ctx, MEMBERS), { from: "p", dot: { actor: "p", counter: 1 } });
+  assert.deepEqual([a.got, a.sent], [[], []]);
+  a.writes = 1;
+  a.messaging.unblock(a.ctx);
+  assert.deepEqual(a.got, [1]);
+  a.repairAt(INTERVAL_MS + KEEP_MS);
+  assert.deepEqual(a.got, [1, "missed 1"]);
 });
 
 test("a departed publisher is gossiped about only while its messages are kept", () => {
@@ -157,7 +207,7 @@ test("a departed publisher is gossiped about only while its messages are kept", 
 
 test("a member that gives up skips only the messages that it knows to exist", () => {
   const a = new Peer("a");
-  a.hear("b", cursors("gossip", 2));
+  a.hear("b", cursors(2));
   a.repairAt(KEEP_MS);
   assert.deepEqual(a.receive(3).got, ["missed 2", 3]);
 });

@@ -18,7 +18,7 @@ import {
   sameDot,
   type Write,
 } from "./change.ts";
-import { FIRST, type Generation, isPruned, keepsAll } from "./generation.ts";
+import { FIRST, follows, type Generation, isPruned, keepsAll } from "./generation.ts";
 import { type Missing, RecentChanges } from "./recent-changes.ts";
 import { Store } from "./store.ts";
 import type { Rows } from "./table.ts";
@@ -51,7 +51,7 @@ export class Replica {
 
   /**
    * Creates an empty replica.
-   * @param bufferBytes - The size limit for each of the two buffers, `recent` and `early`.
+   * @param bufferBytes - The size limit of `recent`, and the least size limit of `early`.
    */
   constructor(bufferBytes: number) {
     this.bufferBytes = bufferBytes;
@@ -60,6 +60,21 @@ export class Replica {
 
   get version(): VersionVector {
     return VersionVector.of(this.counters);
+  }
+
+  /** Whether this replica has never had a change. */
+  get isBlank(): boolean {
+    return this.counters.size === 0 && this.generation.id === FIRST.id;
+  }
+
+  get header(): StateHeader {
+    return { generation: this.generation, version: this.version };
+  }
+
+  /** Whether this replica has every change of the replica that `header` describes. */
+  includes({ generation, version }: StateHeader): boolean {
+    if (generation.id !== this.generation.id && !follows(this.generation, generation)) return false;
+    return version.actors.every((actor) => this.hasSeen({ actor, counter: version.get(actor) }));
   }
 
   /** The actors in the version. */
@@ -147,8 +162,7 @@ export class Replica {
   }
 
   snapshot(): Snapshot {
-    const { generation, version, store } = this;
-    return { generation, version, rows: store.rows() };
+    return { ...this.header, rows: this.store.rows() };
   }
 
   /**
@@ -157,6 +171,13 @@ export class Replica {
    */
   stage(rows: Rows): void {
     this.store.stage(rows, (dot) => this.hasSeen(dot));
+  }
+
+  /** Frees the buffer of the early changes that an arriving state includes, to make room for those that follow it. */
+  expect({ version }: StateHeader): void {
+    for (const changes of this.early.values()) {
+      for (const { dot } of changes.values()) if (version.has(dot.actor, dot.counter)) this.dropEarly(dot);
+    }
   }
 
   /**
@@ -215,7 +236,7 @@ export class Replica {
    * Whether this replica has applied a dot. All dots of a pruned actor count as seen, so that its deleted entries never
    * come back (mesh-R6).
    */
-  protected hasSeen({ actor, counter }: Dot): boolean {
+  hasSeen({ actor, counter }: Dot): boolean {
     const known = this.counters.get(actor);
     return known === undefined ? isPruned(this.generation, actor) : counter <= known;
   }
@@ -266,13 +287,20 @@ export class Replica {
   }
 
   /**
-   * Buffers a change that arrived before its predecessors. If the buffer is full, the change is dropped, and
-   * anti-entropy delivers it again.
+   * Buffers a change that arrived before its predecessors.
+   *
+   * A member that receives a state needs all changes that follow the snapshot, or else it needs the next state right
+   * away. The transfer takes longer for a larger state, so the buffer's limit grows with the state. A full buffer is
+   * emptied instead of refusing the newest changes, because anti-entropy or the state supplies the older ones.
    */
   private postpone(change: Change): void {
+    if (this.earlyBytes > this.bufferBytes + this.store.bytes + this.store.stagedBytes) {
+      this.early.clear();
+      this.earlyBytes = 0;
+    }
     const { actor, counter } = change.dot;
     const changes = this.early.get(actor) ?? new Map<number, Change>();
-    if (this.earlyBytes > this.bufferBytes || changes.has(counter)) return;
+    if (changes.has(counter)) return;
     this.early.set(actor, changes.set(counter, change));
     this.earlyBytes += bytesOf(change);
   }

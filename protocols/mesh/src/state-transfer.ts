@@ -42,6 +42,11 @@ export class StateTransfer {
     this.pieceBytes = pieceBytes(bufferBytes);
   }
 
+  /** The member whose state this one is receiving, if any. */
+  get source(): NodeId | undefined {
+    return this.incoming?.from;
+  }
+
   /** Asks a member for its state, unless a transfer is in progress. */
   start(ctx: Ctx, from: NodeId): void {
     if (this.incoming !== undefined) return;

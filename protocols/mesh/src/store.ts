@@ -61,6 +61,11 @@ export class Store {
     return this.table.bytes;
   }
 
+  /** The same for the pieces of another replica's state that have arrived so far. */
+  get stagedBytes(): number {
+    return this.staged?.table.bytes ?? 0;
+  }
+
   get isStaging(): boolean {
     return this.staged !== undefined;
   }
@@ -70,18 +75,20 @@ export class Store {
     return this.unreported.length > 0;
   }
 
-  /** Whether the collection has any data. */
-  has(collection: Collection, nowMs: number = 0): boolean {
-    for (const packed of this.table.keys(collection).values()) if (isLive(packed, nowMs)) return true;
+  /** Whether the collection has any data. With `isListed`, only the entries of the actors that it accepts count. */
+  has(collection: Collection, nowMs: number = 0, isListed?: (actor: Actor) => boolean): boolean {
+    for (const packed of this.table.keys(collection).values()) {
+      if (!isLive(packed, nowMs)) continue;
+      if (isListed === undefined) return true;
+      if (unpack(packed).some((entry) => !hasExpired(entry, nowMs) && isListed(entry.dot.actor))) return true;
+    }
     return false;
   }
 
-  /** The collections that have data, and whose names begin with `prefix`. This looks at every name. */
-  collections(prefix: string, nowMs: number): Collection[] {
+  /** The collections whose names begin with `prefix`, even if all their entries have expired. This looks at every name. */
+  collections(prefix: string): Collection[] {
     const found: Collection[] = [];
-    for (const collection of this.table.names()) {
-      if (collection.startsWith(prefix, 1) && this.has(collection, nowMs)) found.push(collection);
-    }
+    for (const collection of this.table.names()) if (collection.startsWith(prefix, 1)) found.push(collection);
     return found;
   }
 

@@ -65,6 +65,30 @@ export interface Digest {
    * unlikely to be just a change in flight.
    */
   readonly isQuiet: boolean;
+  /** The sender's time of day. */
+  readonly wallMs: number;
+  /** In a reply, the `wallMs` of the digest that it answers. The two let the asking member compare the clocks. */
+  readonly askedMs: number;
+}
+
+/** A seed's answer to the `hello` of a joining member. */
+export interface Welcome {
+  readonly type: "welcome";
+  /** The address to which the `hello` was sent. It may be another name for the seed's own address. */
+  readonly seed: NodeId;
+  readonly actor: Actor;
+  /** Which changes the seed has. */
+  readonly held: StateHeader;
+  /** The sequence number that the seed has reached for each publisher. The new member starts from there. */
+  readonly cursors: VersionVector;
+}
+
+/** Asks the receiver to take over the data of the sender, which is leaving. */
+export interface Bequest {
+  readonly type: "bequest";
+  /** The address to which the request was sent. It may be another name for the receiver's own address. */
+  readonly heir: NodeId;
+  readonly held: StateHeader;
 }
 
 /** Asks for the piece of the state that begins at `offset`. The asking member chooses an `id` for each transfer. */
@@ -92,24 +116,33 @@ export interface Piece {
 
 /** The messages that repair losses of published messages. `messaging.ts` explains their use. */
 export type MessagingMessage =
-  /**
-   * The sequence number that the sender has reached for each publisher. A joining member sends a `question`, and
-   * starts at the numbers in the `answer`.
-   */
-  | { readonly type: "cursors"; readonly purpose: "gossip" | "question" | "answer"; readonly cursors: VersionVector }
+  /** The sequence number that the sender has reached for each publisher. */
+  | { readonly type: "cursors"; readonly cursors: VersionVector }
   /** Asks for a publisher's messages that follow the sequence number `after`. */
   | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
   | {
       readonly type: "resent";
       readonly publisher: Actor;
-      /** The publisher has dropped its messages up to this number. It is 0 if the sender is another member. */
+      /** The sender does not keep the messages up to this number. Only if it is the publisher are they lost. */
       readonly dropped: number;
-      readonly batches: readonly MessageBatch[];
+      /** Those messages were published at least this long ago. */
+      readonly droppedAgeMs: number;
+      /** Each batch was published at least `ageMs` ago. */
+      readonly batches: readonly { readonly batch: MessageBatch; readonly ageMs: number }[];
     };
 
 export type MeshMessage =
   | { readonly type: "swim"; readonly message: SwimVocabulary["Message"] }
   | { readonly type: "tree"; readonly message: BroadcastVocabulary["Message"] }
+  /** The sender's own changes and messages. In a small mesh it sends them straight to every other member. */
+  | { readonly type: "written"; readonly changes: readonly Change[] }
+  | { readonly type: "published"; readonly batch: MessageBatch }
+  /** Asks a seed what it holds. */
+  | { readonly type: "hello"; readonly seed: NodeId }
+  | Welcome
+  | Bequest
+  /** Answers a `bequest`: the sender now has that data, or refuses because it is leaving too. */
+  | { readonly type: "inherited"; readonly heir: NodeId; readonly isTaken: boolean }
   | MessagingMessage
   | Digest
   | { readonly type: "proposal"; readonly proposal: Generation; readonly ageMs: number }
@@ -169,8 +202,8 @@ export type MeshRecord =
 
 export type MeshRequest =
   /**
-   * Joins the mesh. The request is answered once this member has received another member's data, or once all reachable
-   * seeds have turned out to have no data.
+   * Joins the mesh. The request is answered once each seed has answered or failed, and this member has what each held
+   * when it answered. While that data is out of reach, the request waits.
    */
   | { readonly type: "join" }
   /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
@@ -190,14 +223,17 @@ export type MeshRequest =
   | { readonly type: "replicate"; readonly replicas: number; readonly timeoutMs: number }
   /** Stops asking for the confirmations that a `replicate` request waits for. That request then gets no response. */
   | { readonly type: "abandon"; readonly request: RequestId }
+  /** Waits until a member that stays has all of this member's data. Request it before `leave`, and write no more. */
+  | { readonly type: "handOver" }
+  /** Ends this member's presence, and tells the others that it has left. */
   | { readonly type: "leave" };
 
 export type MeshResponse =
   | { readonly type: "done" }
   /** No seed has answered. The member works alone, and tries them again. */
   | { readonly type: "alone"; readonly failures: readonly JoinFailure[] }
-  /** The join timed out before the other members' data arrived. The member works without that data until it does. */
-  | { readonly type: "incomplete" }
+  /** No member has taken the data over, because all others are leaving too or cannot be reached, or there are none. */
+  | { readonly type: "last" }
   | { readonly type: "timeout"; readonly replicas: number }
   /** The other members pruned this one as absent while the request waited, so its writes may be lost. */
   | { readonly type: "pruned" }
@@ -211,6 +247,8 @@ export type MeshOutput =
   | { readonly type: "messages"; readonly batch: MessageBatch }
   /** This member skips a publisher's next `count` messages, because they are no longer kept. */
   | { readonly type: "missed"; readonly publisher: Actor; readonly count: number }
+  /** This member's clock is at least this far ahead of most others', or behind them if the number is negative. */
+  | { readonly type: "clock"; readonly aheadMs: number }
   /** The other members have pruned this one as absent. It continues under a new identity. */
   | { readonly type: "pruned" };
 
@@ -218,6 +256,8 @@ export type MeshNote =
   | { readonly type: "swim"; readonly note: SwimVocabulary["Note"] }
   | { readonly type: "tree"; readonly note: BroadcastVocabulary["Note"] }
   | { readonly type: "wrote"; readonly change: Change; readonly request: MeshRequest }
+  /** The member passes over a publisher's messages up to `last`, because they are from before its time. */
+  | { readonly type: "history"; readonly publisher: Actor; readonly last: number }
   /** The member is about to remove entries that have expired at this time of day. */
   | { readonly type: "sweep"; readonly wallMs: number }
   | { readonly type: "prune" | "join" | "rebase"; readonly generation: Generation };
@@ -226,7 +266,8 @@ export type MeshVocabulary = VocabularyOf<{
   Message: MeshMessage;
   Timer:
     | "tick"
-    | "join"
+    | "seeds"
+    | "gap"
     | "confirm"
     | "sweep"
     | "report"

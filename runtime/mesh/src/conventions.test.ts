@@ -8,8 +8,7 @@ import { test, type TestContext } from "node:test";
 import { QuorateError } from "@quorate/calls";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import { LocalMember } from "./local-member.ts";
-import { member, Warnings } from "./mesh.fixture.ts";
+import { dropMessages, member, Warnings } from "./mesh.fixture.ts";
 import { Transport } from "./transport.ts";
 
 /** Starts a seed that accepts connections and never answers. */
@@ -45,21 +44,15 @@ test("a join that is cancelled or times out releases its port and its directory"
   await mesh.close();
 });
 
-test("with a timeout, join outlasts the protocol's own wait for the data", async (t) => {
+test("join rejects if the data of a seed that has answered stays out of reach", async (t) => {
   const seed = await member(t, "seed");
   seed.counter("visits").increment();
-  const request = Reflect.get(LocalMember.prototype, "request");
-  let joins = 0;
-  t.mock.method(
-    LocalMember.prototype,
-    "request",
-    async function (this: LocalMember, ...args: Parameters<typeof request>) {
-      const response = await request.apply(this, args);
-      return args[0].type === "join" && joins++ === 0 ? { type: "incomplete" } : response;
-    },
-  );
-  const mesh = await member(t, "a", { seeds: [seed.address], timeoutMs: Infinity });
-  assert.deepEqual([joins, mesh.counter("visits").value], [2, 1]);
+  await seed.replicated(1);
+  dropMessages(t, ({ type }) => type === "changes");
+  await assert.rejects(member(t, "a", { seeds: [seed.address], timeoutMs: 200 }), {
+    code: "unavailable",
+    message: /data has not arrived/,
+  });
 });
 
 test("a port or a directory that is in use causes a QuorateError", async (t) => {
@@ -95,7 +88,7 @@ test("close gives up on the handover after its timeout, and ends the calls that 
   const error = await waiting;
   assert.ok(error instanceof QuorateError);
   assert.deepEqual([error.code, error.outcome], ["closed", "unknown"]);
-  assert.match(await logger.of("timeout"), /no other member has confirmed/);
+  assert.match(await logger.of("lastCopy"), /no other member has confirmed/);
   assert.throws(() => b.subscribe("news", () => {}), { code: "closed" });
   assert.equal(b.counter("visits").value, 1);
 });

@@ -85,6 +85,13 @@ export class NamedValue {
     return this.member.node.replica.store;
   }
 
+  /** Whether a read would find anything. A presence entry counts only while the member that tracks it is reachable. */
+  get hasData(): boolean {
+    const { members } = this.member.node;
+    const isListed = typeOf(this.collection) === "presence" ? (actor: string) => members.has(actor) : undefined;
+    return this.store.has(this.collection, Date.now(), isListed);
+  }
+
   /** The keys that have not expired, sorted. */
   get keys(): string[] {
     return this.store.keys(this.collection, Date.now()).toSorted();
@@ -106,8 +113,9 @@ export class NamedValue {
   /** Returns an error if this name already holds data of another type. */
   conflict(): MeshError | undefined {
     const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
-    const [{ store }, nowMs] = [this, Date.now()];
-    const other = DATA_TYPES.find((each) => each !== type && store.has(collectionOf(each, name), nowMs));
+    const other = DATA_TYPES.find(
+      (each) => each !== type && new NamedValue(this.member, collectionOf(each, name)).hasData,
+    );
     if (other === undefined) return undefined;
     return new MeshError("wrongType", `"${name}" is a ${other} and is used as a ${type}: choose another name`);
   }
@@ -118,7 +126,7 @@ export class NamedValue {
    * @throws MeshError `wrongType`
    */
   checkType(): void {
-    const conflict = this.store.has(this.collection, Date.now()) ? undefined : this.conflict();
+    const conflict = this.hasData ? undefined : this.conflict();
     if (conflict !== undefined) throw conflict;
   }
 

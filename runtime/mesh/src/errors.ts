@@ -35,6 +35,6 @@ export class MeshError extends QuorateError {
 
 /** A problem that does not stop the member. It goes to the `logger`, with its `reason` as a field. */
 export interface Warning {
-  readonly reason: "wrongSecret" | "wrongType" | "alone" | "missed" | "unreachable" | "timeout";
+  readonly reason: "wrongSecret" | "wrongType" | "alone" | "missed" | "unreachable" | "timeout" | "lastCopy" | "clock";
   readonly message: string;
 }

@@ -1,6 +1,7 @@
 import dns from "node:dns";
 import type { TestContext } from "node:test";
 
+import type { MeshMessage } from "@quorate/mesh";
 import type { Log } from "@quorate/net/log";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
@@ -8,6 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import type { Warning } from "./errors.ts";
 import { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
+import { Transport } from "./transport.ts";
 
 /** A logger that keeps a member's warnings. */
 export class Warnings implements Log {
@@ -31,6 +33,15 @@ export async function member(t: TestContext, name: string, options: Partial<Mesh
   const mesh = await Mesh.join({ name, listen: "127.0.0.1:0", pruneAfterMs: 5000, logger: new Warnings(), ...options });
   atEnd(t, () => mesh.close());
   return mesh;
+}
+
+/** Lets the network lose the messages that match, until the test ends. */
+export function dropMessages(t: TestContext, matches: (message: MeshMessage, from: string) => boolean): void {
+  const send = Reflect.get(Transport.prototype, "send");
+  t.mock.method(Transport.prototype, "send", function (this: Transport, ...args: Parameters<typeof send>) {
+    // The cast is safe because this transport carries only the mesh's messages.
+    if (!matches(args[3] as MeshMessage, this.address)) send.apply(this, args);
+  });
 }
 
 /** Mocks DNS so that `name` resolves to whatever `answer` returns. */

@@ -7,7 +7,7 @@ import { parseAddress } from "@quorate/net";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { member, Warnings } from "./mesh.fixture.ts";
+import { dropMessages, member, Warnings } from "./mesh.fixture.ts";
 import { Mesh, type MeshChange } from "./mesh.ts";
 
 test("a member has the data when its join resolves, and observes changes and members", async (t) => {
@@ -40,11 +40,62 @@ test("a member has the data when its join resolves, and observes changes and mem
   await assert.rejects(a.replicated(1), { code: "closed" });
 });
 
-test("a join waits for a seed with data, although a new member answers first", async (t) => {
+test("a join waits for a seed with data, although one that knows little answers first", async (t) => {
   const [fresh, old] = await Promise.all([member(t, "fresh"), member(t, "old")]);
+  fresh.counter("starts").increment();
   old.set("revoked").add("t1");
+  let answers = 0;
+  dropMessages(t, ({ type }, from) => from === old.address && type === "welcome" && answers++ === 0);
   const mesh = await member(t, "a", { seeds: [fresh.address, old.address] });
-  assert.deepEqual(mesh.set("revoked").values, ["t1"]);
+  assert.deepEqual([mesh.set("revoked").values, mesh.counter("starts").value], [["t1"], 1]);
+});
+
+test("a seed may be another name for a member, even for this one", async (t) => {
+  const earlier = await member(t, "earlier");
+  await earlier.close();
+  const alias = earlier.address.replace("127.0.0.1", "localhost");
+  const logger = new Warnings();
+  const a = await member(t, "a", { listen: earlier.address, seeds: [alias], logger });
+  a.counter("visits").increment();
+  const b = await member(t, "b", { seeds: [alias] });
+  assert.deepEqual([b.counter("visits").value, logger.all], [1, []]);
+  await Promise.all([a.close({ timeoutMs: Infinity }), b.close({ timeoutMs: Infinity })]);
+});
+
+test("only the member that takes the last copy of the data with it warns", async (t) => {
+  const loggers = [new Warnings(), new Warnings(), new Warnings(), new Warnings()];
+  const a = await member(t, "a", { logger: loggers[0] });
+  const b = await member(t, "b", { logger: loggers[1], seeds: [a.address] });
+  const durable = await member(t, "durable", { logger: loggers[2], dataDir: temporaryDirectory(t) });
+  const present = await member(t, "present", { logger: loggers[3] });
+  for (const mesh of [a, durable]) mesh.counter("visits").increment();
+  present.presence("room").track("ada", {});
+  for (const mesh of [a, b, durable, present]) await mesh.close();
+  assert.deepEqual(
+    loggers.map(({ all }) => all.map(({ reason }) => reason).join()),
+    ["", "lastCopy", "", ""],
+  );
+});
+
+test("a member whose clock is far from the others' warns", async (t) => {
+  const logger = new Warnings();
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address], logger });
+  await b["member"].request({ type: "clock", wallMs: Date.now() + 3_600_000 });
+  assert.match(await logger.of("clock"), /clock is 3[56]\d\d\.\d s ahead of the other members/);
+});
+
+test("the presence of a crashed member leaves no names behind", async (t) => {
+  const a = await member(t, "a");
+  a.presence("room/1").track("ada", {});
+  const b = await member(t, "b", { seeds: [a.address] });
+  assert.deepEqual(b.names("room/"), ["room/1"]);
+  // A successor at the same address shows at once that the member has ended.
+  await a["member"].stop();
+  await member(t, "successor", { listen: a.address, seeds: [b.address] });
+  await until("the crash is noticed", () => b.presence("room/1").list.length === 0);
+  assert.deepEqual(b.names("room/"), []);
+  b.counter("room/1").increment();
 });
 
 test("handlers of connections that close at shutdown can untrack", async (t) => {

@@ -75,6 +75,7 @@ const EVENTS: Readonly<Record<keyof MeshEvents, true>> = {
   pruned: true,
   error: true,
 };
+const JOIN_MS = 30_000;
 const REPLICATE_MS = 10_000;
 /** How long a closing member tries by default to hand over its last writes. */
 const HANDOVER_MS = 5000;
@@ -119,10 +120,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Starts a member, and resolves once it has received another member's data. Without `timeoutMs`, it resolves
-   * with a warning if that takes more than 30 seconds. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
+   * Starts a member. It resolves once each seed has answered or failed, and the member has all data that those seeds
+   * held when they answered. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
    * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
-   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` after `timeoutMs`, or `cancelled`.
+   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
+   *   within `timeoutMs` (by default 30 s), or `cancelled`.
    *   The port and the directory are then free again.
    * @example
    * const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
@@ -130,7 +132,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   static async join(options: MeshOptions): Promise<Mesh> {
     const mesh = new Mesh(meshSettings(options));
-    const { signal, timeoutMs } = options;
+    const { signal, timeoutMs = JOIN_MS } = options;
     const started = mesh.member.start();
     try {
       await waitFor(
@@ -201,7 +203,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   /**
    * Sends a message to the topic's subscribers on all members, including this one. It returns at once.
    *
-   * Each subscriber receives this member's messages in order and at most once. Lost messages are sent again for up to a
+   * Each subscriber receives this member's messages in order and at most once, and only after this member's earlier
+   * writes have reached the subscriber's member. Lost messages are sent again for up to a
    * minute. A member that still lacks them then gets the `missed` event. If this process crashes right after the call,
    * the message may reach nobody.
    * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
@@ -276,8 +279,9 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   names(prefix: string = "", ...more: never[]): string[] {
     refuseOptions(more, "it returns all names with the prefix");
-    const { store } = this.member.node.replica;
-    const collections = store.collections(checkKey("a prefix", prefix), Date.now());
+    const { member } = this;
+    const all = member.node.replica.store.collections(checkKey("a prefix", prefix));
+    const collections = all.filter((collection) => new NamedValue(member, collection).hasData);
     return [...new Set(collections.map(nameOf))].toSorted();
   }
 
@@ -321,10 +325,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Hands the last writes over to another member, ends this member's presence, leaves the mesh, and releases the port and the
-   * directory. Later writes throw, but the local data can still be read.
-   * @param options - If no member confirms the writes within `timeoutMs`, by default 5 s, a warning is logged, and they may
-   *   be lost. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
+   * Waits until a member that stays has all of this member's data. It then ends this member's presence, leaves the mesh,
+   * and releases the port and the directory. Later writes throw, but the local data can still be read.
+   * @param options - If no member has taken the data over within `timeoutMs`, by default 5 s, a warning with the reason
+   *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.once("SIGTERM", () => mesh.close());
@@ -343,13 +347,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const { member } = this;
     if (member.closed === undefined) await member.updateSeeds();
     if (member.closed !== undefined) throw member.closed;
-    let response = await member.request({ type: "join" });
-    // The protocol gives up after a fixed time, but a caller who has set a timeout waits until that has passed.
-    while (response.type === "incomplete" && this.settings.timeoutMs !== undefined)
-      response = await member.request({ type: "join" });
+    const response = await member.request({ type: "join" });
     if (response.type === "stopped") throw member.closed!;
-    if (response.type === "incomplete")
-      this.warn({ reason: "timeout", message: "the data of the other members has not arrived yet" });
     if (response.type !== "alone" || response.failures.length === 0) return;
     if (this.wrongSecret !== undefined) throw new MeshError("wrongSecret", this.wrongSecret.message);
     const seeds = response.failures
@@ -365,14 +364,27 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const { member } = this;
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
-    const replicas = Math.min(2, member.node.members.size);
-    const response = member.replicate(replicas, Infinity);
+    const hadOthers = member.node.members.size > 1;
+    const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
-    const isConfirmed = (await atMost(timeoutMs * HANDOVER_SHARE, response)) && (await response).type !== "pruned";
-    if (!isConfirmed && replicas > 1)
-      this.warn({ reason: "timeout", message: "no other member has confirmed the last writes" });
+    const outcome = (await atMost(timeoutMs * HANDOVER_SHARE, response)) ? (await response).type : "timeout";
+    if (outcome === "timeout" && hadOthers) {
+      const message = "no other member has confirmed in time that it has this member's data, so some of it may be lost";
+      this.warn({ reason: "lastCopy", message });
+    } else if (outcome !== "done" && outcome !== "stopped" && this.hasVolatileData()) {
+      const message = "no member stays to take over this member's data, so it is lost; to keep it, set dataDir";
+      this.warn({ reason: "lastCopy", message });
+    }
     await atMost(Math.max(0, deadlineMs - performance.now()), member.request({ type: "leave" }));
     await member.stop().catch((error: unknown) => Promise.reject(publicError(error)));
+  }
+
+  /** Whether this member has data that is only in memory. Presence does not count, because it ends with its member. */
+  private hasVolatileData(): boolean {
+    const { store } = this.member.node.replica;
+    const isData = (collection: string): boolean =>
+      typeOf(collection) !== "presence" && store.has(collection, Date.now());
+    return this.settings.dataDir === undefined && store.collections("").some(isData);
   }
 
   private place(type: DataType, name: string): NamedValue {
@@ -384,11 +396,12 @@ export class Mesh extends EventEmitter<MeshEvents> {
   private onOutput(output: MeshOutput): void {
     if (output.type === "messages") return this.topics.deliver(output.batch);
     if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
+    if (output.type === "clock") return this.warn(clockWarning(output.aheadMs));
     if (output.type === "pruned") return this.later(() => this.announce("pruned"));
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
     const place = new NamedValue(this.member, output.collection);
-    const conflict = place.store.has(output.collection, Date.now()) ? place.conflict() : undefined;
+    const conflict = place.hasData ? place.conflict() : undefined;
     if (conflict !== undefined && !this.conflicts.has(name))
       this.warn({ reason: "wrongType", message: conflict.message });
     if (conflict === undefined) this.conflicts.delete(name);
@@ -415,7 +428,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     this.warn({ reason: "missed", message: `${count} published messages have not reached this member` });
   }
 
-  private warn(warning: Warning): void {
+  /** @internal */
+  warn(warning: Warning): void {
     if (warning.reason === "wrongSecret") this.wrongSecret = warning;
     this.later(() => this.settings.logger.warn({ reason: warning.reason }, warning.message));
   }
@@ -425,6 +439,14 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);
   }
+}
+
+function clockWarning(aheadMs: number): Warning {
+  const distance = `${(Math.abs(aheadMs) / 1000).toFixed(1)} s ${aheadMs > 0 ? "ahead of" : "behind"}`;
+  return {
+    reason: "clock",
+    message: `this member's clock is ${distance} the other members', so data with a ttlMs expires at the wrong time; synchronise the clocks with NTP`,
+  };
 }
 
 /** Makes a method of an emitter reject options such as `{ signal }`, which Node would ignore. */

@@ -54,8 +54,8 @@ export interface MeshOptions extends CallOptions {
   /** Cancels `join`. It has no effect once that has resolved. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long `join` may take before it rejects, and the default timeout of `replicated`. Without it, `join` waits 30 s for
-   * the other members' data, and then resolves with a warning.
+   * How long `join` may take before it rejects, by default 30 s. If you set it, it is also the default timeout of
+   * `replicated`.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -3,8 +3,8 @@
  * certificates.
  *
  * A connection carries messages in one direction, and its first message is the sender's address. It is opened when
- * there is something to send and closed when idle, so a member has a few dozen connections at most, however large the
- * mesh is.
+ * there is something to send and closed when idle. The protocol keeps to a few stable neighbours, so a member at rest
+ * has at most 60 connections, however large the mesh is.
  *
  * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
@@ -43,7 +43,7 @@ export interface TransportEvents {
   onWarning(warning: Warning): void;
 }
 
-const VERSION = 2;
+const VERSION = 3;
 const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */

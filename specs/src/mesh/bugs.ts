@@ -49,7 +49,7 @@ class PrunesWhatItHas extends Replica {
 }
 
 class ForgetsPrunedActors extends Replica {
-  protected override hasSeen({ actor, counter }: Dot): boolean {
+  override hasSeen({ actor, counter }: Dot): boolean {
     return counter <= this.counterOf(actor);
   }
 }
@@ -76,6 +76,12 @@ class DeliversOnArrival extends Messaging {
   override receive(ctx: Context<MeshVocabulary>, from: NodeId, batch: MessageBatch): void {
     if (from === ctx.self) return super.receive(ctx, from, batch);
     ctx.outputEagerly({ type: "messages", batch });
+  }
+}
+
+class OvertakesWrites extends Messaging {
+  protected override hasWrites(): boolean {
+    return true;
   }
 }
 
@@ -156,13 +162,20 @@ export const meshBugs: readonly Planted<MeshConfig, MeshNode>[] = [
     "a message waits for its predecessors, and is delivered once (mesh-R20)",
     ["mesh-I10", "mesh-I11"],
     ["swarm"],
-    (config) => new MeshNode(config, { messaging: new DeliversOnArrival(config) }),
+    (config) => new MeshNode(config, { messaging: (replica) => new DeliversOnArrival(config, replica) }),
+  ),
+  planted(
+    "overtakes-writes",
+    "a message waits for its publisher's earlier writes (mesh-R26)",
+    ["mesh-I12"],
+    ["partitions"],
+    (config) => new MeshNode(config, { messaging: (replica) => new OvertakesWrites(config, replica) }),
   ),
   planted(
     "skips-silently",
     "a member reports the messages that it gives up waiting for (mesh-R22)",
     ["mesh-I11"],
     ["partitions"],
-    (config) => new MeshNode(config, { messaging: new SkipsSilently(config) }),
+    (config) => new MeshNode(config, { messaging: (replica) => new SkipsSilently(config, replica) }),
   ),
 ];

@@ -152,6 +152,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   noted(node: NodeId, note: MeshNote): void {
     if (note.type === "swim" || note.type === "tree") return;
     if (note.type === "wrote") return this.model.onWrite(this.run.process(node)!.replica, note.change, note.request);
+    if (note.type === "history")
+      return void (this.broken ??= this.deliveries.onHistory(node, note.publisher, note.last));
     if (note.type === "sweep") this.model.sweptMs = Math.max(this.model.sweptMs, note.wallMs);
     if (note.type === "prune") this.model.onPrune(note.generation);
     this.nodes.get(node)!.isCheckDue = true;
@@ -160,7 +162,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
 
   output(node: NodeId, output: MeshOutput): void {
     const { type } = output;
-    this.broken ??= this.deliveries.onOutput(node, this.run.process(node)?.actor ?? "", output);
+    this.broken ??= this.deliveries.onOutput(node, this.run.process(node), output);
     if (type === "missed") this.run.mark(type);
     if (type !== "pruned") return;
     this.nodes.get(node)!.hasReportedPruning = true;

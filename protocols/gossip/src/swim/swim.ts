@@ -39,7 +39,7 @@ import type {
 } from "./messages.ts";
 import { Probing } from "./probing.ts";
 import { type Exchange, Exchanges, incompatibility, pushPullScale } from "./push-pull.ts";
-import { randomMembers } from "./random-members.ts";
+import { type Chooser, randomMembers } from "./random-members.ts";
 import { RelayedPings } from "./relayed-pings.ts";
 
 type Ctx = Context<SwimVocabulary>;
@@ -178,7 +178,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   private onProbe(ctx: Ctx): void {
     const { name, probeIntervalMs, probeTimeoutMs, buddySystem } = this.config;
     this.probing.advance(ctx.now, probeIntervalMs);
-    const target = this.probing.next(ctx, this.states);
+    const target = this.nextTarget(ctx);
     if (target === undefined || this.hasLeft) return this.probing.schedule(ctx);
     const seq = ++this.seq;
     const durationMs = this.states.awareness.scale(probeIntervalMs);
@@ -190,6 +190,19 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     // buddy system, gossip-G22). No other gossip is added to this packet.
     const parts: Part[] = [ping, { type: "suspect", node, incarnation, from: name }];
     ctx.sendEagerly(address, { type: "packet", parts, checksum: supports(target, "checksum") });
+  }
+
+  /** Chooses the member to probe next. A subclass may restrict that, as it may {@link contacts}. */
+  protected nextTarget(ctx: Ctx): MemberRecord | undefined {
+    return this.probing.next(ctx, this.states);
+  }
+
+  /**
+   * Picks up to `count` random members that match `filter`, as partners for gossip, indirect pings or a push/pull. A
+   * subclass may restrict the choice, for example because a connection to a new partner is expensive.
+   */
+  protected contacts(ctx: Chooser, count: number, filter: (member: MemberRecord) => boolean): readonly MemberRecord[] {
+    return randomMembers(ctx, this.states, count, filter);
   }
 
   private source(ctx: Ctx): Source {
@@ -209,7 +222,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const source = this.source(ctx);
     let nacksExpected = 0;
     const isHelper = (member: MemberRecord) => member.state === "alive" && member.name !== node;
-    for (const helper of randomMembers(ctx, this.states, indirectChecks, isHelper)) {
+    for (const helper of this.contacts(ctx, indirectChecks, isHelper)) {
       const nack = supports(helper, "nack");
       if (nack) nacksExpected++;
       const ping: IndirectPing = { type: "indirectPing", seq, node, target: target.address, nack, source };
@@ -316,7 +329,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   private onPushPullTimer(ctx: Ctx): void {
     const { pushPullMs } = this.config;
     ctx.setTimer("pushPull", pushPullMs * pushPullScale(this.members.known));
-    const [partner] = randomMembers(ctx, this.states, 1, ({ state }) => state === "alive");
+    const [partner] = this.contacts(ctx, 1, ({ state }) => state === "alive");
     if (partner !== undefined) this.pushPull(ctx, { address: partner.address, purpose: "repair" });
   }
 
@@ -458,7 +471,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const deadSince = ctx.now - gossipToTheDeadMs;
     const isReceiver = (member: MemberRecord) =>
       isPresent(member) || (member.state === "dead" && this.members.sinceOf(member.name) >= deadSince);
-    for (const member of randomMembers(ctx, this.states, gossipNodes, isReceiver)) {
+    for (const member of this.contacts(ctx, gossipNodes, isReceiver)) {
       const parts: Part[] = [];
       broadcasts.take(parts, 0, this.transmitLimit);
       if (parts.length === 0) break;

@@ -1,0 +1,212 @@
+/** Members that come and go: joins, handovers, catching up, clocks, and the number of a member's partners. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type NodeId, Random } from "@quorate/kernel";
+
+import { collectionOf } from "./change.ts";
+import { Deployment, started } from "./deployment.fixture.ts";
+import { Handover } from "./handover.ts";
+import { Joining } from "./joining.ts";
+import type { MeshParts } from "./mesh-node.ts";
+
+const USERS = collectionOf("set", "users");
+
+const named = (count: number): NodeId[] => Array.from({ length: count }, (_, i) => `n${i}`);
+const sizeAt = (mesh: Deployment, node: NodeId): number => mesh.at(node).replica.store.size(USERS);
+
+function add(mesh: Deployment, node: NodeId, prefix: string, count = 1, value = ""): void {
+  for (let i = 0; i < count; i++) mesh.request(node, { type: "write", collection: USERS, key: prefix + i, value });
+  mesh.simulation.runFor(1);
+}
+
+/** Starts a member while no seed answers. */
+function joinAlone(mesh: Deployment, node: NodeId): void {
+  const others = mesh.running.splice(0);
+  mesh.join(node);
+  mesh.running.unshift(...others);
+}
+
+test("a join waits for a late seed with much data, although one that knows little has answered", () => {
+  const mesh = started("old");
+  add(mesh, "old", "u", 5000, "x".repeat(300));
+  joinAlone(mesh, "late");
+  add(mesh, "late", "own");
+  mesh.simulation.pause("old");
+  mesh.start("later");
+  mesh.simulation.runFor(5000);
+  assert.equal(mesh.responses.get("later"), undefined);
+  mesh.simulation.resume("old");
+  mesh.awaitJoins("later");
+  assert.deepEqual([sizeAt(mesh, "later"), mesh.at("later").members.size], [5001, 3]);
+});
+
+test("a join does not end while the data of a seed that has answered is out of reach", () => {
+  const mesh = started("a");
+  add(mesh, "a", "u", 5000, "x".repeat(300));
+  mesh.start("late");
+  mesh.simulation.runFor(60);
+  mesh.simulation.partition(["a"]);
+  mesh.simulation.runFor(40_000);
+  assert.deepEqual([mesh.responses.get("late"), sizeAt(mesh, "late")], [undefined, 0]);
+  mesh.simulation.heal();
+  mesh.awaitJoins("late");
+  assert.equal(sizeAt(mesh, "late"), 5000);
+});
+
+test("members that start together answer each other at once", () => {
+  const mesh = new Deployment(named(5));
+  mesh.join(...named(5));
+  assert.ok(mesh.simulation.now < 300);
+});
+
+test("a leaving member hands over the writes of a member that has gone before it", () => {
+  const mesh = started("a", "b", "c");
+  mesh.simulation.partition(["c"]);
+  add(mesh, "a", "u", 3);
+  mesh.leave(["a"]);
+  mesh.simulation.heal();
+  mesh.leave(["b"]);
+  assert.deepEqual([mesh.responses.get("a"), mesh.responses.get("b"), sizeAt(mesh, "c")], ["done", "done", 3]);
+});
+
+test("a leaving member hands its data to a seed that it has never met", () => {
+  const mesh = started("a");
+  add(mesh, "a", "u", 3);
+  joinAlone(mesh, "late");
+  mesh.request("a", { type: "seeds", addresses: mesh.running });
+  mesh.leave(["a"]);
+  assert.deepEqual([mesh.responses.get("a"), sizeAt(mesh, "late")], ["done", 3]);
+});
+
+test("members that all leave together do not rely on each other, and do not wait", () => {
+  const mesh = started(...named(7));
+  add(mesh, "n0", "u");
+  mesh.simulation.runFor(100);
+  mesh.leave(named(7));
+  assert.deepEqual(new Set(mesh.responses.values()), new Set(["last"]));
+});
+
+/**
+ * Replaces members twelve times, with successors that start alone, know little or have late seeds. Then it checks that
+ * no element has gone in silence (mesh-I7): if all leaving members report a handover, the running ones have everything.
+ */
+function rollingUpdate(seed: number, parts?: () => MeshParts): void {
+  const random = new Random(seed);
+  const fresh = named(40);
+  const mesh = new Deployment([...fresh], seed);
+  if (parts !== undefined) mesh.parts = parts;
+  mesh.join(...fresh.splice(0, 1 + random.below(3)));
+  const pick = (): NodeId => mesh.running[random.below(mesh.running.length)]!;
+  const held = (): Set<string> => new Set(mesh.running.flatMap((node) => mesh.at(node).replica.store.keys(USERS)));
+  for (let round = 0; round < 12; round++) {
+    add(mesh, pick(), `${round} `, 1 + random.below(40), "x".repeat(random.chance(1, 4) ? 30_000 : 1));
+    if (random.chance(1, 3)) {
+      joinAlone(mesh, fresh[0]!);
+      add(mesh, fresh.shift()!, `${round} alone`);
+    }
+    const [late, next] = [pick(), fresh.splice(0, 1 + random.below(2))];
+    const lateMs = random.chance(1, 2) ? random.below(8000) : 0;
+    const expected = held();
+    mesh.simulation.pause(late);
+    mesh.start(...next);
+    mesh.simulation.runFor(lateMs);
+    mesh.simulation.resume(late);
+    mesh.awaitJoins(...next);
+    for (const node of next) assert.equal(sizeAt(mesh, node), expected.size, `mesh-I6: ${node} lacks data`);
+    const old = mesh.running.slice(0, Math.min(random.below(5), mesh.running.length - 1));
+    if (random.chance(1, 3)) mesh.simulation.partition(old);
+    for (const node of old) add(mesh, node, `${round} last of ${node}`);
+    const before = held().size;
+    mesh.leave(old);
+    mesh.simulation.heal();
+    const isSilent = old.every((node) => mesh.responses.get(node) === "done");
+    if (isSilent) assert.equal(held().size, before, "mesh-I7: data has gone in silence");
+  }
+}
+
+for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 20); seed++) {
+  test(`a rolling update with seeds that start alone or are late loses nothing in silence (seed ${seed})`, () =>
+    rollingUpdate(seed));
+}
+
+class BelievesTheFirstSeed extends Joining {
+  protected override hasHeardEnough(): boolean {
+    return true;
+  }
+}
+
+class InheritsWhileLeaving extends Handover {
+  protected override refuses(): boolean {
+    return false;
+  }
+}
+
+for (const [invariant, parts] of [
+  ["mesh-I6", () => ({ joining: new BelievesTheFirstSeed() })],
+  ["mesh-I7", () => ({ handover: new InheritsWhileLeaving() })],
+] as const) {
+  test(`the rolling update finds a planted bug against ${invariant}`, () => {
+    assert.throws(() => [1, 2, 3, 4, 5].forEach((seed) => rollingUpdate(seed, parts)), new RegExp(invariant));
+  });
+}
+
+test("after a break under heavy writing, a member receives the state once and then stays current", () => {
+  const mesh = new Deployment(["a", "b"], 1, [15, 15]);
+  mesh.join("a", "b");
+  add(mesh, "a", "other", 250, "x".repeat(20_000));
+  mesh.simulation.runFor(5000);
+  let states = 0;
+  mesh.onSent = (_from, _to, message) => void (states += Number(message.type === "piece" && message.offset === 0));
+  /** Overwrites 50 elements with 1 MB a second. Returns by how many writes b was behind at most. */
+  const write = (seconds: number): number => {
+    let most = 0;
+    for (let i = 0; i < 50 * seconds; i++) {
+      add(mesh, "a", `hot ${i % 50}`, 1, "x".repeat(20_000));
+      mesh.simulation.runFor(20);
+      const { actor, replica } = mesh.at("a");
+      most = Math.max(most, replica.counterOf(actor) - mesh.at("b").replica.counterOf(actor));
+    }
+    return most;
+  };
+  mesh.simulation.partition(["b"]);
+  write(3);
+  mesh.simulation.heal();
+  write(3);
+  assert.ok(write(10) <= 4);
+  assert.equal(states, 1);
+});
+
+test("only the member whose clock is far from the others' reports it, and only once", () => {
+  const mesh = new Deployment(named(5));
+  mesh.aheadMs.set("n1", 60_000).set("n3", 500);
+  mesh.join(...named(3));
+  mesh.simulation.runFor(20_000);
+  mesh.join("n3", "n4");
+  mesh.request("n4", { type: "clock", wallMs: 1e9 + mesh.simulation.now - 5000 });
+  mesh.simulation.runFor(30_000);
+  assert.deepEqual(mesh.clockReports, ["n1 60 s", "n4 -5 s"]);
+});
+
+test("a slow network is not taken for a wrong clock", () => {
+  const mesh = new Deployment(named(2), 1, [1500, 1500]);
+  mesh.join(...named(2));
+  mesh.simulation.runFor(20_000);
+  assert.deepEqual(mesh.clockReports, []);
+});
+
+test("in a large mesh, an idle member talks to few others, and a crash is still noticed by all", () => {
+  const nodes = named(45);
+  const mesh = new Deployment(nodes);
+  for (let at = 0; at < 45; at += 9) mesh.join(...nodes.slice(at, at + 9));
+  mesh.simulation.runFor(20_000);
+  const partners = new Map(nodes.map((node) => [node, new Set<NodeId>()]));
+  mesh.onSent = (from, to) => void partners.get(from)!.add(to);
+  mesh.simulation.runFor(30_000);
+  const average = [...partners.values()].reduce((sum, { size }) => sum + size, 0) / nodes.length;
+  assert.ok(average < 14, `${average} partners`);
+  for (const node of nodes.slice(0, 15)) mesh.kill(node);
+  mesh.simulation.runFor(60_000);
+  assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([30]));
+});

@@ -1,0 +1,99 @@
+/**
+ * Decides when a member may leave without taking the last copy of some data with it (mesh-R14).
+ *
+ * The leaving member tells a few others, its _heirs_, what it holds. That includes other members' writes, because in a
+ * rolling update their writers may be gone already. An heir fetches what it lacks, and then confirms. From then on the
+ * heir is responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else
+ * two members that leave together would each rely on the other.
+ */
+
+import type { NodeId, RequestId } from "@quorate/kernel";
+
+import type { AntiEntropy } from "./anti-entropy.ts";
+import type { Membership } from "./membership.ts";
+import type { Replica } from "./replica.ts";
+import type { Bequest, Ctx, MeshResponse } from "./vocabulary.ts";
+
+/** A leaving member asks this many heirs at once, and as many more in each interval without a confirmation. */
+export const HEIRS = 4;
+
+export class Handover {
+  /** Whether this member has begun to leave. */
+  private isLeaving = false;
+  private readonly requests: RequestId[] = [];
+  /** The heirs that have not answered yet. */
+  private readonly waiting: Set<NodeId> = new Set();
+  /** The heirs that are leaving too, or cannot be reached. */
+  private readonly unfit: Set<NodeId> = new Set();
+  /** Whether further heirs are asked at the end of this event-loop turn. */
+  private isDue = false;
+  /** What each leaving member has asked this one to take over. */
+  private readonly bequests: Map<NodeId, Bequest> = new Map();
+
+  start(id: RequestId): void {
+    this.isLeaving = true;
+    this.isDue = true;
+    this.requests.push(id);
+  }
+
+  onBequest(ctx: Ctx, from: NodeId, bequest: Bequest, replica: Replica, antiEntropy: AntiEntropy): void {
+    // An heir is asked twice if it is also a seed under another name. A refusal has to answer both requests.
+    if (this.refuses()) return ctx.sendEagerly(from, { type: "inherited", heir: bequest.heir, isTaken: false });
+    this.bequests.set(from, bequest);
+    if (!replica.includes(bequest.held)) antiEntropy.catchUp(ctx, from, bequest.held, replica);
+  }
+
+  onAnswer(ctx: Ctx, heir: NodeId, isTaken: boolean): void {
+    if (isTaken) this.end(ctx, { type: "done" });
+    else this.onUnreachable(heir);
+  }
+
+  onUnreachable(address: NodeId): void {
+    if (!this.isLeaving) return;
+    this.waiting.delete(address);
+    this.unfit.add(address);
+  }
+
+  /** Forgets a member that has gone before this one could confirm. */
+  onLeave(address: NodeId): void {
+    this.bequests.delete(address);
+    this.waiting.delete(address);
+  }
+
+  /** Asks again, because a request or its answer may have been lost. Call it once per interval. */
+  onTick(): void {
+    this.isDue = true;
+  }
+
+  /**
+   * Answers the leaving members, and asks heirs if this member is leaving. Call it after all changes have been passed
+   * to `persist`, so that the write-ahead rule (K4) holds a confirmation back until they are durable.
+   * @param isJoining - A member does not confirm while it is joining, because it stops without a handover if that fails.
+   */
+  settle(ctx: Ctx, replica: Replica, membership: Membership, isJoining: boolean): void {
+    for (const [from, { heir, held }] of this.bequests) {
+      if (!this.refuses() && (isJoining || !replica.includes(held))) continue;
+      ctx.send(from, { type: "inherited", heir, isTaken: !this.refuses() });
+      this.bequests.delete(from);
+    }
+    const { waiting, unfit } = this;
+    if (this.requests.length === 0 || (waiting.size > 0 && !this.isDue)) return;
+    this.isDue = false;
+    if (replica.isBlank) return this.end(ctx, { type: "done" });
+    const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && !unfit.has(address);
+    // Seeds and suspected members may be heirs too, because this member may never have met its successor.
+    const others = [...membership.others(ctx), ...membership.seeds];
+    const heirs = new Set([...membership.sample(ctx, HEIRS, isNew), ...others.filter(isNew)]);
+    for (const heir of [...heirs].slice(0, HEIRS)) waiting.add(heir);
+    if (waiting.size === 0) return this.end(ctx, { type: "last" });
+    for (const heir of waiting) ctx.sendEagerly(heir, { type: "bequest", heir, held: replica.header });
+  }
+
+  protected refuses(): boolean {
+    return this.isLeaving;
+  }
+
+  private end(ctx: Ctx, response: MeshResponse): void {
+    for (const id of this.requests.splice(0)) ctx.reply(id, response);
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * Chooses the members with which this one exchanges probes, gossip and digests (mesh-R25).
+ *
+ * SWIM picks its partners at random from all members, which costs nothing over UDP. The mesh uses TLS, where each new
+ * partner costs two handshakes and leaves sockets behind. So in a large mesh a member talks only to a few stable
+ * _neighbours_. The members are ordered on three rings by hashes of their addresses, and a member's neighbours are the
+ * ones next to it on each ring. This is the monitoring topology of Rapid (Suresh et al., _Stable and consistent
+ * membership at scale with Rapid_, 2018, §4.1): every member is watched by about six others, news crosses the mesh in a
+ * logarithmic number of hops, and a join or a leave changes only six members' neighbours.
+ */
+
+import { type MemberRecord, type Name, Swim, type SwimConfig, type SwimVocabulary } from "@quorate/gossip";
+import { type Context, type NodeId, shortFingerprint } from "@quorate/kernel";
+
+type Ctx = Context<SwimVocabulary>;
+type Filter = (member: MemberRecord) => boolean;
+
+/**
+ * A mesh of up to this many members is _small_. There all members are neighbours, and each sends its writes and
+ * messages straight to all others.
+ */
+export const SMALL_MESH = 16;
+const RINGS = [0, 1, 2];
+/** Both directions of each ring. Direction `d` runs along ring `d >> 1`, backwards if `d` is odd. */
+const DIRECTIONS = [0, 1, 2, 3, 4, 5];
+
+/** A SWIM node that probes and gossips only among its neighbours. */
+export class NeighbourSwim extends Swim {
+  private readonly own: readonly number[];
+  /** For each other member that is alive or suspect, its distance from this one in each direction. */
+  private readonly distances: Map<Name, readonly number[]> = new Map();
+  /** The closest member in each direction, or `undefined` if it has to be searched for. */
+  private readonly closest: (Name | undefined)[] = DIRECTIONS.map(() => undefined);
+  private probes = 0;
+
+  constructor(config: SwimConfig, self: NodeId) {
+    super(config);
+    this.own = placesOf(self);
+  }
+
+  get isSmall(): boolean {
+    return this.distances.size < SMALL_MESH;
+  }
+
+  add(name: Name, address: NodeId): void {
+    const places = placesOf(address);
+    const distances = DIRECTIONS.map((d) => ((places[d >> 1]! - this.own[d >> 1]!) * (d % 2 === 0 ? 1 : -1)) >>> 0);
+    this.distances.set(name, distances);
+    for (const [d, other] of this.closest.entries()) {
+      if (other !== undefined && distances[d]! < this.distances.get(other)![d]!) this.closest[d] = name;
+    }
+  }
+
+  remove(name: Name): void {
+    this.distances.delete(name);
+    for (const d of DIRECTIONS) if (this.closest[d] === name) this.closest[d] = undefined;
+  }
+
+  /** Picks random neighbours that match `filter`. */
+  override contacts(ctx: Pick<Ctx, "choose">, count: number, filter: Filter): readonly MemberRecord[] {
+    if (this.isSmall) return super.contacts(ctx, count, filter);
+    const chosen = this.neighbours().filter(filter);
+    while (chosen.length > count) chosen.splice(ctx.choose(chosen.length), 1);
+    return chosen;
+  }
+
+  protected override nextTarget(ctx: Ctx): MemberRecord | undefined {
+    // Advance the round over all members in any case, because SWIM forgets long-dead members at the end of each round.
+    const any = super.nextTarget(ctx);
+    if (this.isSmall) return any;
+    const neighbours = this.neighbours();
+    return neighbours[this.probes++ % neighbours.length];
+  }
+
+  /**
+   * Returns the closest member in each direction. If that one is suspected, it stays a neighbour, so that its other
+   * neighbours' suspicions get confirmed. The closest alive member is then added, so that the ring stays closed.
+   */
+  private neighbours(): MemberRecord[] {
+    const isAlive = (name: Name): boolean => this.members.get(name)?.state === "alive";
+    const names = new Set<Name | undefined>();
+    for (const d of DIRECTIONS) {
+      const name = (this.closest[d] ??= this.search(d, () => true));
+      names.add(name);
+      if (name !== undefined && !isAlive(name)) names.add(this.search(d, isAlive));
+    }
+    return [...names].flatMap((name) => (name === undefined ? [] : (this.members.get(name) ?? [])));
+  }
+
+  private search(direction: number, matches: (name: Name) => boolean): Name | undefined {
+    let found: Name | undefined;
+    let least = Infinity;
+    for (const [name, distances] of this.distances) {
+      if (distances[direction]! < least && matches(name)) [found, least] = [name, distances[direction]!];
+    }
+    return found;
+  }
+}
+
+function placesOf(address: NodeId): readonly number[] {
+  return RINGS.map((ring) => shortFingerprint([address, ring]));
+}
