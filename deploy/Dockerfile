@@ -9,8 +9,9 @@ FROM node:22-bookworm-slim
 COPY --from=build /source/quorate-*.tgz /tmp/
 # The package's optional peer dependencies are Ethereum's libraries and the database drivers for transactions. With them,
 # the image can run every service. They come with prebuilt binaries, so no install script has to run.
+# Socket.IO is left out, because only applications use its adapter.
 RUN peers=$(tar -xOf /tmp/quorate-*.tgz package/package.json \
-    | node -p 'Object.entries(JSON.parse(fs.readFileSync(0)).peerVersions).map((peer) => peer.join("@^")).join(" ")') \
+    | node -p 'Object.entries(JSON.parse(fs.readFileSync(0)).peerVersions).filter(([name]) => name !== "socket.io").map((peer) => peer.join("@^")).join(" ")') \
   && npm install --global --ignore-scripts --no-audit --no-fund --cache /tmp/npm /tmp/quorate-*.tgz $peers \
   && rm -r /tmp/quorate-*.tgz /tmp/npm
 RUN install -d -o node -g node -m 700 /var/lib/quorate /etc/quorate

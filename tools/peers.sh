@@ -43,7 +43,8 @@ declare -A recipes=(
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
-  [redis]="from_conda redis-server=7" # For bench/.
+  [redis]="from_conda redis-server=7"
+  [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12"
@@ -55,7 +56,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows zookeeper-3.4)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark windows zookeeper-3.4)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server iproute2 openssl procps serf

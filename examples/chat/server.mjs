@@ -4,9 +4,8 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 
 import { Mesh } from "quorate/mesh";
+import { createAdapter } from "quorate/socket.io";
 import { Server } from "socket.io";
-
-import { createAdapter } from "./mesh-adapter.mjs";
 
 const { HOST, PORT = 3000, MESH_PORT = 7946, MESH_SEEDS, MESH_SECRET } = process.env;
 
@@ -31,8 +30,13 @@ io.on("connection", (socket) => {
 
   // The adapter carries this broadcast to the room's users on the other instances.
   socket.on("say", (text) => {
-    if (typeof text === "string") io.to(room).emit("said", { user, text: text.slice(0, 2000) });
+    if (typeof text !== "string") return;
+    mesh.counter(`lines/${room}`).increment();
+    io.to(room).emit("said", { user, text: text.slice(0, 2000) });
   });
+
+  // The count lives in the mesh, so it outlasts every instance as long as they are replaced one after another.
+  socket.emit("welcome", { lines: mesh.counter(`lines/${room}`).value });
 
   // A presence entry disappears with its instance, so a crash leaves no ghosts in the list of users.
   mesh.presence(room).track(socket.id, user);
@@ -41,7 +45,7 @@ io.on("connection", (socket) => {
 
 // Every instance sees each change of the presence, so it only has to tell its own users.
 mesh.on("change", ({ type, name }) => {
-  if (type !== "presence") return;
+  if (type !== "presence" || !name.startsWith("room/")) return;
   const users = mesh.presence(name).list.map(({ value }) => value);
   io.local.to(name).emit("users", users);
 });

@@ -22,6 +22,7 @@ import { DocumentClient, SharedDocument } from "quorate/documents";
 import { Mesh } from "quorate/mesh";
 import { Documents, Node } from "quorate/node";
 import { type Context, json, memoryStorage, run, type Vocabulary } from "quorate/process";
+import { createAdapter } from "quorate/socket.io";
 import { Cluster, simulate } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
 
@@ -380,6 +381,14 @@ export function testConventions(): void {
     assert.throws(() => mesh.on("chnage" as "change", work), /TypeError.*did you mean change/);
     assert.throws(() => mesh.counter("a", { ttlMs: 5 } as never), /TypeError.*takes no options/);
     assert.throws(() => mesh.publish("a", 1, { ttlMs: 5 } as never), /TypeError.*takes no options/);
+  });
+  void test("the Socket.IO adapter checks its options", async () => {
+    await using mesh = await OPENERS["Mesh.join"]({});
+    assert.throws(() => createAdapter(mesh, { timeout: 5 } as never), /TypeError.*did you mean timeoutMs/);
+    assert.throws(() => createAdapter(mesh, { timeoutMs: -1 }), RangeError);
+    assert.throws(() => createAdapter(mesh, { key: "" }), TypeError);
+    assert.throws(() => createAdapter(Promise.resolve(mesh) as never), /TypeError.*await/);
+    createAdapter(mesh, { key: undefined, timeoutMs: Infinity });
   });
   for (const [name, each] of Object.entries(OBJECTS)) {
     void test(`${name} follows the conventions`, (t) => {

@@ -27,6 +27,7 @@ export const OPTIONAL_PACKAGES = {
   "@ethereumjs/vm": "10",
   "classic-level": "3",
   secp256k1: "5",
+  "socket.io": "4.8",
 } as const;
 
 export type OptionalPackage = keyof typeof OPTIONAL_PACKAGES;

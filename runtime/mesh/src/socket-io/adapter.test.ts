@@ -1,0 +1,130 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { member, Warnings } from "../mesh.fixture.ts";
+import { createAdapter } from "./adapter.ts";
+import { connect, meshOf, next, serve } from "./servers.fixture.ts";
+import { Wire } from "./wire.ts";
+
+/** Starts two servers, in a mesh that has a third member without Socket.IO. */
+async function twoServers(t: TestContext, timeoutMs = 60_000) {
+  const meshes = await meshOf(t, 3);
+  const near = await serve(t, createAdapter(meshes[0]!, { timeoutMs }));
+  const far = await serve(t, createAdapter(meshes[1]!, { timeoutMs }));
+  for (const { sockets } of [near, far]) await until(async () => (await sockets.adapter.serverCount()) === 2);
+  return { meshes, near, far };
+}
+
+class Id {
+  readonly #text = "id-7";
+  toJSON(): string {
+    return this.#text;
+  }
+}
+
+test("the clients of another instance get the same values as those of the sending one", async (t) => {
+  const { near, far } = await twoServers(t);
+  const clients = [await connect(t, near), await connect(t, far)];
+  const user = { name: "Ada", passwordHash: "secret", toJSON: () => ({ name: "Ada" }) };
+  const floats = Float32Array.of(1.5, 2.5);
+  for (const [sent, expected] of [
+    [user, { name: "Ada" }],
+    [
+      { id: new Id(), n: 1, describe() {} },
+      { id: "id-7", n: 1 },
+    ],
+    [
+      [new Date(0), new Date(Number.NaN), undefined, new Map([[1, 2]]), "\n"],
+      ["1970-01-01T00:00:00.000Z", null, null, {}, "\n"],
+    ],
+    [
+      { b: floats, 1: Buffer.of(10), a: floats.subarray(1) },
+      { b: Buffer.from(floats.buffer), 1: Buffer.of(10), a: Buffer.from(floats.buffer, 4) },
+    ],
+    [Buffer.alloc(900_000, 7), Buffer.alloc(900_000, 7)],
+  ]) {
+    const received = Promise.all(clients.map((client) => next(client, "e")));
+    near.emit("e", sent);
+    assert.deepEqual(await received, [expected, expected]);
+  }
+});
+
+test("fetchSockets returns an answer that is larger than a message of the mesh", async (t) => {
+  const { near, far } = await twoServers(t);
+  far.on("connection", (socket) => (socket.data = { profile: "x".repeat(400_000) }));
+  for (let i = 0; i < 3; i++) await connect(t, far);
+  assert.deepEqual(
+    (await near.fetchSockets()).map(({ data }) => data.profile.length),
+    [400_000, 400_000, 400_000],
+  );
+});
+
+test("a request waits only for the instances that serve its namespace, whatever that is called", async (t) => {
+  const { near, far } = await twoServers(t);
+  for (const server of [near, far]) server.of(/^\/team-/);
+  for (const name of ["/team-1", `/team-${"x".repeat(2000)}`]) {
+    const client = await connect(t, near, name);
+    client.on("ask", (answer) => answer("here"));
+    assert.equal((await near.of(name).fetchSockets()).length, 1);
+    assert.deepEqual(await near.of(name).timeout(60_000).emitWithAck("ask"), ["here"]);
+  }
+});
+
+test("a local broadcast with acknowledgements does not wait for other instances", async (t) => {
+  const { near } = await twoServers(t);
+  (await connect(t, near)).on("ask", (answer) => answer("here"));
+  assert.deepEqual(await near.local.timeout(60_000).emitWithAck("ask"), ["here"]);
+});
+
+test("a request times out if an instance does not answer", async (t) => {
+  const { near } = await twoServers(t, 20);
+  await assert.rejects(near.serverSideEmitWithAck("unheard"), { code: "unavailable", message: /only 0 of 1/ });
+});
+
+test("a request gets the last answer of an instance that closes, and does not wait for one that has gone", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  const unheard = near.serverSideEmitWithAck("unheard");
+  far.on("stop", (answer) => [answer("stopping"), answer("twice"), far.sockets.adapter.close()]);
+  assert.deepEqual([await near.serverSideEmitWithAck("stop"), await unheard], [["stopping"], []]);
+
+  const third = await serve(t, createAdapter(meshes[2]!));
+  await until(async () => (await near.sockets.adapter.serverCount()) === 2);
+  await meshes[2]!["member"].stop();
+  const calls = Promise.all([near.fetchSockets(), near.timeout(60_000).emitWithAck("ask")]);
+  // A successor at the same address shows at once that the member has crashed.
+  meshes.push(await member(t, "successor", { listen: meshes[2]!.address, seeds: [meshes[0]!.address] }));
+  assert.deepEqual(await calls, [[], []]);
+  await third.close();
+});
+
+test("applications with different keys do not see each other", async (t) => {
+  const mesh = await member(t, "a");
+  const [shop, blog] = [await serve(t, createAdapter(mesh, { key: "shop" })), await serve(t, createAdapter(mesh))];
+  await connect(t, shop);
+  assert.deepEqual(await blog.fetchSockets(), []);
+});
+
+test("after the mesh has closed, a broadcast reaches the instance's own clients, with one warning", async (t) => {
+  const logger = new Warnings();
+  const mesh = await member(t, "a", { logger });
+  const server = await serve(t, createAdapter(mesh));
+  const client = await connect(t, server);
+  await mesh.close();
+  for (const value of [1, 2]) {
+    server.emit("e", value);
+    assert.equal(await next(client, "e"), value);
+  }
+  assert.deepEqual(
+    logger.all.map(({ reason }) => reason),
+    ["alone"],
+  );
+});
+
+test("a long message of which a part is lacking is dropped, and is not mixed with the next one", () => {
+  const [sender, receiver] = [new Wire(), new Wire()];
+  const [first, second, third] = ["a", "b", "c"].map((letter) => sender.encode([letter.repeat(300_000)], false));
+  const decoded = [first![0]!, second![1]!, ...third!].map((part) => receiver.decode(part)?.message);
+  assert.deepEqual(decoded, [undefined, undefined, undefined, ["c".repeat(300_000)]]);
+});

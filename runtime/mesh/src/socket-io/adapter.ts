@@ -1,0 +1,233 @@
+/**
+ * A Socket.IO adapter that connects the instances of a server through a mesh. Like the Redis adapter, it extends the
+ * in-memory adapter: each call takes effect on this instance, and a message makes the other instances do the same.
+ */
+
+import { checkTimeout, QuorateError } from "@quorate/calls";
+import { checkOptionNames, type OptionNames, shownValue, unreachable } from "@quorate/kernel";
+import { packageFault } from "@quorate/service/optional-packages";
+import { type Namespace, Server, type ServerOptions, type Socket } from "socket.io";
+
+import { Mesh } from "../mesh.ts";
+import { Channel, type Reply } from "./channel.ts";
+
+export interface MeshAdapterOptions {
+  /**
+   * The prefix of the topics and presence lists that the adapter uses in the mesh. Give each application its own, if
+   * several share a mesh. The default is `socket.io`.
+   */
+  readonly key?: string | undefined;
+  /**
+   * How long `fetchSockets` and `serverSideEmitWithAck` wait for the other instances, in milliseconds. The default is
+   * 5000. `io.timeout(ms).fetchSockets()` overrides it for one call.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+type Adapter = Namespace["adapter"];
+type BroadcastOptions = Parameters<Adapter["broadcast"]>[1];
+type Room = Parameters<Adapter["del"]>[1];
+
+/** {@link BroadcastOptions} in a form that JSON can carry. */
+interface Selection {
+  readonly rooms: readonly Room[];
+  readonly except: readonly Room[];
+  readonly flags: NonNullable<BroadcastOptions["flags"]>;
+}
+
+type Message =
+  | { readonly type: "broadcast" | "broadcastWithAck"; readonly to: Selection; readonly packet: object }
+  | { readonly type: "join" | "leave"; readonly to: Selection; readonly rooms: Room[] }
+  | { readonly type: "disconnect"; readonly to: Selection; readonly close: boolean }
+  | { readonly type: "fetch"; readonly to: Selection }
+  | { readonly type: "rooms" }
+  | { readonly type: "emit" | "emitWithAck"; readonly packet: [string, ...unknown[]] };
+
+/** An instance first says how many of its clients got an event, and then passes on each client's acknowledgement. */
+type AckAnswer = { readonly clients: number } | { readonly ack: unknown };
+
+const OPTIONS: OptionNames<MeshAdapterOptions> = { key: true, timeoutMs: true };
+
+/**
+ * Socket.IO's in-memory adapter, which is a new server's default. It is taken from there because applications do not
+ * depend on its package, `socket.io-adapter`, and package managers such as pnpm would hide that from us.
+ */
+const MemoryAdapter = new Server().adapter() as new (namespace: Namespace) => Adapter;
+
+/**
+ * Returns an adapter for Socket.IO's `adapter` option. Broadcasts, rooms, acknowledgements, `fetchSockets` and
+ * `serverSideEmit` then work across all instances that have joined the mesh, as they do with the Redis adapter.
+ *
+ * Close Socket.IO before the mesh. If an instance does not answer in time, `fetchSockets` and `serverSideEmitWithAck`
+ * reject with a QuorateError `unavailable`.
+ * @throws TypeError or RangeError for an invalid option, or if the installed `socket.io` is too old.
+ * @example
+ * const mesh = await Mesh.join({ name: "web-1", seeds: ["web.internal"], secret });
+ * const io = new Server(httpServer, { adapter: createAdapter(mesh) });
+ */
+export function createAdapter(mesh: Mesh, options: MeshAdapterOptions = {}): ServerOptions["adapter"] {
+  if (!(mesh instanceof Mesh)) throw new TypeError("createAdapter needs a mesh: pass the result of await Mesh.join()");
+  checkOptionNames(options, OPTIONS);
+  const { key = "socket.io", timeoutMs = 5000 } = options;
+  checkTimeout(timeoutMs);
+  if (typeof key !== "string" || !/^[ -"$-~]{1,200}$/.test(key)) {
+    throw new TypeError(`key is ${shownValue(key)}, but must be 1 to 200 ASCII characters other than #`);
+  }
+  const fault = packageFault(["socket.io"], import.meta.url);
+  if (fault !== undefined) throw new TypeError(fault);
+  // Socket.IO calls this with `new` for each namespace, so it cannot be an arrow function.
+  return function (namespace: Namespace) {
+    return new MeshAdapter(namespace, mesh, key, timeoutMs);
+  };
+}
+
+class MeshAdapter extends MemoryAdapter {
+  private readonly namespace: Namespace;
+  private readonly channel: Channel<Message>;
+  private readonly timeoutMs: number;
+
+  constructor(namespace: Namespace, mesh: Mesh, key: string, timeoutMs: number) {
+    super(namespace);
+    this.namespace = namespace;
+    this.timeoutMs = timeoutMs;
+    this.channel = new Channel(mesh, key, namespace.name, (message, reply) => this.onMessage(message, reply));
+  }
+
+  override close(): void {
+    this.channel.close();
+  }
+
+  override serverCount(): Promise<number> {
+    return Promise.resolve(1 + this.channel.others.length);
+  }
+
+  override broadcast(packet: object, options: BroadcastOptions): void {
+    if (!isLocal(options)) this.channel.send({ type: "broadcast", to: selectionOf(options), packet }, true);
+    super.broadcast(packet, options);
+  }
+
+  override broadcastWithAck(
+    packet: object,
+    options: BroadcastOptions,
+    onCount: (clients: number) => void,
+    onAck: (ack: unknown) => void,
+  ): void {
+    const onAnswer = (answer: AckAnswer): boolean => {
+      if ("clients" in answer) onCount(answer.clients);
+      else onAck(answer.ack);
+      return "clients" in answer;
+    };
+    // Socket.IO waits for a count from each of `serverCount` instances, even if the broadcast is local.
+    if (isLocal(options)) for (const _ of this.channel.others) onCount(0);
+    else {
+      const message = { type: "broadcastWithAck", to: selectionOf(options), packet } as const;
+      this.channel.ask(message, options.flags?.timeout ?? 0, { onAnswer, onGone: () => onCount(0) }, true);
+    }
+    super.broadcastWithAck(packet, options, onCount, onAck);
+  }
+
+  override addSockets(options: BroadcastOptions, rooms: Room[]): void {
+    if (!isLocal(options)) this.channel.send({ type: "join", to: selectionOf(options), rooms });
+    super.addSockets(options, rooms);
+  }
+
+  override delSockets(options: BroadcastOptions, rooms: Room[]): void {
+    if (!isLocal(options)) this.channel.send({ type: "leave", to: selectionOf(options), rooms });
+    super.delSockets(options, rooms);
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): void {
+    if (!isLocal(options)) this.channel.send({ type: "disconnect", to: selectionOf(options), close });
+    super.disconnectSockets(options, close);
+  }
+
+  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    const own: unknown[] = await super.fetchSockets(options);
+    if (isLocal(options)) return own;
+    const message = { type: "fetch", to: selectionOf(options) } as const;
+    return own.concat(...(await this.collect(message, options.flags?.timeout ?? this.timeoutMs)));
+  }
+
+  /** Returns the rooms of all instances. The Redis adapter has this method too. */
+  async allRooms(): Promise<Set<unknown>> {
+    return new Set([...this.rooms.keys(), ...(await this.collect({ type: "rooms" }, this.timeoutMs)).flat()]);
+  }
+
+  override serverSideEmit(packet: [string, ...unknown[]]): void {
+    const callback = packet.at(-1);
+    if (typeof callback !== "function") return this.channel.send({ type: "emit", packet });
+    const [event, ...values] = packet;
+    const message: Message = { type: "emitWithAck", packet: [event, ...values.slice(0, -1)] };
+    this.gather(message, this.timeoutMs, (error, answers) => queueMicrotask(() => callback(error, answers)));
+  }
+
+  private collect(message: Message, timeoutMs: number): Promise<unknown[]> {
+    return new Promise((resolve, reject) => {
+      this.gather(message, timeoutMs, (error, answers) => (error === null ? resolve(answers) : reject(error)));
+    });
+  }
+
+  /** Asks every other instance for one answer. */
+  private gather(message: Message, timeoutMs: number, done: (error: Error | null, answers: unknown[]) => void): void {
+    const answers: unknown[] = [];
+    const onEnd = (missing: number): void => {
+      if (missing === 0) return done(null, answers);
+      const text = `timeout reached: only ${answers.length} of ${answers.length + missing} other instances have answered`;
+      done(new QuorateError("unavailable", text, message.type === "emitWithAck" ? "unknown" : "never"), answers);
+    };
+    this.channel.ask(message, timeoutMs, { onAnswer: (answer) => answers.push(answer) > 0, onEnd });
+  }
+
+  private onMessage(message: Message, reply: Reply): Promise<void> | void {
+    switch (message.type) {
+      case "broadcast":
+        return super.broadcast(message.packet, optionsOf(message.to));
+      case "broadcastWithAck": {
+        const onAck = (ack: unknown): void => reply({ ack }, true);
+        return super.broadcastWithAck(message.packet, optionsOf(message.to), (clients) => reply({ clients }), onAck);
+      }
+      case "join":
+        return super.addSockets(optionsOf(message.to), message.rooms);
+      case "leave":
+        return super.delSockets(optionsOf(message.to), message.rooms);
+      case "disconnect":
+        return super.disconnectSockets(optionsOf(message.to), message.close);
+      case "fetch":
+        return super.fetchSockets(optionsOf(message.to)).then((sockets: Socket[]) => reply(sockets.map(detailsOf)));
+      case "rooms":
+        return reply([...this.rooms.keys()]);
+      case "emit":
+        return this.namespace._onServerSideEmit(message.packet);
+      case "emitWithAck":
+        return this.namespace._onServerSideEmit([...message.packet, once(reply)]);
+      default:
+        return unreachable(message);
+    }
+  }
+}
+
+function isLocal({ flags }: BroadcastOptions): boolean {
+  return flags?.local === true;
+}
+
+function selectionOf({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
+  return { rooms: [...rooms], except: [...except], flags };
+}
+
+function optionsOf({ rooms, except, flags }: Selection): BroadcastOptions {
+  return { rooms: new Set(rooms), except: new Set(except), flags };
+}
+
+function detailsOf({ id, handshake, rooms, data }: Socket): object {
+  // express-session adds its `sessionStore` to the handshake, and that has cycles.
+  return { id, handshake: { ...handshake, sessionStore: undefined }, rooms: [...rooms], data };
+}
+
+/** Returns a callback for the application, of which only the first call counts. */
+function once(reply: Reply): (answer: unknown) => void {
+  let isCalled = false;
+  return (answer) => {
+    if (!isCalled) reply(answer);
+    isCalled = true;
+  };
+}
