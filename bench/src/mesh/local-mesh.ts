@@ -1,0 +1,29 @@
+/** Runs a mesh of real members within this process, so that the process's processor time is that of the whole mesh. */
+
+import { until } from "@quorate/testkit/wait";
+import { Mesh } from "quorate/mesh";
+
+const logger = { debug() {}, info() {}, warn() {}, error: console.error };
+
+export function joined(seeds: readonly Mesh[]): Promise<Mesh> {
+  return Mesh.join({ name: "member", listen: "127.0.0.1:0", seeds: seeds.map(({ address }) => address), logger });
+}
+
+export async function meshOf(size: number): Promise<Mesh[]> {
+  const members: Mesh[] = [];
+  while (members.length < size) members.push(await joined(members.slice(0, 3)));
+  await until("all know each other", () => members.every((mesh) => mesh.members.length === size), 300_000);
+  return members;
+}
+
+export async function closeAll(members: readonly Mesh[]): Promise<void> {
+  await Promise.all(members.map((mesh) => mesh.close({ timeoutMs: 0 })));
+}
+
+/** Returns the processor time in ms that this process uses until `work` has finished. */
+export async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
+  const before = process.cpuUsage();
+  await work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1000;
+}
