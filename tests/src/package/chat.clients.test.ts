@@ -18,6 +18,7 @@ import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 interface Socket {
   on(event: "said", listener: (message: { user: string; text: string }) => void): void;
   on(event: "users", listener: (users: string[]) => void): void;
+  on(event: "welcome", listener: (room: { lines: number }) => void): void;
   emit(event: "say", text: string): void;
   close(): void;
 }
@@ -28,9 +29,9 @@ const { io } = createRequire(`${modules}/`)("socket.io-client") as { io: (url: s
 
 before(async () => {
   await installed.install();
-  for (const name of ["socket.io", "socket.io-adapter", "socket.io-client"])
+  for (const name of ["socket.io", "socket.io-client"])
     fs.symlinkSync(path.join(modules, name), path.join(installed.directory, "node_modules", name));
-  for (const file of ["index.html", "mesh-adapter.mjs", "server.mjs"])
+  for (const file of ["index.html", "server.mjs"])
     fs.copyFileSync(path.join(ROOT, "examples/chat", file), path.join(installed.directory, file));
 });
 after(() => installed.remove());
@@ -41,6 +42,8 @@ class Instance {
   readonly user: string;
   readonly heard: string[] = [];
   users: readonly string[] = [];
+  /** How many lines the room had when the user came. */
+  linesBefore = 0;
   program!: Program;
   socket!: Socket;
 
@@ -58,6 +61,7 @@ class Instance {
     this.socket = io(`http://${this.host}:7503`, { auth, transports: ["websocket"] });
     atEnd(t, () => this.socket.close());
     this.socket.on("said", ({ user, text }) => this.heard.push(`${user}: ${text}`));
+    this.socket.on("welcome", ({ lines }) => (this.linesBefore = lines));
     this.socket.on("users", (users) => (this.users = users));
     await until("the user is in the room", () => this.users.includes(this.user), COMMAND_MS);
     return this;
@@ -109,6 +113,55 @@ test("users hear each other once and in order while every instance is killed or 
   await until("the lists have no ghosts", () => running.every(listsTheLiving), COMMAND_MS);
 });
 
+test("twenty rolling deployments under load lose no line, and no increment of the count of lines", async (t) => {
+  const running: Instance[] = [];
+  /** How many lines each user has said. Each user says "1", "2" and so on. */
+  const said = new Map<string, number>();
+  /** For each instance, a copy of `said` from when its user had arrived. */
+  const saidBefore = new Map<Instance, ReadonlyMap<string, number>>();
+  const talking = new Set<Instance>();
+  const load = setInterval(() => {
+    for (const { user, socket } of talking) socket.emit("say", `${said.set(user, said.get(user)! + 1).get(user)}`);
+  }, 10);
+  atEnd(t, () => clearInterval(load));
+  const add = async (): Promise<Instance> => {
+    const instance = await new Instance(`user${said.size}`).start(t, running);
+    saidBefore.set(instance, new Map(said));
+    said.set(instance.user, 0);
+    running.push(instance);
+    talking.add(instance);
+    return instance;
+  };
+  /** Waits until a user has heard all that was said since it came, and checks that nothing came twice or out of order. */
+  const hasHeardAll = async (instance: Instance): Promise<void> => {
+    const [before, { heard }] = [saidBefore.get(instance)!, instance];
+    const due = [...said].filter(([user, last]) => last > (before.get(user) ?? 0));
+    await until("it has heard all", () => due.every(([user, last]) => heard.includes(`${user}: ${last}`)), COMMAND_MS);
+    for (const [user] of due) {
+      const numbers = heard.filter((line) => line.startsWith(`${user}: `)).map((line) => Number(line.split(" ")[1]));
+      assert.ok(numbers[0]! <= (before.get(user) ?? 0) + 1, `${instance.user} lacks the first lines of ${user}`);
+      assert.deepEqual(numbers, Array.from(numbers.keys(), (at) => numbers[0]! + at));
+    }
+  };
+
+  for (let i = 0; i < 3; i++) await add();
+  for (let replaced = 0; replaced < 20 * 3; replaced++) {
+    await add();
+    const old = running.shift()!;
+    talking.delete(old);
+    await hasHeardAll(old);
+    old.program.child.kill("SIGTERM");
+    old.socket.close();
+    await until("it exits cleanly", () => old.program.child.exitCode === 0, COMMAND_MS);
+    assert.doesNotMatch(old.program.stderr, /lost|missed|not reached/);
+  }
+  talking.clear();
+  for (const instance of running) await hasHeardAll(instance);
+  const total = [...said.values()].reduce((sum, lines) => sum + lines);
+  assert.equal((await new Instance("last").start(t, running)).linesBefore, total);
+  t.diagnostic(`${total} lines`);
+});
+
 test("the adapter carries buffers, acknowledgements and requests between instances", async () => {
   installed.write(
     "requests.mjs",
@@ -117,7 +170,7 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     import { Mesh } from "quorate/mesh";
     import { Server } from "socket.io";
     import { io } from "socket.io-client";
-    import { createAdapter } from "./mesh-adapter.mjs";
+    import { createAdapter } from "quorate/socket.io";
 
     const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
     const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
@@ -129,6 +182,7 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     client.on("reverse", (bytes, answer) => answer(bytes.reverse()));
     near.on("ask", (answer) => answer("near"));
     await once(client, "connect");
+    while ((await far.sockets.adapter.serverCount()) < 2) await once(second, "change");
     const sockets = await far.timeout(60_000).fetchSockets();
     const [reversed] = await far.timeout(60_000).emitWithAck("reverse", Buffer.of(1, 2));
     console.log(sockets[0].id === client.id, [...reversed], await far.serverSideEmitWithAck("ask"));
