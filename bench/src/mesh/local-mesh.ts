@@ -11,7 +11,16 @@ export function joined(seeds: readonly Mesh[]): Promise<Mesh> {
 
 export async function meshOf(size: number): Promise<Mesh[]> {
   const members: Mesh[] = [];
-  while (members.length < size) members.push(await joined(members.slice(0, 3)));
+  while (members.length < size) {
+    members.push(await joined(members.slice(0, 3)));
+    // All members share one thread, so let the news of a few joins spread before it gets more to do.
+    if (members.length % 10 === 0)
+      await until(
+        "the news has spread",
+        () => members.every((mesh) => mesh.members.length === members.length),
+        300_000,
+      );
+  }
   await until("all know each other", () => members.every((mesh) => mesh.members.length === size), 300_000);
   return members;
 }

@@ -89,8 +89,6 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.pacing = new Pacing(intervalMs);
     this.patience = new Patience(intervalMs);
     this.tree = new Plumtree({
-      // Shuffles are rare, because each opens a connection, and SWIM knows all members if the spare neighbours run out.
-      view: { keepAliveMs: 2 * intervalMs, shuffleMs: 60 * intervalMs },
       // Message ids are announced late and in large batches, because they are only needed after a failure. After an
       // announcement, a member waits `graftMs` for the message itself. That is longer than pacing can delay a change on
       // its way through the tree, so a slow link is not mistaken for a broken one.
@@ -103,17 +101,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     });
   }
 
-  get hasNeighbours(): boolean {
-    return this.tree.view.active.size > 0;
-  }
-
-  start(ctx: Ctx): void {
-    this.tree.onStart(new Embedded(ctx, this));
-  }
-
-  /** Connects to `contact` in Plumtree's overlay network. */
-  link(ctx: Ctx, contact: NodeId): void {
-    this.tree.onRequest(new Embedded(ctx, this), 0, { type: "join", contact });
+  /** Sets the members among which the tree chooses its links. SWIM supplies them, so Plumtree's HyParView never runs. */
+  setNeighbours(addresses: readonly NodeId[]): void {
+    this.tree.setNeighbours(addresses);
   }
 
   /** Queues this member's changes for the next {@link release}. */
@@ -196,10 +186,6 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   /** Whether a message is marked, and its source is the root or becomes it with this message. */
   private isShaping(ctx: Ctx, id: string): boolean {
     return id.endsWith(MARK) && (sourceOf(id) <= this.root || ctx.now >= this.rootUntil);
-  }
-
-  onUnreachable(ctx: Ctx, address: NodeId): void {
-    this.tree.onUnreachable(new Embedded(ctx, this), address);
   }
 
   // The `Embedding` methods, which wrap the embedded Plumtree's messages, timers and notes in the mesh's own types

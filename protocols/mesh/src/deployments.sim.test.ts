@@ -205,7 +205,7 @@ test("in a large mesh, an idle member talks to few others, and a crash is still 
   mesh.onSent = (from, to) => void partners.get(from)!.add(to);
   mesh.simulation.runFor(30_000);
   const average = [...partners.values()].reduce((sum, { size }) => sum + size, 0) / nodes.length;
-  assert.ok(average < 14, `${average} partners`);
+  assert.ok(average <= 6, `${average} partners`);
   for (const node of nodes.slice(0, 15)) mesh.kill(node);
   mesh.simulation.runFor(60_000);
   assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([30]));

@@ -78,9 +78,9 @@ export class Joining {
     this.source = undefined;
   }
 
-  /** Takes the next steps of the join, and answers its requests if it is complete. Returns whether it has done so. */
-  settle(ctx: Ctx, replica: Replica, membership: Membership, antiEntropy: AntiEntropy): boolean {
-    if (!this.isActive) return false;
+  /** Takes the next steps of the join, and answers its requests if it is complete. */
+  settle(ctx: Ctx, replica: Replica, membership: Membership, antiEntropy: AntiEntropy): void {
+    if (!this.isActive) return;
     const { goals } = this;
     for (const [address, held] of goals) if (replica.includes(held)) goals.delete(address);
     if (goals.size > 0 && !goals.has(this.source ?? "")) {
@@ -88,16 +88,15 @@ export class Joining {
       antiEntropy.catchUp(ctx, this.source, goals.get(this.source)!, replica);
     }
     this.meet(ctx, membership);
-    if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isMeeting) return false;
-    // In a small mesh nobody relays, so every member must learn of this one soon, and not only the seeds.
-    if (membership.isSmall) membership.greet(ctx, (address) => !this.met.has(address));
+    if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isMeeting) return;
+    // The neighbours pass writes and messages to this member, so they must not wait for gossip to learn of it.
+    membership.greet(ctx, (address) => !this.met.has(address));
     const failures = this.failures.splice(0);
     const response: MeshResponse = this.hasAnswer ? { type: "done" } : { type: "alone", failures };
     for (const id of this.requests.splice(0)) ctx.replyEagerly(id, response);
     ctx.cancelTimer("seeds");
     this.met.clear();
     this.hasAnswer = false;
-    return true;
   }
 
   protected hasHeardEnough(unanswered: number): boolean {

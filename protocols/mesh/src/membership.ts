@@ -122,10 +122,20 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.request(ctx, MEET, { type: "join", addresses, replay: false });
   }
 
-  /** Does the same with all members that match `filter`, but nothing waits for their answers. */
+  /** Does the same with all neighbours that match `filter`, but nothing waits for their answers. */
   greet(ctx: Ctx, filter: (address: NodeId) => boolean): void {
-    for (const address of this.others(ctx).filter(filter))
+    for (const address of this.neighbours(ctx).filter(filter))
       this.swim!.pushPull(new Embedded(ctx, this), { address, purpose: "repair" });
+  }
+
+  /** The addresses of the members that this one talks to. In a small mesh those are all others. */
+  neighbours(ctx: Ctx): readonly NodeId[] {
+    return this.isSmall ? this.others(ctx) : this.onRings;
+  }
+
+  /** The addresses of the members next to this one on the rings. */
+  get onRings(): readonly NodeId[] {
+    return this.swim!.neighbours().map(({ address }) => address);
   }
 
   /** The addresses of all other members. */

@@ -122,7 +122,6 @@ export class MeshNode implements Process<MeshVocabulary> {
     // Drop a pruning proposal that has already been carried out. Recovery finds such a proposal if the node crashed
     // after it had recorded the pruning, but before it had recorded that the proposal is finished.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
-    this.broadcast.start(ctx);
     this.messaging.start(ctx);
     this.becomeNew(ctx);
     ctx.setTimer("tick", 1, this.config.intervalMs);
@@ -239,17 +238,15 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   /**
-   * Lets the messages of SWIM and HyParView overtake data (K22, mesh-R24). Both detect failures by timeouts, so a queue
+   * Lets the messages of SWIM overtake data (K22, mesh-R24). It detects failures by timeouts, so a queue
    * of data in front of them would make a healthy member look dead.
    */
   urgent(message: MeshMessage): MeshMessage | undefined {
-    const isView = message.type === "tree" && message.message.type === "view";
-    return message.type === "swim" || isView ? message : undefined;
+    return message.type === "swim" ? message : undefined;
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {
     this.membership.onUnreachable(ctx, address);
-    this.broadcast.onUnreachable(ctx, address);
     this.joining.onUnreachable(address);
     this.handover.onUnreachable(address);
     // Give up a state whose sender has gone, so that this member can ask another one at once.
@@ -265,8 +262,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.messaging.unblock(ctx);
     if (this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
     this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
-    // Enter the broadcast overlay when the join ends, so that the application receives messages from its first moment on.
-    if (this.joining.settle(ctx, replica, membership, antiEntropy)) this.ensureNeighbour(ctx);
+    this.joining.settle(ctx, replica, membership, antiEntropy);
     this.handover.settle(ctx, replica, membership, this.joining.isActive);
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
@@ -308,6 +304,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   private onMembership(ctx: Ctx, events: readonly MembershipEvent[]): void {
+    this.broadcast.setNeighbours(this.membership.onRings);
     const actors = new Set<Actor>();
     for (const event of events) {
       if (event.type === "left") {
@@ -331,14 +328,11 @@ export class MeshNode implements Process<MeshVocabulary> {
       for (const part of [this.confirmations, this.handover, this.clockCheck]) part.onLeave(member.address);
       return;
     }
-    // In a small mesh nobody relays, so offer the new member what this one has sent before it knew of it.
-    if (this.membership.isSmall && !this.joining.isActive) {
+    // Offer a new neighbour what this member has passed on before it knew of it.
+    if (!this.joining.isActive && this.membership.neighbours(ctx).includes(member.address)) {
       this.antiEntropy.sendVersion(ctx, member.address, this.replica, false);
       this.messaging.gossip(ctx, [member.address], this.members);
     }
-    // Connect to the new member in the broadcast overlay. Each of the n members does so with probability 1/n, so about
-    // one of them does. After a partition, this joins the overlays of the two sides again.
-    if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
   }
 
   // The broadcast.
@@ -357,15 +351,8 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   private sendRound(ctx: Ctx): void {
     const { membership } = this;
-    this.ensureNeighbour(ctx);
     const published = this.messaging.flush(ctx, this.actor);
     this.broadcast.release(ctx, published, membership.isSmall ? membership.others(ctx) : undefined);
-  }
-
-  /** Connects to a random member if this one has no neighbour, because a broadcast would otherwise reach nobody. */
-  private ensureNeighbour(ctx: Ctx): void {
-    const [contact] = this.broadcast.hasNeighbours ? [] : this.membership.sample(ctx, 1);
-    if (contact !== undefined) this.broadcast.link(ctx, contact);
   }
 
   // Changes.
@@ -440,13 +427,14 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.antiEntropy.transfer.onTick(ctx, replica);
     this.journal.shorten(ctx, replica);
     membership.reconnect(ctx);
+    // A suspicion changes the neighbours too, but causes no membership event.
+    this.broadcast.setNeighbours(membership.onRings);
     this.joining.onTick(ctx);
     this.handover.onTick();
     const partners = membership.sample(ctx, 1);
     this.messaging.onTick(ctx, partners, this.members);
     for (const partner of partners) {
       this.antiEntropy.sendDigest(ctx, partner, replica, pruning, Math.floor(this.wallMs(ctx)));
-      if (!this.broadcast.hasNeighbours) this.broadcast.link(ctx, partner);
     }
   }
 

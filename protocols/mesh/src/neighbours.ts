@@ -1,5 +1,5 @@
 /**
- * Chooses the members with which this one exchanges probes, gossip and digests (mesh-R25).
+ * Chooses the members with which this one exchanges probes, gossip, digests and broadcasts (mesh-R25).
  *
  * SWIM picks its partners at random from all members, which costs nothing over UDP. The mesh uses TLS, where each new
  * partner costs two handshakes and leaves sockets behind. So in a large mesh a member talks only to a few stable
@@ -76,7 +76,7 @@ export class NeighbourSwim extends Swim {
    * Returns the closest member in each direction. If that one is suspected, it stays a neighbour, so that its other
    * neighbours' suspicions get confirmed. The closest alive member is then added, so that the ring stays closed.
    */
-  private neighbours(): MemberRecord[] {
+  neighbours(): MemberRecord[] {
     const isAlive = (name: Name): boolean => this.members.get(name)?.state === "alive";
     const names = new Set<Name | undefined>();
     for (const d of DIRECTIONS) {
@@ -84,7 +84,12 @@ export class NeighbourSwim extends Swim {
       names.add(name);
       if (name !== undefined && !isAlive(name)) names.add(this.search(d, isAlive));
     }
-    return [...names].flatMap((name) => (name === undefined ? [] : (this.members.get(name) ?? [])));
+    const found: MemberRecord[] = [];
+    for (const name of names) {
+      const member = name === undefined ? undefined : this.members.get(name);
+      if (member !== undefined) found.push(member);
+    }
+    return found;
   }
 
   private search(direction: number, matches: (name: Name) => boolean): Name | undefined {

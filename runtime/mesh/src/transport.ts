@@ -4,7 +4,7 @@
  *
  * A connection carries messages in one direction, and its first message is the sender's address. It is opened when
  * there is something to send and closed when idle. The protocol keeps to a few stable neighbours, so a member at rest
- * has at most 60 connections, however large the mesh is.
+ * has four connections for each: at most 60 in a mesh of 16 members, and about 24 in any larger one.
  *
  * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.

@@ -140,7 +140,10 @@ test("twenty rolling deployments under load lose no line, and no increment of th
     for (const [user] of due) {
       const numbers = heard.filter((line) => line.startsWith(`${user}: `)).map((line) => Number(line.split(" ")[1]));
       assert.ok(numbers[0]! <= (before.get(user) ?? 0) + 1, `${instance.user} lacks the first lines of ${user}`);
-      assert.deepEqual(numbers, Array.from(numbers.keys(), (at) => numbers[0]! + at));
+      assert.deepEqual(
+        numbers,
+        Array.from(numbers.keys(), (at) => numbers[0]! + at),
+      );
     }
   };
 

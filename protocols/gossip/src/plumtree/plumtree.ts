@@ -153,6 +153,16 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
     this.view.onUnreachable(new Embedded(ctx, this), node);
   }
 
+  /**
+   * Replaces the neighbours, for a caller that knows all members and chooses them itself. Such a caller does not start
+   * this process or request a `join`, so that HyParView stays out of it.
+   */
+  setNeighbours(nodes: readonly NodeId[]): void {
+    for (const links of [this.eager, this.lazy])
+      for (const node of links) if (!nodes.includes(node)) links.delete(node);
+    for (const node of nodes) if (!this.lazy.has(node)) this.eager.add(node);
+  }
+
   /** How many ids and payloads this node stores, and the payloads' total size. */
   get stored(): { readonly ids: number; readonly payloads: number; readonly bytes: number } {
     return { ids: this.seen.size, payloads: this.kept.size, bytes: this.bytesKept };
@@ -300,15 +310,11 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
 
   /** Adds a link to the tree if the node is a neighbour. */
   private turnEager(node: NodeId): void {
-    if (!this.view.active.has(node)) return;
-    this.lazy.delete(node);
-    this.eager.add(node);
+    if (this.lazy.delete(node)) this.eager.add(node);
   }
 
   private turnLazy(node: NodeId): void {
-    if (!this.view.active.has(node)) return;
-    this.eager.delete(node);
-    this.lazy.add(node);
+    if (this.eager.delete(node)) this.lazy.add(node);
   }
 
   // The `Embedding` methods, which translate HyParView's effects into Plumtree's (K8).
