@@ -52,7 +52,16 @@ const LAYERS = {
   "runtime/calls": ["kernel", "runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
-  "runtime/mesh": ["kernel", "protocols/mesh", "runtime/calls", "runtime/net", "runtime/storage", "runtime/host"],
+  "runtime/mesh": [
+    "kernel",
+    "protocols/mesh",
+    "runtime/calls",
+    "runtime/net",
+    "runtime/storage",
+    "runtime/host",
+    // The Socket.IO adapter checks the version of its optional package with this.
+    "runtime/service",
+  ],
   "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],
   "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],

@@ -89,8 +89,7 @@ export class Channel<Message> {
   onMemberLeft(): void {
     const others = new Set(this.others);
     this.wire.forget((id) => others.has(id));
-    const awaited = new Set([...this.requests.values()].flatMap(({ waiting }) => [...waiting]));
-    for (const id of awaited) if (!others.has(id)) this.onGone(id);
+    for (const { waiting } of this.requests.values()) for (const id of waiting) if (!others.has(id)) this.onGone(id);
   }
 
   close(): void {

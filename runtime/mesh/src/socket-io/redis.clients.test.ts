@@ -20,9 +20,9 @@ import { connect, meshOf, serve } from "./servers.fixture.ts";
 type Factory = ServerOptions["adapter"];
 type Operator = ReturnType<Server["to"]>;
 
-const require = createRequire(`${peerFile("redis-adapter", "node_modules")}/`);
-const Redis = require("ioredis") as new (socket: string) => { quit(): Promise<unknown> };
-const redisAdapter = require("@socket.io/redis-adapter") as { createAdapter(pub: object, sub: object): Factory };
+const load = createRequire(`${peerFile("redis-adapter", "node_modules")}/`);
+const Redis = load("ioredis") as new (socket: string) => { quit(): Promise<unknown> };
+const redisAdapter = load("@socket.io/redis-adapter") as { createAdapter(pub: object, sub: object): Factory };
 
 const SERVERS = 3;
 const STEPS = 120;
