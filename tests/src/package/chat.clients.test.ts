@@ -194,6 +194,20 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
   assert.equal(await installed.succeeds("node requests.mjs"), "true [ 2, 1 ] [ 'near' ]\n");
 });
 
+test("the adapter fits Socket.IO's types", async () => {
+  installed.write(
+    "typed.mts",
+    `import { Mesh } from "quorate/mesh";
+    import { createAdapter } from "quorate/socket.io";
+    import { Server } from "socket.io";
+    const mesh = await Mesh.join({ name: "a" });
+    new Server({ adapter: createAdapter(mesh) }).adapter(createAdapter(mesh, { key: "shop" }));`,
+  );
+  const flags = `--noEmit --strict --target es2022 --module nodenext --skipLibCheck --types node --typeRoots ${ROOT}/node_modules/@types`;
+  const compiled = await installed.shell(`node ${ROOT}/node_modules/typescript/bin/tsc ${flags} typed.mts`);
+  assert.equal(compiled.status, 0, compiled.stdout);
+});
+
 /** Groups lines by their speaker and keeps each speaker's order, which is the only order that the mesh promises. */
 function bySpeaker(lines: readonly string[]): readonly string[] {
   return lines.toSorted((a, b) => a.split(":")[0]!.localeCompare(b.split(":")[0]!));
