@@ -13,8 +13,9 @@
  * 3. At first, such a call waits for a while before it is turned away. The member cannot tell its own isolation from a
  *    total loss of the quorum, in which the repetition would be turned away too.
  *
- * No connection ever fails, because gRPC would then fail its calls and wait before it tried again. So serializable reads,
- * `etcdctl endpoint status` and snapshots keep working, and clients renew their leases as soon as a quorum is back.
+ * A member that is cut off never rejects a connection, because gRPC would then fail the client's calls and back off. So
+ * serializable reads, `etcdctl endpoint status` and snapshots keep working, and clients renew their leases as soon as a quorum
+ * is back.
  *
  * Calls of the JSON gateway still wait for their timeout, because Patroni moves to another member only when a request
  * times out. It repeats a request that has failed on the same member.
@@ -31,10 +32,12 @@ export const NO_LEADER = "etcdserver: no leader";
 /** A member counts as cut off after this many consecutive checks have found no leader, as in etcd. */
 export const PATIENCE = 3;
 /**
- * A handshake is answered after one to two times this delay. That is long enough for a client to connect to another member
- * first. The delay varies, so that two members that are cut off are rarely ready at the same moment.
+ * A member that is cut off answers handshakes only at multiples of this interval, and turns postponed calls away halfway between
+ * two of them. Its connections are not ready at that moment, so gRPC retries the call on another member.
  */
-const DELAY_MS = 450;
+const BEAT_MS = 300;
+/** A member that has not caught up drops a connection after this time. gRPC itself gives up after 20 seconds. */
+const ABANDONED_MS = 30_000;
 /** After a late handshake, a client that has no other member sends its waiting calls within this time. */
 const IDLE_MS = 50;
 
@@ -53,6 +56,8 @@ export class Isolation {
   private leaderless = 0;
   /** When the member noticed that it was cut off, unless it has caught up with a leader since. */
   private awaySince: number | undefined;
+  /** The connections on which a call has been postponed. */
+  private readonly leaving = new WeakSet<Socket>();
   /** The functions that let the waiting handshakes and calls go on. */
   private readonly held = new Set<() => void>();
 
@@ -80,9 +85,20 @@ export class Isolation {
     if (this.awaySince !== undefined) void this.probe();
   }
 
-  /** Whether a call that needs a quorum must be passed to {@link postpone} instead of being handled. */
+  /**
+   * Returns true if this member is cut off and the call came over gRPC. Handlers ask this before they write or read
+   * linearizably, and then pass the call to {@link postpone}.
+   */
   keepsAway(call: ServerCall): boolean {
     return this.awaySince !== undefined && call.turnAway !== undefined && !call.done;
+  }
+
+  /**
+   * Returns true if an earlier call on the same connection was postponed. This call must then be postponed too, even if it needs no
+   * quorum. A GOAWAY names only the last processed call, so serving this one would keep gRPC from retrying the earlier one.
+   */
+  isBehindPostponed(call: ServerCall): boolean {
+    return this.keepsAway(call) && this.leaving.has(call.socket);
   }
 
   /**
@@ -94,26 +110,33 @@ export class Isolation {
     const isEarly = clock.now() - this.awaySince! < 2 * timeoutMs;
     const postponed = isEarly && !wantsLeader(call) ? call.postpone?.() : undefined;
     if (postponed === undefined) return turnAway(call, NO_LEADER);
+    this.leaving.add(call.socket);
     const resume = (): void => {
       if (call.done) return;
       postponed.resume();
       proceed();
     };
-    this.hold(Math.min(timeoutMs / 2, postponed.remainingMs / 3), resume, () => turnAway(call, NO_LEADER));
+    const longestMs = Math.min(timeoutMs / 2, postponed.remainingMs / 3);
+    const waitMs = longestMs - ((clock.now() + longestMs + BEAT_MS / 2) % BEAT_MS);
+    this.hold(Math.max(0, waitMs), resume, () => turnAway(call, NO_LEADER));
   }
 
   /** Calls `answer` when a new HTTP/2 connection may become ready. See `GrpcServerOptions.admit`. */
   admit(socket: Socket, answer: (idleMs?: number) => void): void {
     if (this.canServe) return answer();
-    // Before it has caught up, a member serves nothing at all. It closes the connection at last, because a client that uses one
-    // member at a time tries the next only then.
+    // Wait for at least one interval, in which a client can connect to another member. The delay is random, so that two members
+    // that are cut off are not always ready at the same moment.
+    const delayMs = (Math.random() < 0.5 ? 2 : 3) * BEAT_MS - (this.parts.clock.now() % BEAT_MS);
     const forget = this.parts.group.hasCaughtUp
-      ? this.hold(DELAY_MS * (1 + Math.random()), answer, () => answer(IDLE_MS))
-      : this.hold(this.parts.timeoutMs, answer, () => socket.destroy());
+      ? this.hold(delayMs, answer, () => answer(IDLE_MS))
+      : this.hold(ABANDONED_MS, answer, () => socket.destroy());
     socket.once("close", forget);
   }
 
-  /** Lets the waiting handshakes and calls go on if the member can serve again. Call this when it has caught up or lost its fault. */
+  /**
+   * Answers the delayed handshakes and resumes the postponed calls, if the member can serve again. Call this when the member has
+   * caught up after a start, or when a fault such as a hanging disk is over.
+   */
   review(): void {
     if (this.canServe) for (const proceed of this.held) proceed();
   }
