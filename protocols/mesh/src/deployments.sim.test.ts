@@ -80,6 +80,16 @@ test("a leaving member hands its data to a seed that it has never met", () => {
   assert.deepEqual([mesh.responses.get("a"), sizeAt(mesh, "late")], ["done", 3]);
 });
 
+test("a member does not take data over while its own join may still fail", () => {
+  const mesh = started("a", "silent");
+  add(mesh, "a", "u", 3);
+  mesh.simulation.pause("silent");
+  mesh.start("late");
+  mesh.simulation.runFor(1000);
+  mesh.leave(["a"]);
+  assert.deepEqual([mesh.responses.get("a"), mesh.responses.get("late")], ["timeout", undefined]);
+});
+
 test("members that all leave together do not rely on each other, and do not wait", () => {
   const mesh = started(...named(7));
   add(mesh, "n0", "u");

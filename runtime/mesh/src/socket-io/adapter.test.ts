@@ -51,6 +51,15 @@ test("the clients of another instance get the same values as those of the sendin
   }
 });
 
+test("a broadcast leaves out the excepted clients of another instance", async (t) => {
+  const { near, far } = await twoServers(t);
+  const client = await connect(t, far);
+  const first = next(client, "e");
+  near.except(client.id!).emit("e", "for the others");
+  near.emit("e", "for all");
+  assert.equal(await first, "for all");
+});
+
 test("fetchSockets returns an answer that is larger than a message of the mesh", async (t) => {
   const { near, far } = await twoServers(t);
   far.on("connection", (socket) => (socket.data = { profile: "x".repeat(400_000) }));
