@@ -95,10 +95,14 @@ export class AntiEntropy {
     if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
   }
 
-  /** Starts to fetch the data of a member that has said what it holds. */
+  /**
+   * Starts to fetch the data of a member that has said what it holds. A transfer begins only with that member's answer,
+   * because a member that has frozen since would otherwise keep this one from receiving anybody else's state.
+   */
   catchUp(ctx: Ctx, from: NodeId, held: StateHeader, replica: Replica): void {
-    if (held.generation.id !== replica.generation.id) this.transfer.start(ctx, from);
-    else if (this.transfer.source === undefined) this.sendVersion(ctx, from, replica, false);
+    if (this.transfer.source !== undefined) return;
+    if (held.generation.id === replica.generation.id) this.sendVersion(ctx, from, replica, false);
+    else ctx.sendEagerly(from, { type: "want" });
   }
 
   /**

@@ -19,6 +19,11 @@ export class Deployment {
   readonly received = new Map<NodeId, string[]>();
   /** The answer to each node's latest `join` or `handOver` request. */
   readonly responses = new Map<NodeId, MeshResponse["type"]>();
+  /** The response to each node's join. */
+  readonly joins = new Map<NodeId, MeshResponse>();
+  /** Decides whether a message makes its sender hear that the receiver is unreachable, as a refused connection does. */
+  refuses = (_from: NodeId, _to: NodeId): boolean => false;
+  pruneAfterMs = 86_400_000;
   /** How many messages of each type have been sent. */
   readonly sent = new Map<MeshMessage["type"], number>();
   /** How many payloads the broadcast tree has sent. */
@@ -40,7 +45,7 @@ export class Deployment {
       latencyMs,
       create: (name) => {
         const wallMs = 1e9 + this.simulation.now + (this.aheadMs.get(name) ?? 0);
-        const config = { pruneAfterMs: 86_400_000, intervalMs: 1000, bufferBytes: 1 << 20, isDurable: false };
+        const config = { pruneAfterMs: this.pruneAfterMs, intervalMs: 1000, bufferBytes: 1 << 20, isDurable: false };
         return new MeshNode({ name, seeds: [...this.running], wallMs, ...config }, this.parts());
       },
       observer: {
@@ -48,10 +53,12 @@ export class Deployment {
         sent: (from, to, message) => {
           this.sent.set(message.type, (this.sent.get(message.type) ?? 0) + 1);
           this.onSent(from, to, message);
+          const { simulation } = this;
+          if (this.refuses(from, to)) simulation.schedule(5, "unreachable", simulation["host"](from), to, undefined, 0);
           if (message.type === "tree" && message.message.type === "gossip") this.payloads++;
           const welcomes = this.welcomes.get(to);
           if (message.type === "welcome" && welcomes?.has(from) === false) welcomes.set(from, message.held);
-          if (!["resent", "cursors", "welcome", "bequest", "inherited"].includes(message.type)) return;
+          if (!["resent", "cursors", "welcome", "bequest", "inherited", "direct"].includes(message.type)) return;
           assert.deepEqual(decode(meshMessageCodec, encode(meshMessageCodec, message)), message);
         },
       },
@@ -68,8 +75,9 @@ export class Deployment {
     for (const node of nodes) {
       this.simulation.start(node);
       this.welcomes.set(node, new Map());
-      this.simulation.request(node, { type: "join" }, ({ type }) => {
-        this.responses.set(node, type);
+      this.simulation.request(node, { type: "join" }, (response) => {
+        this.responses.set(node, response.type);
+        this.joins.set(node, response);
         this.received.set(node, []);
       });
     }
@@ -128,7 +136,7 @@ export class Deployment {
     this.simulation.runFor(5);
   }
 
-  private runUntil(what: string, holds: () => boolean): void {
+  runUntil(what: string, holds: () => boolean): void {
     const deadline = this.simulation.now + 60_000;
     while (!holds()) {
       assert.ok(this.simulation.now < deadline, `not within a minute: ${what}`);
@@ -138,6 +146,7 @@ export class Deployment {
 
   private onOutput(node: NodeId, output: MeshOutput): void {
     if (output.type === "clock") this.clockReports.push(`${node} ${Math.round(output.aheadMs / 1000)} s`);
+    if (output.type === "direct") this.received.get(node)?.push(String(output.data));
     if (output.type === "missed") this.received.get(node)?.push(`missed ${output.count}`);
     for (const { data } of output.type === "messages" ? output.batch.messages : []) {
       this.received.get(node)?.push(String(data));

@@ -61,6 +61,104 @@ test("members that start together answer each other at once", () => {
   assert.ok(mesh.simulation.now < 300);
 });
 
+/** Lets a node refuse connections, or accept them again. */
+function refuse(mesh: Deployment, node: NodeId | undefined): void {
+  mesh.refuses = (from, to) => from === node || to === node;
+  if (node === undefined) mesh.simulation.heal();
+  else mesh.simulation.partition([node]);
+}
+
+test("members that find only each other wait for a seed that was unreachable for a moment", () => {
+  const mesh = started("old");
+  add(mesh, "old", "u", 3);
+  refuse(mesh, "old");
+  mesh.start("late", "later");
+  mesh.simulation.runFor(1000);
+  refuse(mesh, undefined);
+  mesh.awaitJoins("late", "later");
+  assert.deepEqual([sizeAt(mesh, "late"), sizeAt(mesh, "later")], [3, 3]);
+  assert.deepEqual(mesh.joins.get("late"), { type: "joined", found: "members", failures: [] });
+});
+
+test("a join reports a seed that stays unreachable, and does not wait for it if a member has answered", () => {
+  const mesh = new Deployment(["old", "a", "b", "c"]);
+  const failures = [{ address: "old", reason: "unreachable" }];
+  mesh.join("old");
+  refuse(mesh, "old");
+  mesh.join("a", "b");
+  assert.deepEqual(mesh.joins.get("a"), { type: "joined", found: "newcomers", failures });
+  assert.ok(mesh.simulation.now < 3500);
+  mesh.start("c");
+  mesh.simulation.runFor(300);
+  assert.deepEqual(mesh.joins.get("c"), { type: "joined", found: "members", failures });
+});
+
+/** Starts a mesh that has pruned a member, so that a new one needs its whole state. */
+function withPruning(nodes: readonly NodeId[], seed: number): Deployment {
+  const mesh = new Deployment([...nodes, "gone", "late"], seed);
+  mesh.pruneAfterMs = 20_000;
+  mesh.join(...nodes, "gone");
+  add(mesh, "gone", "u", 3);
+  mesh.leave(["gone"]);
+  mesh.simulation.runFor(30_000);
+  assert.notEqual(mesh.at("n0").replica.generation.id, 0);
+  return mesh;
+}
+
+for (const seeds of [["n1"], ["n0", "n1", "n2", "n3"]]) {
+  test(`after a pruning, seeds that answer and then freeze do not block a join through ${seeds.join(", ")}`, () => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const mesh = withPruning(named(4), seed);
+      mesh.running.splice(0, 4, ...seeds);
+      // Each seed but n0 freezes when it has answered. A single seed also gets to name the other members.
+      mesh.onSent = (from, to, message) => {
+        const isLast = seeds.length > 1 ? message.type === "welcome" : message.type === "swim";
+        if (to === "late" && from !== "n0" && seeds.includes(from) && isLast) mesh.simulation.pause(from);
+      };
+      const deadline = mesh.simulation.now + 28_000;
+      mesh.start("late");
+      mesh.runUntil("the data has arrived", () => sizeAt(mesh, "late") === 3);
+      assert.ok(mesh.simulation.now < deadline);
+      mesh.awaitJoins("late");
+    }
+  });
+}
+
+test("a join turns to another seed with the same data if the first one stops sending", () => {
+  const mesh = started("a", "b");
+  add(mesh, "a", "u", 3);
+  mesh.simulation.runFor(1000);
+  const asked: NodeId[] = [];
+  mesh.start("late");
+  // Without digests, only the join itself can fetch the data.
+  mesh.at("late")["antiEntropy"].onDigest = () => {};
+  mesh.onSent = (from, to, { type }) => {
+    if (from === "late" && type === "version" && asked.push(to) === 1) mesh.simulation.pause(to);
+  };
+  mesh.awaitJoins("late");
+  assert.equal(sizeAt(mesh, "late"), 3);
+});
+
+test("a leaving member asks a member again whose connection has broken for a moment", () => {
+  const mesh = started("a", "b");
+  refuse(mesh, "b");
+  add(mesh, "a", "u", 3);
+  mesh.request("a", { type: "handOver" });
+  mesh.simulation.runFor(500);
+  refuse(mesh, undefined);
+  mesh.leave(["a"]);
+  assert.deepEqual([mesh.responses.get("a"), sizeAt(mesh, "b")], ["done", 3]);
+});
+
+test("the last member does not wait for a seed that has stopped before it", () => {
+  const mesh = started("a", "b");
+  add(mesh, "b", "u");
+  mesh.leave(["a"]);
+  refuse(mesh, "a");
+  mesh.leave(["b"]);
+  assert.equal(mesh.responses.get("b"), "last");
+});
+
 test("a leaving member hands over the writes of a member that has gone before it", () => {
   const mesh = started("a", "b", "c");
   mesh.simulation.partition(["c"]);
@@ -220,3 +318,74 @@ test("in a large mesh, an idle member talks to few others, and a crash is still 
   mesh.simulation.runFor(60_000);
   assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([30]));
 });
+
+/** Crashes all but `survivors` members. Returns how long it takes until messages arrive again, and until the lists are right. */
+function massCrash(size: number, survivors: number, isRefused: boolean) {
+  const nodes = named(size);
+  const mesh = new Deployment(nodes);
+  for (let at = 0; at < size; at += 10) mesh.join(...nodes.slice(at, at + 10));
+  mesh.simulation.runFor(5000);
+  for (const node of nodes.slice(survivors)) mesh.kill(node);
+  mesh.refuses = (_from, to) => isRefused && !mesh.simulation.isUp(to);
+  const { running, simulation } = mesh;
+  const crashedAt = simulation.now;
+  for (const node of running) mesh.publish(node, node);
+  mesh.runUntil("the messages have arrived", () =>
+    running.every((node) => mesh.received.get(node)!.length === survivors),
+  );
+  const messagesMs = simulation.now - crashedAt;
+  mesh.runUntil("the crash is noticed", () => {
+    const lists = running.map((node) => [...mesh.at(node).members.values()].map(({ name }) => name));
+    assert.ok(
+      lists.every((names) => running.every((node) => names.includes(node))),
+      "a survivor was declared dead",
+    );
+    simulation.runFor(100);
+    return lists.every(({ length }) => length === survivors);
+  });
+  return { messagesMs, listsMs: simulation.now - crashedAt };
+}
+
+for (const [size, survivors, isRefused, messagesMs, listsMs] of [
+  [30, 29, false, 3000, 12_000],
+  [12, 2, false, 100, 30_000],
+  [30, 6, true, 4000, 12_000],
+  [60, 6, true, 4000, 12_000],
+  [60, 6, false, 8000, 30_000],
+  [30, 1, false, 100, 60_000],
+] as const) {
+  const how = isRefused ? "refuse connections" : "fall silent";
+  test(`${survivors} of ${size} members stay in touch, and soon notice that the others ${how}`, () => {
+    const took = massCrash(size, survivors, isRefused);
+    assert.ok(took.messagesMs <= messagesMs && took.listsMs <= listsMs, JSON.stringify(took));
+  });
+}
+
+test("a member that is cut off and suspects all others makes none of them seem dead when it returns", () => {
+  const mesh = new Deployment(named(20));
+  mesh.join(...named(20));
+  refuse(mesh, "n0");
+  mesh.simulation.runFor(12_000);
+  refuse(mesh, undefined);
+  for (let i = 0; i < 1000; i++) {
+    mesh.simulation.runFor(20);
+    for (const node of mesh.running.slice(1)) assert.ok(mesh.at(node).members.size >= 19);
+  }
+  assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([20]));
+});
+
+for (const size of [3, 20]) {
+  test(`among ${size} busy members, an express message waits for no round, and follows the earlier messages`, () => {
+    const mesh = new Deployment(named(size), 1, [1, 1]);
+    mesh.join(...named(size));
+    mesh.simulation.runFor(3000);
+    for (let i = 0; i < 40; i++) {
+      mesh.request("n0", { type: "publish", topic: "news", data: "earlier" });
+      mesh.request("n0", { type: "express", topic: "news", data: `${i}`, to: i % 2 === 0 ? "n1" : undefined });
+      mesh.simulation.runFor(size === 3 ? 2 : 1);
+      if (size === 3) assert.deepEqual(mesh.received.get("n1")!.slice(-2), ["earlier", `${i}`]);
+    }
+    mesh.simulation.runFor(1000);
+    assert.deepEqual([mesh.received.get("n1")!.length, mesh.received.get("n2")!.length], [80, size === 3 ? 60 : 80]);
+  });
+}

@@ -23,8 +23,10 @@ export class Handover {
   private readonly requests: RequestId[] = [];
   /** The heirs that have not answered yet. */
   private readonly waiting: Set<NodeId> = new Set();
-  /** The heirs that are leaving too, or cannot be reached. */
-  private readonly unfit: Set<NodeId> = new Set();
+  /** The heirs that have refused, because they are leaving too. */
+  private readonly refused: Set<NodeId> = new Set();
+  /** The addresses to which a connection has failed since the handover began. */
+  private readonly unreachable: Set<NodeId> = new Set();
   /** Whether further heirs are asked at the end of this event-loop turn. */
   private isDue = false;
   /** What each leaving member has asked this one to take over. */
@@ -44,14 +46,12 @@ export class Handover {
   }
 
   onAnswer(ctx: Ctx, heir: NodeId, isTaken: boolean): void {
-    if (isTaken) this.end(ctx, { type: "done" });
-    else this.onUnreachable(heir);
+    if (isTaken) return this.end(ctx, { type: "done" });
+    this.refused.add(heir);
   }
 
   onUnreachable(address: NodeId): void {
-    if (!this.isLeaving) return;
-    this.waiting.delete(address);
-    this.unfit.add(address);
+    if (this.isLeaving) this.unreachable.add(address);
   }
 
   /** Forgets a member that has gone before this one could confirm. */
@@ -76,11 +76,17 @@ export class Handover {
       ctx.send(from, { type: "inherited", heir, isTaken: !this.refuses() });
       this.bequests.delete(from);
     }
-    const { waiting, unfit } = this;
-    if (this.requests.length === 0 || (waiting.size > 0 && !this.isDue)) return;
+    if (this.requests.length === 0) return;
+    // A member whose connection has broken may be back in a moment, so it is asked again. A seed that is no member is
+    // not, because the last instance would otherwise wait for seeds that have stopped before it.
+    const isFit = (address: NodeId): boolean =>
+      !this.refused.has(address) && (membership.hasAddress(address) || !this.unreachable.has(address));
+    const { waiting } = this;
+    for (const heir of waiting) if (!isFit(heir)) waiting.delete(heir);
+    if (!this.isDue && waiting.size > 0) return;
     this.isDue = false;
     if (replica.isBlank) return this.end(ctx, { type: "done" });
-    const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && !unfit.has(address);
+    const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && isFit(address);
     // Seeds and suspected members may be heirs too, because this member may never have met its successor.
     const others = [...membership.others(ctx), ...membership.seeds];
     const heirs = new Set([...membership.sample(ctx, HEIRS, isNew), ...others.filter(isNew)]);

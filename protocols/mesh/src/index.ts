@@ -25,6 +25,7 @@ export { Replica } from "./replica.ts";
 export { Expiry } from "./expiry.ts";
 export type { Store } from "./store.ts";
 export type {
+  Found,
   Member,
   MeshConfig,
   MeshMessage,
@@ -33,5 +34,6 @@ export type {
   MeshRequest,
   MeshResponse,
   MeshVocabulary,
+  SeedFailure,
   Tags,
 } from "./vocabulary.ts";

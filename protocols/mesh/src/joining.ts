@@ -5,28 +5,36 @@
  * members which start together do not wait for each other. The join is complete when each seed has answered or failed,
  * and this member has everything that the answers named. No single answer ends it, because the first one may come from
  * a member that has started alone and knows almost nothing.
+ *
+ * The response lists every seed that has failed. If the only answers come from members that are joining too, a failed
+ * seed may be the one with all the data, so it gets a short time to come back.
  */
 
 import type { Actor } from "@quorate/clocks";
-import type { JoinFailure } from "@quorate/gossip";
 import type { NodeId, RequestId } from "@quorate/kernel";
 
 import type { AntiEntropy } from "./anti-entropy.ts";
 import type { Membership } from "./membership.ts";
 import { SMALL_MESH } from "./neighbours.ts";
 import type { Replica, StateHeader } from "./replica.ts";
-import type { Ctx, MeshResponse, Welcome } from "./vocabulary.ts";
+import type { Ctx, Found, MeshResponse, SeedFailure, Welcome } from "./vocabulary.ts";
 
 /** A seed has failed if it has not answered within this time. */
 const ANSWER_MS = 10_000;
+/** Failed seeds are asked again in each interval, and waited for until this many intervals have begun. */
+const GRACE_TICKS = 3;
 
 export class Joining {
+  /** Whether this member has completed a join. */
+  hasJoined = false;
   /** The join requests that wait. There is usually one. */
   private readonly requests: RequestId[] = [];
   /** The seeds that have neither answered nor failed. */
   private readonly unanswered: Set<NodeId> = new Set();
-  private readonly failures: JoinFailure[] = [];
-  private hasAnswer = false;
+  private readonly failures: Map<NodeId, SeedFailure["reason"]> = new Map();
+  private found: Found = "nobody";
+  /** The number of intervals that have begun since the start of the join. */
+  private ticks = 0;
   /** What each seed held when it answered, by the seed's own address. An entry goes once this replica includes it. */
   private readonly goals: Map<NodeId, StateHeader> = new Map();
   /** The seed from which this member is fetching data. It asks one at a time, because most seeds hold the same. */
@@ -44,14 +52,16 @@ export class Joining {
     if (this.requests.push(id) > 1) return;
     for (const seed of seeds) if (seed !== ctx.self) this.unanswered.add(seed);
     ctx.setTimer("seeds", ANSWER_MS);
-    this.onTick(ctx);
+    this.ticks = 0;
+    this.ask(ctx);
   }
 
   /** Handles a seed's answer. Returns whether the join was waiting for it. */
-  onWelcome(ctx: Ctx, from: NodeId, { seed, actor, held }: Welcome): boolean {
+  onWelcome(ctx: Ctx, from: NodeId, { seed, actor, held, isJoining }: Welcome): boolean {
+    const isAwaited = this.unanswered.delete(seed) || this.failures.delete(seed);
     // A seed may be another name for this member's own address.
-    if (!this.unanswered.delete(seed) || from === ctx.self) return false;
-    this.hasAnswer = true;
+    if (!isAwaited || from === ctx.self) return false;
+    if (this.found !== "members") this.found = isJoining ? "newcomers" : "members";
     this.goals.set(from, held);
     this.strangers.set(from, actor);
     return true;
@@ -63,18 +73,19 @@ export class Joining {
   }
 
   onUnreachable(address: NodeId): void {
-    if (this.unanswered.delete(address)) this.failures.push({ address, reason: "unreachable" });
+    if (this.unanswered.delete(address)) this.failures.set(address, "unreachable");
   }
 
   /** Gives up on the seeds that have not answered in time. */
   onTimer(): void {
-    for (const address of this.unanswered) this.failures.push({ address, reason: "no answer in time" });
+    for (const address of this.unanswered) this.failures.set(address, "no answer in time");
     this.unanswered.clear();
   }
 
   /** Repeats the requests that may have been lost. Call it once per interval. */
   onTick(ctx: Ctx): void {
-    for (const seed of this.unanswered) ctx.sendEagerly(seed, { type: "hello", seed });
+    this.ticks++;
+    this.ask(ctx);
     this.source = undefined;
   }
 
@@ -89,18 +100,26 @@ export class Joining {
     }
     this.meet(ctx, membership);
     if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isMeeting) return;
+    if (this.found === "newcomers" && this.failures.size > 0 && this.ticks < GRACE_TICKS) return;
     // The neighbours pass writes and messages to this member, so they must not wait for gossip to learn of it.
     membership.greet(ctx, (address) => !this.met.has(address));
-    const failures = this.failures.splice(0);
-    const response: MeshResponse = this.hasAnswer ? { type: "done" } : { type: "alone", failures };
+    const failures = [...this.failures].map(([address, reason]) => ({ address, reason }));
+    const response: MeshResponse = { type: "joined", found: this.found, failures };
     for (const id of this.requests.splice(0)) ctx.replyEagerly(id, response);
     ctx.cancelTimer("seeds");
     this.met.clear();
-    this.hasAnswer = false;
+    this.failures.clear();
+    this.found = "nobody";
+    this.hasJoined = true;
   }
 
   protected hasHeardEnough(unanswered: number): boolean {
     return unanswered === 0;
+  }
+
+  private ask(ctx: Ctx): void {
+    const failed = this.found === "members" ? [] : this.failures.keys();
+    for (const seed of [...this.unanswered, ...failed]) ctx.sendEagerly(seed, { type: "hello", seed });
   }
 
   /**

@@ -81,6 +81,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     return this.swim!.isSmall;
   }
 
+  get hasSuspects(): boolean {
+    return this.swim!.states.suspicions.size > 0;
+  }
+
   /**
    * Starts SWIM with `actor` as this member's name. If the process had another name before, it keeps the members that
    * it knew, until SWIM finds them dead.
@@ -141,6 +145,16 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   /** The addresses of all other members. */
   others(ctx: Ctx): readonly NodeId[] {
     return [...this.actors.keys()].filter((address) => address !== ctx.self);
+  }
+
+  /** Whether a member that is alive or suspect has this address. */
+  hasAddress(address: NodeId): boolean {
+    return this.actors.has(address);
+  }
+
+  /** Looks for further failures while some member is suspected. Call it once per interval. */
+  callRoll(ctx: Ctx): void {
+    this.swim!.callRoll(new Embedded(ctx, this));
   }
 
   setTags(ctx: Ctx, tags: Tags): void {

@@ -35,6 +35,7 @@ import { Joining } from "./joining.ts";
 import { Journal } from "./journal.ts";
 import { Membership, type MembershipEvent } from "./membership.ts";
 import { Messaging } from "./messaging.ts";
+import { NEIGHBOURS } from "./neighbours.ts";
 import { Pruning } from "./pruning.ts";
 import { Replica, type StateHeader } from "./replica.ts";
 import type {
@@ -86,6 +87,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   private tickedAt = 0;
   private savedAt = 0;
   private leaving: RequestId[] = [];
+  /** Whether a message is waiting that pacing must not hold back. */
+  private hasExpress = false;
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
     this.config = Object.freeze(config);
@@ -143,6 +146,9 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "publish":
         this.messaging.publish(request);
         return ctx.replyEagerly(id, { type: "done" });
+      case "express":
+        this.express(ctx, request);
+        return ctx.replyEagerly(id, { type: "done" });
       case "write":
       case "increment":
       case "delete":
@@ -176,10 +182,10 @@ export class MeshNode implements Process<MeshVocabulary> {
         return this.onBroadcast(ctx, from, message.changes);
       case "published":
         return this.messaging.receive(ctx, from, message.batch);
-      case "hello": {
-        const [{ actor }, cursors] = [this, this.messaging.cursors(ctx, this.members)];
-        return ctx.sendEagerly(from, { type: "welcome", seed: message.seed, actor, held: replica.header, cursors });
-      }
+      case "direct":
+        return ctx.outputEagerly(message);
+      case "hello":
+        return this.onHello(ctx, from, message.seed);
       case "welcome":
         if (this.joining.onWelcome(ctx, from, message)) this.messaging.adopt(ctx, message.cursors);
         return;
@@ -199,6 +205,8 @@ export class MeshNode implements Process<MeshVocabulary> {
         return antiEntropy.onVersion(ctx, from, message, replica);
       case "changes":
         return this.onChanges(ctx, from, message.changes, message.isComplete);
+      case "want":
+        return ctx.sendEagerly(from, { type: "offer" });
       case "offer":
         return antiEntropy.transfer.start(ctx, from);
       case "pull":
@@ -260,7 +268,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
     this.flush(ctx);
     this.messaging.unblock(ctx);
-    if (this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
+    if (this.hasExpress || this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
     this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
     this.joining.settle(ctx, replica, membership, antiEntropy);
     this.handover.settle(ctx, replica, membership, this.joining.isActive);
@@ -282,6 +290,12 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { horizonMs } = this.replica.generation;
     const earliestMs = Math.max(horizonMs, bornMs(this.actor || (this.previous ?? "0"))) + 1;
     return actorBornAt(Math.max(this.wallMs(ctx), earliestMs), ctx.choose(2 ** 32));
+  }
+
+  private onHello(ctx: Ctx, from: NodeId, seed: NodeId): void {
+    const [{ actor }, held, isJoining] = [this, this.replica.header, !this.joining.hasJoined];
+    const cursors = this.messaging.cursors(ctx, this.members);
+    ctx.sendEagerly(from, { type: "welcome", seed, actor, held, cursors, isJoining });
   }
 
   private becomeNew(ctx: Ctx): void {
@@ -349,8 +363,21 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (dot !== undefined && !this.replica.hasSeen(dot)) this.antiEntropy.onGap(ctx, from, dot);
   }
 
+  private express(ctx: Ctx, { to, topic, data }: Extract<MeshRequest, { type: "express" }>): void {
+    // In a large mesh, direct messages would need a connection between every two members.
+    if (to === undefined || to === ctx.self || !this.membership.isSmall) {
+      this.hasExpress = true;
+      return this.messaging.publish({ topic, data });
+    }
+    // Send the earlier writes and messages first, so that this one follows them on the connection.
+    this.flush(ctx);
+    this.sendRound(ctx);
+    ctx.sendEagerly(to, { type: "direct", name: this.config.name, topic, data });
+  }
+
   private sendRound(ctx: Ctx): void {
     const { membership } = this;
+    this.hasExpress = false;
     const published = this.messaging.flush(ctx, this.actor);
     this.broadcast.release(ctx, published, membership.isSmall ? membership.others(ctx) : undefined);
   }
@@ -427,12 +454,15 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.antiEntropy.transfer.onTick(ctx, replica);
     this.journal.shorten(ctx, replica);
     membership.reconnect(ctx);
+    // If this tick is late, this member is overloaded, and the others' silence says nothing about them.
+    if (elapsedMs < 1.25 * intervalMs) membership.callRoll(ctx);
     // A suspicion changes the neighbours too, but causes no membership event.
     this.broadcast.setNeighbours(membership.onRings);
     this.joining.onTick(ctx);
     this.handover.onTick();
     const partners = membership.sample(ctx, 1);
-    this.messaging.onTick(ctx, partners, this.members);
+    // The broadcast loses many messages while members fail, so all neighbours then take part in their repair.
+    this.messaging.onTick(ctx, membership.hasSuspects ? membership.sample(ctx, NEIGHBOURS) : partners, this.members);
     for (const partner of partners) {
       this.antiEntropy.sendDigest(ctx, partner, replica, pruning, Math.floor(this.wallMs(ctx)));
     }
@@ -473,7 +503,6 @@ export class MeshNode implements Process<MeshVocabulary> {
     const decision = this.pruning.decide(replica, header, piece.weight);
     if (decision === "ignore") this.joining.onOutranked(from);
     else {
-      if (piece.offset === 0) replica.expect(header);
       replica.stage(piece.rows);
       if (piece.offset === 0) this.journal.append(ctx, { type: "state" });
       this.journal.append(ctx, { type: "rows", rows: piece.rows });

@@ -304,3 +304,20 @@ test("a member that writes without pause sends many writes in one message", () =
   });
   assert.ok(fast! < 0.5 * slow!, `${fast} and ${slow} bytes`);
 });
+
+test("a join does not wait for the data of a seed that has to give way after a long partition", () => {
+  const cluster = new Cluster("a b c");
+  for (const node of cluster.nodes) cluster.count(node, 1);
+  cluster.wait(0.2);
+  cluster.simulation.partition(["c"]);
+  cluster.count("c", 10);
+  cluster.wait(4);
+  cluster.simulation.crash("a");
+  cluster.simulation.heal();
+  cluster.simulation.sever("b", "c");
+  cluster.simulation.start("a");
+  let response = "none";
+  cluster.simulation.request("a", { type: "join" }, ({ type }) => (response = type));
+  cluster.wait(1);
+  assert.deepEqual([response, cluster.at("a").store.count(VISITS)], ["joined", 3]);
+});

@@ -75,7 +75,7 @@ test("a member that finds the mesh late gets the messages since its start, and n
   mesh.simulation.runFor(50);
   mesh.simulation.partition(["late"]);
   mesh.join("late");
-  assert.equal(mesh.responses.get("late"), "alone");
+  assert.equal(mesh.at("late").members.size, 1);
   mesh.publish("a", "new");
   mesh.simulation.heal();
   mesh.simulation.runFor(30_000);

@@ -171,6 +171,12 @@ test("a member passes over the messages from before its start, whether or not th
   }
 });
 
+test("once a member has delivered a message, it passes over none of the following ones, however old they are", () => {
+  const a = new Peer("a").startAt(50).tickAt(100).receive(1);
+  a.ask(new Peer("p").receive(1, 2).tickAt(100), resend(1));
+  assert.deepEqual(a.got, [1, 2]);
+});
+
 test("a message keeps its age when a repair passes it on", () => {
   const b = new Peer("b").tickAt(100);
   b.ask(new Peer("p").receive(1).tickAt(100), resend(0));

@@ -7,6 +7,12 @@
  * ones next to it on each ring. This is the monitoring topology of Rapid (Suresh et al., _Stable and consistent
  * membership at scale with Rapid_, 2018, §4.1): every member is watched by about six others, news crosses the mesh in a
  * logarithmic number of hops, and a join or a leave changes only six members' neighbours.
+ *
+ * SWIM probes one member at a time, and more slowly after each failed probe. If many members fail together, it would
+ * take minutes to get past them on the rings, and the survivors would be cut off from each other. So while any member is
+ * suspected, each member holds a _roll call_ (mesh-R29): it pings all its neighbours at once, and suspects those that do
+ * not answer. Behind each run of suspects it pings twice as many further members, so that it crosses a gap in a
+ * logarithmic number of steps.
  */
 
 import { type MemberRecord, type Name, Swim, type SwimConfig, type SwimVocabulary } from "@quorate/gossip";
@@ -23,6 +29,10 @@ export const SMALL_MESH = 16;
 const RINGS = [0, 1, 2];
 /** Both directions of each ring. Direction `d` runs along ring `d >> 1`, backwards if `d` is odd. */
 const DIRECTIONS = [0, 1, 2, 3, 4, 5];
+/** The usual number of a member's neighbours in a large mesh. */
+export const NEIGHBOURS: number = DIRECTIONS.length;
+/** A member that has not answered a roll call is suspected after this many intervals. */
+const SILENT_TICKS = 2;
 
 /** A SWIM node that probes and gossips only among its neighbours. */
 export class NeighbourSwim extends Swim {
@@ -32,6 +42,10 @@ export class NeighbourSwim extends Swim {
   /** The closest member in each direction, or `undefined` if it has to be searched for. */
   private readonly closest: (Name | undefined)[] = DIRECTIONS.map(() => undefined);
   private probes = 0;
+  /** The members that have not answered a roll call, as they were when it began, and for how many intervals. */
+  private readonly silent: Map<NodeId, { readonly member: MemberRecord; ticks: number }> = new Map();
+  /** The members that the roll call has pinged in this interval. */
+  private readonly called: Set<Name> = new Set();
 
   constructor(config: SwimConfig, self: NodeId) {
     super(config);
@@ -54,6 +68,26 @@ export class NeighbourSwim extends Swim {
   remove(name: Name): void {
     this.distances.delete(name);
     for (const d of DIRECTIONS) if (this.closest[d] === name) this.closest[d] = undefined;
+  }
+
+  override onMessage(ctx: Ctx, from: NodeId, message: SwimVocabulary["Message"]): void {
+    this.silent.delete(from);
+    super.onMessage(ctx, from, message);
+  }
+
+  /** A member that refuses the roll call's connection is suspected at once, and the roll call goes on behind it. */
+  override onUnreachable(ctx: Ctx, address: NodeId): void {
+    super.onUnreachable(ctx, address);
+    if (!this.silent.has(address)) return;
+    this.suspect(ctx, address);
+    this.callNext(ctx);
+  }
+
+  /** Suspects the members that have stayed silent, and pings again. Call it once per interval. */
+  callRoll(ctx: Ctx): void {
+    for (const [address, call] of this.silent) if (++call.ticks >= SILENT_TICKS) this.suspect(ctx, address);
+    this.called.clear();
+    this.callNext(ctx);
   }
 
   /** Picks random neighbours that match `filter`. */
@@ -90,6 +124,41 @@ export class NeighbourSwim extends Swim {
       if (member !== undefined) found.push(member);
     }
     return found;
+  }
+
+  private suspect(ctx: Ctx, address: NodeId): void {
+    const { name: node, incarnation } = this.silent.get(address)!.member;
+    this.silent.delete(address);
+    this.states.onSuspect(ctx, { type: "suspect", node, incarnation, from: this.config.name });
+  }
+
+  private callNext(ctx: Ctx): void {
+    if (this.states.suspicions.size === 0 || this.states.leaving) return;
+    for (const member of DIRECTIONS.flatMap((d) => this.rollOf(d))) {
+      if (!this.called.has(member.name)) this.call(ctx, member);
+    }
+  }
+
+  /** The members to ping in one direction: the closest one, or the closest suspects and twice as many behind them. */
+  private rollOf(d: number): readonly MemberRecord[] {
+    const closest = this.members.get((this.closest[d] ??= this.search(d, () => true)) ?? "");
+    if (closest?.state === "alive") return [closest];
+    const ring = [...this.distances]
+      .toSorted(([, a], [, b]) => a[d]! - b[d]!)
+      .flatMap(([name]) => this.members.get(name) ?? []);
+    const suspects = ring.findIndex(({ state }) => state === "alive");
+    return suspects < 0 ? ring : ring.slice(0, 3 * suspects);
+  }
+
+  private call(ctx: Ctx, member: MemberRecord): void {
+    const { name: node, address, incarnation, state } = member;
+    const from = this.config.name;
+    this.called.add(node);
+    if (!this.silent.has(address)) this.silent.set(address, { member, ticks: 0 });
+    // No probe has the sequence number 0. A suspect hears of the suspicion first, so that its ack carries the refutation.
+    const ping = { type: "ping", seq: 0, node, source: { name: from, address: ctx.self } } as const;
+    const parts = state === "alive" ? [ping] : [{ type: "suspect", node, incarnation, from } as const, ping];
+    ctx.sendEagerly(address, { type: "packet", parts, checksum: false });
   }
 
   private search(direction: number, matches: (name: Name) => boolean): Name | undefined {

@@ -173,13 +173,6 @@ export class Replica {
     this.store.stage(rows, (dot) => this.hasSeen(dot));
   }
 
-  /** Frees the buffer of the early changes that an arriving state includes, to make room for those that follow it. */
-  expect({ version }: StateHeader): void {
-    for (const changes of this.early.values()) {
-      for (const { dot } of changes.values()) if (version.has(dot.actor, dot.counter)) this.dropEarly(dot);
-    }
-  }
-
   /**
    * Merges the state that {@link stage} has collected from another replica. That replica must have pruned every actor
    * that this one has pruned. If it has pruned further actors, its state must include all of their changes that this

@@ -1,7 +1,7 @@
 /** Configuration, messages, records and requests of a member of the mesh. */
 
 import type { Actor, Dot, VersionVector } from "@quorate/clocks";
-import type { BroadcastVocabulary, JoinFailure, SwimVocabulary } from "@quorate/gossip";
+import type { BroadcastVocabulary, SwimVocabulary } from "@quorate/gossip";
 import type { Context, NodeId, VocabularyOf, RequestId } from "@quorate/kernel";
 
 import type { Change, Collection, Increment, Write } from "./change.ts";
@@ -81,6 +81,16 @@ export interface Welcome {
   readonly held: StateHeader;
   /** The sequence number that the seed has reached for each publisher. The new member starts from there. */
   readonly cursors: VersionVector;
+  /** Whether the seed has not completed its own join, so that it may still lack the mesh's data. */
+  readonly isJoining: boolean;
+}
+
+/** Who has answered a join: no seed, only seeds that were joining too, or at least one that had joined. */
+export type Found = "nobody" | "newcomers" | "members";
+
+export interface SeedFailure {
+  readonly address: NodeId;
+  readonly reason: "unreachable" | "no answer in time";
 }
 
 /** Asks the receiver to take over the data of the sender, which is leaving. */
@@ -137,6 +147,8 @@ export type MeshMessage =
   /** The sender's own changes and messages. In a small mesh it sends them straight to every other member. */
   | { readonly type: "written"; readonly changes: readonly Change[] }
   | { readonly type: "published"; readonly batch: MessageBatch }
+  /** A message for the receiver alone. It has no sequence number, so it is not sent again if it is lost. */
+  | ({ readonly type: "direct"; readonly name: string } & Publication)
   /** Asks a seed what it holds. */
   | { readonly type: "hello"; readonly seed: NodeId }
   | Welcome
@@ -160,6 +172,8 @@ export type MeshMessage =
   | { readonly type: "changes"; readonly changes: readonly Change[]; readonly isComplete: boolean }
   /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole state. */
   | { readonly type: "offer" }
+  /** Asks for an `offer`, because the sender needs the state of the receiver's generation. */
+  | { readonly type: "want" }
   | Pull
   | Piece
   /**
@@ -212,6 +226,11 @@ export type MeshRequest =
   | { readonly type: "tags"; readonly tags: Tags }
   /** Broadcasts a message to all members, including this one. Answered at once. */
   | ({ readonly type: "publish" } & Publication)
+  /**
+   * Publishes a message that somebody is waiting for, so pacing does not hold it back. If only the member at `to` needs
+   * it, a small mesh sends it to that member alone, and does not repair its loss (mesh-R28). Answered at once.
+   */
+  | ({ readonly type: "express"; readonly to: NodeId | undefined } & Publication)
   /** Writes or deletes a key. It takes effect on the local replica and is answered at once. */
   | ({ readonly type: "write" } & Write)
   | ({ readonly type: "increment" } & Increment)
@@ -230,8 +249,8 @@ export type MeshRequest =
 
 export type MeshResponse =
   | { readonly type: "done" }
-  /** No seed has answered. The member works alone, and tries them again. */
-  | { readonly type: "alone"; readonly failures: readonly JoinFailure[] }
+  /** The join is complete. The member keeps trying the seeds that have failed. */
+  | { readonly type: "joined"; readonly found: Found; readonly failures: readonly SeedFailure[] }
   /** No member has taken the data over, because all others are leaving too or cannot be reached, or there are none. */
   | { readonly type: "last" }
   | { readonly type: "timeout"; readonly replicas: number }
@@ -245,6 +264,8 @@ export type MeshOutput =
   | { readonly type: "join" | "leave" | "update"; readonly member: Member }
   /** Delivers a publisher's next messages. */
   | { readonly type: "messages"; readonly batch: MessageBatch }
+  /** Delivers a message that the member with this name has sent to this one alone. */
+  | ({ readonly type: "direct"; readonly name: string } & Publication)
   /** This member skips a publisher's next `count` messages, because they are no longer kept. */
   | { readonly type: "missed"; readonly publisher: Actor; readonly count: number }
   /** This member's clock is at least this far ahead of most others', or behind them if the number is negative. */

@@ -44,6 +44,18 @@ export function checkKey(what: string, key: string): string {
   return checkSize(what, key, KEY_BYTES);
 }
 
+/** The names of Quorate's own data begin with this character. Applications neither see nor change that data. */
+export const RESERVED = "\0";
+
+/**
+ * Validates the name of an application's value, and returns it.
+ * @throws TypeError, or RangeError if it is too long.
+ */
+export function checkName(name: string): string {
+  if (checkKey("a name", name).startsWith(RESERVED)) throw new TypeError("a name must not begin with a NUL character");
+  return name;
+}
+
 /** Validates a key that is only looked up. It may have any length, because it is then simply not found. */
 export function checkString(what: string, key: string): string {
   if (typeof key !== "string") throw new TypeError(`${what} must be a string`);

@@ -37,4 +37,6 @@ export class MeshError extends QuorateError {
 export interface Warning {
   readonly reason: "wrongSecret" | "wrongType" | "alone" | "missed" | "unreachable" | "timeout" | "lastCopy" | "clock";
   readonly message: string;
+  /** The other end of the connection that the warning is about, if it is about one. */
+  readonly address?: string;
 }

@@ -175,6 +175,22 @@ test("a wrong or missing secret is an error", async (t) => {
   assert.equal(a.members.length, 1);
 });
 
+test("a seed with another secret is an error, although another seed has answered", async (t) => {
+  const secret = "a mistyped secret";
+  const [old, fresh] = await Promise.all([
+    member(t, "old", { secret: "a secret of the mesh" }),
+    member(t, "fresh", { secret }),
+  ]);
+  await assert.rejects(member(t, "b", { secret, seeds: [old.address, fresh.address] }), { reason: "wrongSecret" });
+});
+
+test("a seed that has failed causes a warning, although another one has answered", async (t) => {
+  const [gone, a, logger] = [await member(t, "gone"), await member(t, "a"), new Warnings()];
+  await gone.close();
+  await member(t, "b", { seeds: [gone.address, a.address], logger });
+  assert.ok((await logger.of("unreachable")).startsWith(`some seeds have not answered (${gone.address}: unreachable)`));
+});
+
 test("values are not readable on the wire", async (t) => {
   const seen: Buffer[] = [];
   let port = 0;

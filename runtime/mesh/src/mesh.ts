@@ -7,16 +7,19 @@ import {
   collectionOf,
   DATA_TYPES,
   type DataType,
+  type Found,
   type Member,
   type MeshOutput,
   nameOf,
   ownerOf,
+  type SeedFailure,
   type Tags,
   typeOf,
 } from "@quorate/mesh";
 
 import {
   checkKey,
+  checkName,
   checkString,
   type Json,
   MeshCounter,
@@ -24,6 +27,7 @@ import {
   MeshRegister,
   MeshSet,
   NamedValue,
+  RESERVED,
 } from "./data-types.ts";
 import { MeshError, type Warning } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
@@ -103,7 +107,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * once.
    */
   private readonly conflicts = new Set<string>();
-  private wrongSecret: Warning | undefined;
+  /** The warnings about a wrong secret that have come during the join. */
+  private readonly wrongSecrets: Warning[] = [];
+  /** The Socket.IO adapter's requests that wait for other members' answers. */
+  private readonly requests = new Set<Promise<void>>();
   private closing: Promise<void> | undefined;
 
   private constructor(settings: MeshSettings) {
@@ -121,7 +128,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
 
   /**
    * Starts a member. It resolves once each seed has answered or failed, and the member has all data that those seeds
-   * held when they answered. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
+   * held when they answered. It warns about the seeds that have failed, and keeps trying them. If none answers, it
+   * starts alone.
    * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
    *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
    *   within `timeoutMs` (by default 30 s), or `cancelled`.
@@ -282,7 +290,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const { member } = this;
     const all = member.node.replica.store.collections(checkKey("a prefix", prefix));
     const collections = all.filter((collection) => new NamedValue(member, collection).hasData);
-    return [...new Set(collections.map(nameOf))].toSorted();
+    return [...new Set(collections.map(nameOf))].filter((name) => !name.startsWith(RESERVED)).toSorted();
   }
 
   /**
@@ -293,7 +301,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   delete(name: string, ...more: never[]): void {
     refuseOptions(more, "it deletes all data with this name");
-    checkKey("a name", name);
+    checkName(name);
     for (const type of DATA_TYPES) new NamedValue(this.member, collectionOf(type, name)).clear();
   }
 
@@ -348,16 +356,25 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (member.closed === undefined) await member.updateSeeds();
     if (member.closed !== undefined) throw member.closed;
     const response = await member.request({ type: "join" });
-    if (response.type === "stopped") throw member.closed!;
-    if (response.type !== "alone" || response.failures.length === 0) return;
-    if (this.wrongSecret !== undefined) throw new MeshError("wrongSecret", this.wrongSecret.message);
-    const seeds = response.failures
-      .map(({ address, reason }) => `${address}: ${member.seedFaults.get(address) ?? reason}`)
+    if (response.type !== "joined") throw member.closed!;
+    if (response.failures.length > 0) this.reportSeeds(response.found, response.failures);
+  }
+
+  /** @throws MeshError `wrongSecret` if that is why a seed has failed. */
+  private reportSeeds(found: Found, failures: readonly SeedFailure[]): void {
+    // A seed that accepts our secret but connects with another one only seems silent, because we refuse its answer. A
+    // stranger can cause the same warning, so it counts only if no member of the mesh has answered.
+    const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
+    const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
+    if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
+    const seeds = failures
+      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
       .join(", ");
-    this.warn({
-      reason: "unreachable",
-      message: `no seed has answered (${seeds}); this member is alone until one does`,
-    });
+    const message =
+      found === "nobody"
+        ? `no seed has answered (${seeds}); this member is alone until one does`
+        : `some seeds have not answered (${seeds}); if they are running, this member may lack their data until they do`;
+    this.warn({ reason: "unreachable", message });
   }
 
   private async handOver(timeoutMs: number): Promise<void> {
@@ -367,7 +384,9 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const hadOthers = member.node.members.size > 1;
     const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
-    const outcome = (await atMost(timeoutMs * HANDOVER_SHARE, response)) ? (await response).type : "timeout";
+    const waitMs = timeoutMs * HANDOVER_SHARE;
+    const [hasEnded] = await Promise.all([atMost(waitMs, response), atMost(waitMs, Promise.all(this.requests))]);
+    const outcome = hasEnded ? (await response).type : "timeout";
     if (outcome === "timeout" && hadOthers) {
       const message = "no other member has confirmed in time that it has this member's data, so some of it may be lost";
       this.warn({ reason: "lastCopy", message });
@@ -388,18 +407,20 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   private place(type: DataType, name: string): NamedValue {
-    const place = new NamedValue(this.member, collectionOf(type, checkKey("a name", name)));
+    const place = new NamedValue(this.member, collectionOf(type, checkName(name)));
     place.checkType();
     return place;
   }
 
   private onOutput(output: MeshOutput): void {
     if (output.type === "messages") return this.topics.deliver(output.batch);
+    if (output.type === "direct") return this.topics.deliver({ name: output.name, messages: [output] });
     if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
     if (output.type === "clock") return this.warn(clockWarning(output.aheadMs));
     if (output.type === "pruned") return this.later(() => this.announce("pruned"));
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
+    if (name.startsWith(RESERVED)) return;
     const place = new NamedValue(this.member, output.collection);
     const conflict = place.hasData ? place.conflict() : undefined;
     if (conflict !== undefined && !this.conflicts.has(name))
@@ -429,8 +450,43 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /** @internal */
+  get isClosed(): boolean {
+    return this.member.closed !== undefined;
+  }
+
+  /**
+   * Makes `close` wait, within its timeout, until the returned function is called.
+   * @internal
+   */
+  delayClose(): () => void {
+    let finish: () => void;
+    const request = new Promise<void>((resolve) => (finish = resolve));
+    this.requests.add(request);
+    return () => {
+      this.requests.delete(request);
+      finish();
+    };
+  }
+
+  /**
+   * Returns a presence list that the application cannot see or delete.
+   * @internal
+   */
+  reservedPresence(name: string): MeshPresence {
+    return new MeshPresence(new NamedValue(this.member, collectionOf("presence", RESERVED + name)));
+  }
+
+  /**
+   * Publishes a message that somebody is waiting for, without pacing. `to` is the address of the only member that needs it.
+   * @internal
+   */
+  express(topic: string, message: Uint8Array, to?: string): void {
+    this.member.write({ type: "express", to, ...publicationOf(topic, message) });
+  }
+
+  /** @internal */
   warn(warning: Warning): void {
-    if (warning.reason === "wrongSecret") this.wrongSecret = warning;
+    if (warning.reason === "wrongSecret" && this.backlog !== undefined) this.wrongSecrets.push(warning);
     this.later(() => this.settings.logger.warn({ reason: warning.reason }, warning.message));
   }
 

@@ -59,7 +59,7 @@ export class Topics {
    * Passes each message to the subscribers of its topic. Every call gets a microtask of its own, so that it runs
    * outside the protocol's step.
    */
-  deliver({ name, messages }: MessageBatch): void {
+  deliver({ name, messages }: Pick<MessageBatch, "name" | "messages">): void {
     for (const { topic, data } of messages) {
       for (const subscription of this.subscriptions.get(topic)) {
         queueMicrotask(() => {

@@ -194,6 +194,7 @@ export class Transport {
       WRONG_KEY.test(reason)
         ? {
             reason: "wrongSecret",
+            address,
             message: `${address} has a different secret: each member must accept the first secret of every other`,
           }
         : { reason: "unreachable", message: `a connection from ${address} failed: ${reason}` },

@@ -185,7 +185,7 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     client.on("reverse", (bytes, answer) => answer(bytes.reverse()));
     near.on("ask", (answer) => answer("near"));
     await once(client, "connect");
-    while ((await far.sockets.adapter.serverCount()) < 2) await once(second, "change");
+    while ((await far.sockets.adapter.serverCount()) < 2) await new Promise(setImmediate);
     const sockets = await far.timeout(60_000).fetchSockets();
     const [reversed] = await far.timeout(60_000).emitWithAck("reverse", Buffer.of(1, 2));
     console.log(sockets[0].id === client.id, [...reversed], await far.serverSideEmitWithAck("ask"));

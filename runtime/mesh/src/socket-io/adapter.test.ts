@@ -2,17 +2,18 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
+import { Server, type ServerOptions } from "socket.io";
 
-import { member, Warnings } from "../mesh.fixture.ts";
+import { dropMessages, member, Warnings } from "../mesh.fixture.ts";
 import { createAdapter } from "./adapter.ts";
 import { connect, meshOf, next, serve } from "./servers.fixture.ts";
 import { Wire } from "./wire.ts";
 
 /** Starts two servers, in a mesh that has a third member without Socket.IO. */
-async function twoServers(t: TestContext, timeoutMs = 60_000) {
+async function twoServers(t: TestContext, timeoutMs = 60_000, options: Partial<ServerOptions> = {}) {
   const meshes = await meshOf(t, 3);
-  const near = await serve(t, createAdapter(meshes[0]!, { timeoutMs }));
-  const far = await serve(t, createAdapter(meshes[1]!, { timeoutMs }));
+  const near = await serve(t, createAdapter(meshes[0]!, { timeoutMs }), options);
+  const far = await serve(t, createAdapter(meshes[1]!, { timeoutMs }), options);
   for (const { sockets } of [near, far]) await until(async () => (await sockets.adapter.serverCount()) === 2);
   return { meshes, near, far };
 }
@@ -70,7 +71,7 @@ test("fetchSockets returns an answer that is larger than a message of the mesh",
   );
 });
 
-test("a request waits only for the instances that serve its namespace, whatever that is called", async (t) => {
+test("a request succeeds although another instance lacks its namespace, whatever that is called", async (t) => {
   const { near, far } = await twoServers(t);
   for (const server of [near, far]) server.of(/^\/team-/);
   for (const name of ["/team-1", `/team-${"x".repeat(2000)}`]) {
@@ -79,6 +80,93 @@ test("a request waits only for the instances that serve its namespace, whatever 
     assert.equal((await near.of(name).fetchSockets()).length, 1);
     assert.deepEqual(await near.of(name).timeout(60_000).emitWithAck("ask"), ["here"]);
   }
+});
+
+test("a request reaches a namespace that another instance has opened, without any news of that", async (t) => {
+  const { near, far } = await twoServers(t);
+  dropMessages(t, ({ type }) => type === "written" || type === "changes");
+  for (const server of [near, far]) server.of(/^\/team-/);
+  await connect(t, far, "/team-1");
+  assert.equal((await near.of("/team-1").fetchSockets()).length, 1);
+});
+
+test("a handler of disconnect can fetch the sockets of a namespace that has been cleaned up", async (t) => {
+  const { near, far } = await twoServers(t, 60_000, { cleanupEmptyChildNamespaces: true });
+  far.of(/^\/team-/);
+  const fetched = new Promise<unknown[]>((resolve) => {
+    near.of(/^\/team-/).on("connection", (socket) => socket.on("disconnect", () => resolve(socket.nsp.fetchSockets())));
+  });
+  await connect(t, far, "/team-1");
+  (await connect(t, near, "/team-1")).close();
+  assert.equal((await fetched).length, 1);
+});
+
+test("requests from before, during and after the close of Socket.IO succeed, and the mesh waits for them", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  const fetches: Promise<unknown[]>[] = [];
+  near.on("connection", (socket) => socket.on("disconnect", () => void fetches.push(near.fetchSockets())));
+  await Promise.all([connect(t, near), connect(t, far)]);
+  const asked = new Promise<(answer: string) => void>((resolve) => far.on("slow", resolve));
+  const slow = near.serverSideEmitWithAck("slow");
+  fetches.push(near.fetchSockets());
+  await near.close();
+  fetches.push(near.fetchSockets());
+  const request = t.mock.method(meshes[0]!["member"], "request");
+  const closed = meshes[0]!.close({ timeoutMs: 60_000 });
+  assert.deepEqual(
+    (await Promise.all(fetches)).map(({ length }) => length),
+    [2, 1, 1],
+  );
+  // Let the handover end, and check that the member does not go on to leave.
+  await request.mock.calls[0]!.result;
+  await new Promise(setImmediate);
+  assert.equal(request.mock.callCount(), 1);
+  (await asked)("late");
+  assert.deepEqual(await slow, ["late"]);
+  await closed;
+});
+
+test("a server that has closed can still ask, and is no longer asked", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  await connect(t, far);
+  await near.close();
+  assert.equal(meshes[0]!.listenerCount("leave"), 0);
+  assert.equal((await near.fetchSockets()).length, 1);
+  assert.equal(await far.sockets.adapter.serverCount(), 1);
+});
+
+test("the answer of a server that was not yet listed at the time of the request does not count", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  const asked = new Promise<(answer: string) => void>((resolve) => far.on("ask", resolve));
+  const answers = near.serverSideEmitWithAck("ask");
+  const late = new Server({ adapter: createAdapter(meshes[2]!) });
+  await new Promise((resolve) => late.on("ask", (answer) => resolve(answer("late"))));
+  // This answer follows the first one on the connection.
+  late.on("echo", (answer) => answer());
+  far.on("echo", (answer) => answer());
+  await until(async () => (await near.sockets.adapter.serverCount()) === 3);
+  await near.serverSideEmitWithAck("echo");
+  (await asked)("far");
+  assert.deepEqual(await answers, ["far"]);
+});
+
+test("an application that deletes all its data does not delete the list of servers", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  await connect(t, far);
+  assert.deepEqual(meshes[0]!.names(), []);
+  assert.throws(() => meshes[0]!.delete("\0socket.io"), TypeError);
+  assert.equal((await near.fetchSockets()).length, 1);
+});
+
+test("an answer goes only to the member that has asked", async (t) => {
+  const { meshes, near } = await twoServers(t);
+  const types: string[] = [];
+  dropMessages(t, ({ type }, from) => from === meshes[1]!.address && types.push(type) < 0);
+  await near.fetchSockets();
+  assert.deepEqual(
+    types.filter((type) => type === "direct" || type === "published"),
+    ["direct"],
+  );
 });
 
 test("a local broadcast with acknowledgements does not wait for other instances", async (t) => {
@@ -115,7 +203,7 @@ test("applications with different keys do not see each other", async (t) => {
   assert.deepEqual(await blog.fetchSockets(), []);
 });
 
-test("after the mesh has closed, a broadcast reaches the instance's own clients, with one warning", async (t) => {
+test("after the mesh has closed, Socket.IO serves the instance's own clients, with one warning", async (t) => {
   const logger = new Warnings();
   const mesh = await member(t, "a", { logger });
   const server = await serve(t, createAdapter(mesh));
@@ -125,6 +213,9 @@ test("after the mesh has closed, a broadcast reaches the instance's own clients,
     server.emit("e", value);
     assert.equal(await next(client, "e"), value);
   }
+  server.of(/^\/team-/);
+  await connect(t, server, "/team-1");
+  assert.equal((await server.of("/team-1").fetchSockets()).length, 1);
   assert.deepEqual(
     logger.all.map(({ reason }) => reason),
     ["alone"],
@@ -136,4 +227,9 @@ test("a long message of which a part is lacking is dropped, and is not mixed wit
   const [first, second, third] = ["a", "b", "c"].map((letter) => sender.encode([letter.repeat(300_000)], false));
   const decoded = [first![0]!, second![1]!, ...third!].map((part) => receiver.decode(part)?.message);
   assert.deepEqual(decoded, [undefined, undefined, undefined, ["c".repeat(300_000)]]);
+});
+
+test("numbers that JSON lacks reach the parser of another instance", () => {
+  const values = { numbers: [Number.NaN, Infinity, -Infinity, 1] };
+  assert.deepEqual(new Wire().decode(new Wire().encode(values, true)[0]!)?.message, values);
 });

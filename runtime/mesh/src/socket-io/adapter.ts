@@ -9,11 +9,11 @@ import { packageFault } from "@quorate/service/optional-packages";
 import { type Namespace, Server, type ServerOptions, type Socket } from "socket.io";
 
 import { Mesh } from "../mesh.ts";
-import { Channel, type Reply } from "./channel.ts";
+import { Channel, type Receiver, type Reply } from "./channel.ts";
 
 export interface MeshAdapterOptions {
   /**
-   * The prefix of the topics and presence lists that the adapter uses in the mesh. Give each application its own, if
+   * The prefix of the topic that the adapter uses in the mesh. Give each application its own, if
    * several share a mesh. The default is `socket.io`.
    */
   readonly key?: string | undefined;
@@ -40,7 +40,6 @@ type Message =
   | { readonly type: "join" | "leave"; readonly to: Selection; readonly rooms: Room[] }
   | { readonly type: "disconnect"; readonly to: Selection; readonly close: boolean }
   | { readonly type: "fetch"; readonly to: Selection }
-  | { readonly type: "rooms" }
   | { readonly type: "emit" | "emitWithAck"; readonly packet: [string, ...unknown[]] };
 
 /** An instance first says how many of its clients got an event, and then passes on each client's acknowledgement. */
@@ -75,26 +74,36 @@ export function createAdapter(mesh: Mesh, options: MeshAdapterOptions = {}): Ser
   }
   const fault = packageFault(["socket.io"], import.meta.url);
   if (fault !== undefined) throw new TypeError(fault);
+  const channels = new WeakMap<Server, Channel<Message>>();
   // Socket.IO calls this with `new` for each namespace, so it cannot be an arrow function.
   return function (namespace: Namespace) {
-    return new MeshAdapter(namespace, mesh, key, timeoutMs);
+    const { server } = namespace;
+    const channel: Channel<Message> =
+      channels.get(server) ??
+      new Channel(mesh, key, (name) => {
+        const adapter = server._nsps.get(name)?.adapter;
+        return adapter instanceof MeshAdapter && adapter.channel === channel ? adapter : undefined;
+      });
+    channels.set(server, channel);
+    return new MeshAdapter(namespace, channel, timeoutMs);
   };
 }
 
-class MeshAdapter extends MemoryAdapter {
+class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
+  readonly channel: Channel<Message>;
   private readonly namespace: Namespace;
-  private readonly channel: Channel<Message>;
   private readonly timeoutMs: number;
 
-  constructor(namespace: Namespace, mesh: Mesh, key: string, timeoutMs: number) {
+  constructor(namespace: Namespace, channel: Channel<Message>, timeoutMs: number) {
     super(namespace);
     this.namespace = namespace;
     this.timeoutMs = timeoutMs;
-    this.channel = new Channel(mesh, key, namespace.name, (message, reply) => this.onMessage(message, reply));
+    this.channel = channel;
   }
 
   override close(): void {
-    this.channel.close();
+    // Dynamic namespaces come and go, but the main one closes only with its server.
+    if (this.namespace.name === "/") this.channel.close();
   }
 
   override serverCount(): Promise<number> {
@@ -102,7 +111,8 @@ class MeshAdapter extends MemoryAdapter {
   }
 
   override broadcast(packet: object, options: BroadcastOptions): void {
-    if (!isLocal(options)) this.channel.send({ type: "broadcast", to: selectionOf(options), packet }, true);
+    if (!isLocal(options))
+      this.channel.send(this.namespace.name, { type: "broadcast", to: selectionOf(options), packet }, true);
     super.broadcast(packet, options);
   }
 
@@ -121,41 +131,39 @@ class MeshAdapter extends MemoryAdapter {
     if (isLocal(options)) for (const _ of this.channel.others) onCount(0);
     else {
       const message = { type: "broadcastWithAck", to: selectionOf(options), packet } as const;
-      this.channel.ask(message, options.flags?.timeout ?? 0, { onAnswer, onGone: () => onCount(0) }, true);
+      const answers = { onAnswer, onAbsent: () => onCount(0) };
+      this.channel.ask(this.namespace.name, message, options.flags?.timeout ?? 0, answers, true);
     }
     super.broadcastWithAck(packet, options, onCount, onAck);
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options)) this.channel.send({ type: "join", to: selectionOf(options), rooms });
+    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "join", to: selectionOf(options), rooms });
     super.addSockets(options, rooms);
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!isLocal(options)) this.channel.send({ type: "leave", to: selectionOf(options), rooms });
+    if (!isLocal(options)) this.channel.send(this.namespace.name, { type: "leave", to: selectionOf(options), rooms });
     super.delSockets(options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
-    if (!isLocal(options)) this.channel.send({ type: "disconnect", to: selectionOf(options), close });
+    if (!isLocal(options))
+      this.channel.send(this.namespace.name, { type: "disconnect", to: selectionOf(options), close });
     super.disconnectSockets(options, close);
   }
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
-    const own: unknown[] = await super.fetchSockets(options);
+    const own: Promise<unknown[]> = super.fetchSockets(options);
     if (isLocal(options)) return own;
     const message = { type: "fetch", to: selectionOf(options) } as const;
-    return own.concat(...(await this.collect(message, options.flags?.timeout ?? this.timeoutMs)));
-  }
-
-  /** Returns the rooms of all instances. The Redis adapter has this method too. */
-  async allRooms(): Promise<Set<unknown>> {
-    return new Set([...this.rooms.keys(), ...(await this.collect({ type: "rooms" }, this.timeoutMs)).flat()]);
+    const others = await this.collect(message, options.flags?.timeout ?? this.timeoutMs);
+    return (await own).concat(...others);
   }
 
   override serverSideEmit(packet: [string, ...unknown[]]): void {
     const callback = packet.at(-1);
-    if (typeof callback !== "function") return this.channel.send({ type: "emit", packet });
+    if (typeof callback !== "function") return this.channel.send(this.namespace.name, { type: "emit", packet });
     const [event, ...values] = packet;
     const message: Message = { type: "emitWithAck", packet: [event, ...values.slice(0, -1)] };
     this.gather(message, this.timeoutMs, (error, answers) => queueMicrotask(() => callback(error, answers)));
@@ -175,10 +183,13 @@ class MeshAdapter extends MemoryAdapter {
       const text = `timeout reached: only ${answers.length} of ${answers.length + missing} other instances have answered`;
       done(new QuorateError("unavailable", text, message.type === "emitWithAck" ? "unknown" : "never"), answers);
     };
-    this.channel.ask(message, timeoutMs, { onAnswer: (answer) => answers.push(answer) > 0, onEnd });
+    this.channel.ask(this.namespace.name, message, timeoutMs, {
+      onAnswer: (answer) => answers.push(answer) > 0,
+      onEnd,
+    });
   }
 
-  private onMessage(message: Message, reply: Reply): Promise<void> | void {
+  onMessage(message: Message, reply: Reply): Promise<void> | void {
     switch (message.type) {
       case "broadcast":
         return super.broadcast(message.packet, optionsOf(message.to));
@@ -194,8 +205,6 @@ class MeshAdapter extends MemoryAdapter {
         return super.disconnectSockets(optionsOf(message.to), message.close);
       case "fetch":
         return super.fetchSockets(optionsOf(message.to)).then((sockets: Socket[]) => reply(sockets.map(detailsOf)));
-      case "rooms":
-        return reply([...this.rooms.keys()]);
       case "emit":
         return this.namespace._onServerSideEmit(message.packet);
       case "emitWithAck":

@@ -1,143 +1,192 @@
 /**
- * Connects the adapters of one Socket.IO namespace on all instances. It carries their messages, and collects the answers
- * to a request from the instances that serve the namespace. Those are listed in a presence, because a member of the mesh
- * need not run Socket.IO, and a dynamic namespace exists only where a client has asked for it.
+ * Connects one Socket.IO server with those of the other instances. It carries the messages of all its namespaces, and
+ * collects the answers to requests.
+ *
+ * The servers are listed in a presence, because a member of the mesh need not run Socket.IO. A request goes to all of
+ * them, and one that lacks the namespace says so. A list for each namespace would always be a little out of date, because
+ * a dynamic namespace appears at the moment when a client asks for it.
  */
 
-import { createHash } from "node:crypto";
+import { startTimer } from "@quorate/calls";
 
-import { hasCode, startTimer } from "@quorate/calls";
-
+import type { MeshPresence } from "../data-types.ts";
 import type { Mesh } from "../mesh.ts";
 import { Wire } from "./wire.ts";
 
 /** Sends one of the answers to a request. `isForClients` is as in {@link Wire.encode}. */
 export type Reply = (answer: unknown, isForClients?: boolean) => void;
 
-/** Handles another adapter's message. If it throws or rejects, the mesh logs the error. */
-type Handler<Message> = (message: Message, reply: Reply) => unknown;
+/** Handles another server's messages for one namespace. If it throws or rejects, the mesh logs the error. */
+export interface Receiver<Message> {
+  onMessage(message: Message, reply: Reply): unknown;
+}
 
 export interface Answers {
-  /** Called with each answer. Returns whether that instance has now answered enough. */
+  /** Called with each answer. Returns whether that server has now answered enough. */
   onAnswer(answer: unknown): boolean;
-  /** Called when an instance has gone before it had answered enough. */
-  onGone?(): void;
-  /** Called once, with the number of instances that have not answered in time. Without it, answers count until the timeout. */
+  /** Called when a server lacks the namespace, or has gone before it had answered enough. */
+  onAbsent?(): void;
+  /** Called once, with the number of servers that have not answered in time. Without it, answers count until the timeout. */
   onEnd?(missing: number): void;
 }
 
-type Envelope<Message> =
-  | { readonly type: "message"; readonly message: Message; readonly request?: number }
-  | { readonly type: "answer"; readonly request: number; readonly answer: unknown }
+/** What a server publishes to all others. A request names the `address` of the member that waits for its answers. */
+type Notice<Message> =
+  | {
+      readonly type: "message";
+      readonly namespace: string;
+      readonly message: Message;
+      readonly request?: { readonly number: number; readonly address: string };
+    }
   | { readonly type: "opened" | "closed" };
 
+type Response =
+  | { readonly type: "answer"; readonly number: number; readonly answer: unknown }
+  | { readonly type: "absent"; readonly number: number };
+
 interface Request extends Answers {
+  /** The servers that were listed at the time of the request. Socket.IO expects answers from exactly that many. */
   readonly asked: ReadonlySet<string>;
   readonly waiting: Set<string>;
   readonly timer: NodeJS.Timeout | undefined;
+  /** Lets the mesh close. Only requests with `onEnd` delay that, because the others always last until their timeout. */
+  readonly finish: (() => void) | undefined;
 }
-
-type OpenChannel = Pick<Channel<unknown>, "onMemberLeft">;
-
-/** The open channels of each mesh. They share one listener, because there may be thousands of namespaces. */
-const channels = new WeakMap<Mesh, Set<OpenChannel>>();
 
 export class Channel<Message> {
   private readonly mesh: Mesh;
-  /** The name of the topic for all adapters of the namespace, and of their presence. */
-  private readonly name: string;
-  private readonly wire = new Wire();
+  private readonly topic: string;
+  private readonly servers: MeshPresence;
+  private readonly find: (namespace: string) => Receiver<Message> | undefined;
+  /** Notices and responses travel separately, so the parts of one can arrive between those of the other. */
+  private readonly notices = new Wire();
+  private readonly responses = new Wire(this.notices.id);
   private readonly requests = new Map<number, Request>();
   private lastRequest = 0;
-  private readonly subscriptions: readonly (() => void)[];
+  private isOpen = true;
+  /** Ends the subscriptions. They last while the server is open, and while one of its requests waits. */
+  private unsubscribe: (() => void) | undefined;
   private hasWarned = false;
 
-  /** @throws MeshError `closed` */
-  constructor(mesh: Mesh, key: string, namespace: string, onMessage: Handler<Message>) {
+  /**
+   * @param find - Returns the adapter of a namespace, if this server has it.
+   * @throws MeshError `closed`
+   */
+  constructor(mesh: Mesh, key: string, find: (namespace: string) => Receiver<Message> | undefined) {
     this.mesh = mesh;
-    // Clients choose the names of dynamic namespaces, so these may be too long or malformed for the mesh.
-    const isPlain = /^[ -~]{0,200}$/.test(namespace);
-    this.name = `${key}#${isPlain ? namespace : createHash("sha256").update(namespace, "utf16le").digest("hex")}`;
-    const receive = (bytes: Uint8Array): unknown => this.receive(bytes, onMessage);
-    this.subscriptions = [this.name, answersFor(this.wire.id)].map((topic) => mesh.subscribe(topic, receive));
-    mesh.presence(this.name).track(this.wire.id, null);
-    // A message takes the writes before it along, which might otherwise wait for the next round.
-    this.publish(this.name, { type: "opened" });
-    Channel.of(mesh).add(this);
+    this.find = find;
+    this.topic = `${key}#`;
+    this.servers = mesh.reservedPresence(key);
+    this.subscribe();
+    this.servers.track(this.notices.id, null);
+    // An express message takes the writes before it along, which might otherwise wait for the next round.
+    this.announce({ type: "opened" });
   }
 
-  /** The ids of the other adapters that serve the namespace. */
+  /** The ids of the other servers that a request would reach. */
   get others(): readonly string[] {
-    const { list } = this.mesh.presence(this.name);
-    return list.map(({ key }) => key).filter((id) => id !== this.wire.id);
+    return this.mesh.isClosed ? [] : this.listed().filter((id) => id !== this.notices.id);
   }
 
-  send(message: Message, isForClients: boolean = false): void {
-    this.publish(this.name, { type: "message", message }, isForClients);
+  send(namespace: string, message: Message, isForClients: boolean = false): void {
+    if (this.warnIfClosed()) return;
+    const notice: Notice<Message> = { type: "message", namespace, message };
+    for (const part of this.notices.encode(notice, isForClients)) this.mesh.publish(this.topic, part);
   }
 
-  /** Sends a message, and passes the answers of the adapters that serve the namespace now to `answers`. */
-  ask(message: Message, timeoutMs: number, answers: Answers, isForClients: boolean = false): void {
-    const [request, asked] = [++this.lastRequest, new Set(this.others)];
-    this.publish(this.name, { type: "message", message, request }, isForClients);
+  /** Sends a message, and passes the other servers' answers to `answers`. This also works after {@link close}. */
+  ask(namespace: string, message: Message, timeoutMs: number, answers: Answers, isForClients: boolean = false): void {
+    const [number, asked] = [++this.lastRequest, new Set(this.others)];
+    const request = { number, address: this.mesh.address };
+    if (!this.warnIfClosed()) this.announce({ type: "message", namespace, message, request }, isForClients);
     if (asked.size === 0) return answers.onEnd?.(0);
-    const timer = startTimer(timeoutMs, () => this.end(request))?.unref();
-    this.requests.set(request, { ...answers, asked, waiting: new Set(asked), timer });
+    this.subscribe();
+    const timer = startTimer(timeoutMs, () => this.end(number))?.unref();
+    const finish = answers.onEnd === undefined ? undefined : this.mesh.delayClose();
+    this.requests.set(number, { ...answers, asked, waiting: new Set(asked), timer, finish });
   }
 
-  /** Stops waiting for the adapters whose member has left or failed. */
-  onMemberLeft(): void {
-    const others = new Set(this.others);
-    this.wire.forget((id) => others.has(id));
-    for (const { waiting } of this.requests.values()) for (const id of waiting) if (!others.has(id)) this.onGone(id);
-  }
-
+  /** Tells the others to stop asking this server. Its own requests go on, because handlers make them during a shutdown. */
   close(): void {
-    if (!Channel.of(this.mesh).delete(this)) return;
-    for (const unsubscribe of this.subscriptions) unsubscribe();
-    this.mesh.presence(this.name).untrack(this.wire.id);
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.servers.untrack(this.notices.id);
     // The others stop waiting at this message, and not when the presence ends, because it follows our last answers.
-    this.hasWarned = true;
-    this.publish(this.name, { type: "closed" });
-    for (const request of this.requests.keys()) this.end(request);
+    if (!this.mesh.isClosed) this.announce({ type: "closed" });
+    this.unsubscribeIfIdle();
   }
 
-  private static of(mesh: Mesh): Set<OpenChannel> {
-    const known = channels.get(mesh);
-    if (known !== undefined) return known;
-    const open = new Set<OpenChannel>();
-    channels.set(mesh, open);
-    mesh.on("leave", () => open.forEach((channel) => channel.onMemberLeft()));
-    return open;
+  private subscribe(): void {
+    if (this.unsubscribe !== undefined) return;
+    const { mesh } = this;
+    const ends = [
+      mesh.subscribe(this.topic, (bytes: Uint8Array) => this.onNotice(bytes)),
+      mesh.subscribe(responsesFor(this.notices.id), (bytes: Uint8Array) => this.onResponse(bytes)),
+    ];
+    const onLeave = (): void => this.onMemberLeft();
+    mesh.on("leave", onLeave);
+    this.unsubscribe = () => {
+      for (const end of ends) end();
+      mesh.off("leave", onLeave);
+    };
   }
 
-  private receive(bytes: Uint8Array, onMessage: Handler<Message>): unknown {
-    const decoded = this.wire.decode(bytes);
+  private unsubscribeIfIdle(): void {
+    if (this.isOpen || this.requests.size > 0) return;
+    this.unsubscribe?.();
+    this.unsubscribe = undefined;
+  }
+
+  private onNotice(bytes: Uint8Array): unknown {
+    const decoded = this.notices.decode(bytes);
     if (decoded === undefined) return undefined;
-    // The cast is safe because only other channels publish to these topics.
-    const [{ from }, envelope] = [decoded, decoded.message as Envelope<Message>];
-    if (envelope.type === "message") {
-      const { message, request = 0 } = envelope;
-      return onMessage(message, (answer, isForClients) => {
-        this.publish(answersFor(from), { type: "answer", request, answer }, isForClients);
-      });
-    }
-    if (envelope.type === "answer") {
-      const request = this.requests.get(envelope.request);
-      if (request?.asked.has(from) === true && request.onAnswer(envelope.answer)) this.release(envelope.request, from);
-    } else if (envelope.type === "closed") this.onGone(from);
-    return undefined;
+    // The cast is safe because only other channels publish to this topic.
+    const [{ from }, notice] = [decoded, decoded.message as Notice<Message>];
+    if (notice.type === "closed") this.onGone(from);
+    if (notice.type !== "message" || !this.isOpen) return undefined;
+    const { number = 0, address } = notice.request ?? {};
+    const respond = (response: Response, isForClients = false): void => {
+      if (address === undefined || this.warnIfClosed()) return;
+      const parts = this.responses.encode(response, isForClients);
+      for (const part of parts) this.mesh.express(responsesFor(from), part, address);
+    };
+    const receiver = this.find(notice.namespace);
+    if (receiver === undefined) return respond({ type: "absent", number });
+    return receiver.onMessage(notice.message, (answer, isForClients) =>
+      respond({ type: "answer", number, answer }, isForClients),
+    );
+  }
+
+  private onResponse(bytes: Uint8Array): void {
+    const decoded = this.responses.decode(bytes);
+    if (decoded === undefined) return;
+    // The cast is safe because only other channels publish to this topic.
+    const [{ from }, response] = [decoded, decoded.message as Response];
+    const request = this.requests.get(response.number);
+    if (request?.asked.has(from) !== true) return;
+    if (response.type === "absent") this.excuse(response.number, from);
+    else if (request.onAnswer(response.answer)) this.release(response.number, from);
+  }
+
+  /** Stops waiting for the servers whose member has left or failed. */
+  private onMemberLeft(): void {
+    const listed = new Set(this.listed());
+    for (const wire of [this.notices, this.responses]) wire.forget((id) => listed.has(id));
+    for (const { waiting } of this.requests.values()) for (const id of waiting) if (!listed.has(id)) this.onGone(id);
   }
 
   private onGone(id: string): void {
-    for (const [number, request] of this.requests) {
-      if (!request.waiting.has(id)) continue;
-      request.onGone?.();
-      this.release(number, id);
-    }
+    for (const number of this.requests.keys()) this.excuse(number, id);
   }
 
-  /** Stops waiting for one adapter's answer. */
+  /** Stops waiting for a server that will not answer. */
+  private excuse(number: number, id: string): void {
+    const request = this.requests.get(number);
+    if (request?.waiting.has(id) !== true) return;
+    request.onAbsent?.();
+    this.release(number, id);
+  }
+
   private release(number: number, id: string): void {
     const request = this.requests.get(number);
     request?.waiting.delete(id);
@@ -148,22 +197,29 @@ export class Channel<Message> {
     const request = this.requests.get(number)!;
     this.requests.delete(number);
     clearTimeout(request.timer);
+    request.finish?.();
+    this.unsubscribeIfIdle();
     request.onEnd?.(request.waiting.size);
   }
 
-  private publish(topic: string, envelope: Envelope<Message>, isForClients = false): void {
-    try {
-      for (const part of this.wire.encode(envelope, isForClients)) this.mesh.publish(topic, part);
-    } catch (error) {
-      // Handlers of `disconnect` often emit during a shutdown, where an exception would end the process.
-      if (!hasCode(error, "closed")) throw error;
-      const message = "the mesh is closed, so Socket.IO reaches only this instance; close Socket.IO first";
-      if (!this.hasWarned) this.mesh.warn({ reason: "alone", message });
-      this.hasWarned = true;
-    }
+  private listed(): readonly string[] {
+    return this.servers.list.map(({ key }) => key);
+  }
+
+  private announce(notice: Notice<Message>, isForClients = false): void {
+    for (const part of this.notices.encode(notice, isForClients)) this.mesh.express(this.topic, part);
+  }
+
+  /** A closed mesh causes only a warning, because an exception in a handler of `disconnect` would end the process. */
+  private warnIfClosed(): boolean {
+    if (!this.mesh.isClosed) return false;
+    const message = "the mesh is closed, so Socket.IO reaches only this instance; close Socket.IO first";
+    if (!this.hasWarned) this.mesh.warn({ reason: "alone", message });
+    this.hasWarned = true;
+    return true;
   }
 }
 
-function answersFor(id: string): string {
+function responsesFor(id: string): string {
   return `socket.io answers#${id}`;
 }

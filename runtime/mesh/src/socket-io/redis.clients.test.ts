@@ -11,7 +11,7 @@ import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-import type { Server, ServerOptions } from "socket.io";
+import type { Namespace, Server, ServerOptions } from "socket.io";
 import type { Socket } from "socket.io-client";
 
 import { createAdapter } from "./adapter.ts";
@@ -54,6 +54,10 @@ async function redisFactories(t: TestContext): Promise<Factory[]> {
   });
 }
 
+function untilCounted({ adapter }: Namespace, servers: number): Promise<unknown> {
+  return until("all servers are counted", async () => (await adapter.serverCount()) === servers);
+}
+
 /** One run of a scenario. Its log has the result of every call, and the events that each client has received. */
 class Scenario {
   readonly log: unknown[] = [];
@@ -61,8 +65,10 @@ class Scenario {
   private readonly t: TestContext;
   private readonly servers: readonly Server[];
   private readonly random: Random;
+  private readonly isRedis: boolean;
 
-  constructor(t: TestContext, servers: readonly Server[], seed: number) {
+  constructor(t: TestContext, servers: readonly Server[], seed: number, isRedis: boolean) {
+    this.isRedis = isRedis;
     this.t = t;
     this.servers = servers;
     this.random = new Random(seed);
@@ -92,7 +98,8 @@ class Scenario {
   private async call(server: Server, name: string): Promise<void> {
     const namespace = server.of(name);
     const serving = this.servers.filter((each) => each._nsps.has(name));
-    await until("all know who serves", async () => (await namespace.adapter.serverCount()) === serving.length);
+    // The Redis adapter subscribes to a new namespace on another connection than the one on which it counts the servers.
+    if (this.isRedis) await untilCounted(namespace, serving.length);
     const [kind, value, room] = [this.random.below(10), this.pick(VALUES), this.pick(ROOMS)];
     const operator = this.select(namespace.to([]));
     // The Redis adapter cannot complete a local broadcast with acknowledgements, so only the other calls are local.
@@ -153,7 +160,8 @@ for (let seed = 1; seed <= Math.min(20, Number(process.env["QUORATE_SEEDS"] ?? 5
     for (const factories of [await redisFactories(t), ours]) {
       const servers = [];
       for (const factory of factories) servers.push(await serve(t, factory));
-      logs.push(await new Scenario(t, servers, seed).run());
+      for (const { sockets } of servers) await untilCounted(sockets, SERVERS);
+      logs.push(await new Scenario(t, servers, seed, factories !== ours).run());
     }
     assert.deepEqual(logs[1], logs[0]);
   });

@@ -22,9 +22,13 @@ export async function meshOf(t: TestContext, size: number): Promise<Mesh[]> {
 }
 
 /** Starts a Socket.IO server on a free port, which closes when the test ends. */
-export async function serve(t: TestContext, adapter: ServerOptions["adapter"]): Promise<Server> {
+export async function serve(
+  t: TestContext,
+  adapter: ServerOptions["adapter"],
+  options: Partial<ServerOptions> = {},
+): Promise<Server> {
   const http = createServer();
-  const server = new Server(http, { adapter });
+  const server = new Server(http, { adapter, ...options });
   await once(http.listen(0, "127.0.0.1"), "listening");
   atEnd(t, () => server.close());
   return server;

@@ -13,15 +13,19 @@ const HEADER_BYTES = ID_BYTES + 12;
 const PART_BYTES = 256 << 10;
 
 export class Wire {
-  /** Identifies one adapter. It is random, so it can also mark a placeholder that no client can forge. */
-  readonly id: string = randomBytes(ID_BYTES / 2).toString("hex");
+  /** Identifies one Socket.IO server. It is random, so it can also mark a placeholder that no client can forge. */
+  readonly id: string;
   /** For each sender, the parts of its current message that have arrived. */
   private readonly partial = new Map<string, { readonly number: number; readonly parts: Buffer[] }>();
   private lastNumber = 0;
 
+  constructor(id: string = randomBytes(ID_BYTES / 2).toString("hex")) {
+    this.id = id;
+  }
+
   /**
    * Encodes a message, and returns the parts to publish.
-   * @param isForClients - Whether binary data and dates keep their types, so that Socket.IO's parser can encode them as
+   * @param isForClients - Whether binary data, dates, NaN and the like keep their types, so that Socket.IO's parser can encode them as
    *   it does on the sending instance.
    * @throws TypeError or RangeError for a value that JSON cannot express, such as a BigInt or a cycle.
    */
@@ -38,7 +42,7 @@ export class Wire {
     });
   }
 
-  /** Takes in a part. Returns the message if that was its last part, and if another adapter has sent it. */
+  /** Takes in a part. Returns the message if that was its last part, and if another server has sent it. */
   decode(bytes: Uint8Array): { readonly from: string; readonly message: unknown } | undefined {
     const part = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const from = part.toString("latin1", 0, ID_BYTES);
@@ -47,7 +51,7 @@ export class Wire {
     const earlier = this.partial.get(from);
     const parts = earlier?.number === number ? earlier.parts : [];
     this.partial.delete(from);
-    // Earlier parts are lacking if this adapter has started in the middle of the message, or the mesh has missed them.
+    // Earlier parts are lacking if this server has started in the middle of the message, or the mesh has missed them.
     if (from === this.id || parts.length !== index) return undefined;
     if (parts.push(part.subarray(HEADER_BYTES)) < count) return void this.partial.set(from, { number, parts });
     return { from, message: parse(from, count === 1 ? parts[0]! : Buffer.concat(parts)) };
@@ -58,9 +62,10 @@ export class Wire {
     for (const sender of this.partial.keys()) if (!isKept(sender)) this.partial.delete(sender);
   }
 
-  /** Copies a value as JSON would see it, but with placeholders for dates, and for the data that it adds to `binaries`. */
+  /** Copies a value as JSON would see it, but with placeholders for what JSON lacks. Binary data goes to `binaries`. */
   private replace(value: unknown, binaries: Uint8Array[], isConverted = false): unknown {
     if (typeof value === "function") return undefined;
+    if (typeof value === "number" && !Number.isFinite(value)) return { [this.id]: { number: String(value) } };
     if (typeof value !== "object" || value === null) return value;
     if (value instanceof Date) return { [this.id]: { time: String(value.getTime()) } };
     if (value instanceof ArrayBuffer) return this.replace(new Uint8Array(value), binaries);
@@ -76,7 +81,7 @@ export class Wire {
   }
 }
 
-type Placeholder = { readonly time: string } | { readonly bytes: number };
+type Placeholder = { readonly number: string } | { readonly time: string } | { readonly bytes: number };
 
 /** Parses a body, which is a line of JSON followed by the binary data in the order of its placeholders. */
 function parse(sender: string, body: Buffer): unknown {
@@ -86,6 +91,7 @@ function parse(sender: string, body: Buffer): unknown {
   return JSON.parse(json, (_key, value: Record<string, Placeholder | undefined> | null) => {
     const placeholder = value?.[sender];
     if (placeholder === undefined) return value;
+    if ("number" in placeholder) return Number(placeholder.number);
     return "time" in placeholder ? new Date(Number(placeholder.time)) : body.subarray(at, (at += placeholder.bytes));
   });
 }
