@@ -61,7 +61,10 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   published: [17, { batch: messageBatchCodec }],
   direct: [18, { name: text, topic: text, data: publishedData }],
   hello: [13, { seed: text }],
-  welcome: [14, { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec, isJoining: bool }],
+  welcome: [
+    14,
+    { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec, isJoining: bool, others: list(text) },
+  ],
   bequest: [15, { heir: text, held: header }],
   inherited: [16, { heir: text, isTaken: bool }],
   cursors: [20, { cursors: versionVectorCodec }],

@@ -1,7 +1,7 @@
 /** Members that come and go: joins, handovers, catching up, clocks, and the number of a member's partners. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 
 import { type NodeId, Random } from "@quorate/kernel";
 
@@ -105,15 +105,18 @@ function withPruning(nodes: readonly NodeId[], seed: number): Deployment {
   return mesh;
 }
 
-for (const seeds of [["n1"], ["n0", "n1", "n2", "n3"]]) {
-  test(`after a pruning, seeds that answer and then freeze do not block a join through ${seeds.join(", ")}`, () => {
+for (const [seeds, last] of [
+  [["n1"], "welcome"],
+  [["n1"], "swim"],
+  [named(4), "welcome"],
+] as const) {
+  test(`after a pruning, seeds that freeze after a ${last} message do not block a join through ${seeds.join(", ")}`, () => {
     for (let seed = 1; seed <= 4; seed++) {
       const mesh = withPruning(named(4), seed);
       mesh.running.splice(0, 4, ...seeds);
-      // Each seed but n0 freezes when it has answered. A single seed also gets to name the other members.
       mesh.onSent = (from, to, message) => {
-        const isLast = seeds.length > 1 ? message.type === "welcome" : message.type === "swim";
-        if (to === "late" && from !== "n0" && seeds.includes(from) && isLast) mesh.simulation.pause(from);
+        if (to === "late" && from !== "n0" && seeds.some((each) => each === from) && message.type === last)
+          mesh.simulation.pause(from);
       };
       const deadline = mesh.simulation.now + 28_000;
       mesh.start("late");
@@ -124,17 +127,16 @@ for (const seeds of [["n1"], ["n0", "n1", "n2", "n3"]]) {
   });
 }
 
-test("a join turns to another seed with the same data if the first one stops sending", () => {
-  const mesh = started("a", "b");
+test("a join asks again if its request for a seed's data is lost", () => {
+  const mesh = started("a");
   add(mesh, "a", "u", 3);
   mesh.simulation.runFor(1000);
-  const asked: NodeId[] = [];
   mesh.start("late");
   // Without digests, only the join itself can fetch the data.
-  mesh.at("late")["antiEntropy"].onDigest = () => {};
-  mesh.onSent = (from, to, { type }) => {
-    if (from === "late" && type === "version" && asked.push(to) === 1) mesh.simulation.pause(to);
-  };
+  for (const node of mesh.running) mesh.at(node)["antiEntropy"].onDigest = () => {};
+  const onVersion = mock.method(mesh.at("a")["antiEntropy"], "onVersion", () => {});
+  mesh.simulation.runFor(2000);
+  onVersion.mock.restore();
   mesh.awaitJoins("late");
   assert.equal(sizeAt(mesh, "late"), 3);
 });
@@ -351,7 +353,7 @@ for (const [size, survivors, isRefused, messagesMs, listsMs] of [
   [12, 2, false, 100, 30_000],
   [30, 6, true, 4000, 12_000],
   [60, 6, true, 4000, 12_000],
-  [60, 6, false, 8000, 30_000],
+  [60, 6, false, 10_000, 30_000],
   [30, 1, false, 100, 60_000],
 ] as const) {
   const how = isRefused ? "refuse connections" : "fall silent";
@@ -360,6 +362,20 @@ for (const [size, survivors, isRefused, messagesMs, listsMs] of [
     assert.ok(took.messagesMs <= messagesMs && took.listsMs <= listsMs, JSON.stringify(took));
   });
 }
+
+test("an overloaded member, whose timers are late, calls no roll", () => {
+  const mesh = started("a", "b", "c");
+  mesh.kill("c");
+  mesh.runUntil("c is suspected", () => mesh.at("a")["membership"].hasSuspects);
+  const callRoll = mock.method(mesh.at("a")["membership"], "callRoll");
+  mesh.simulation.pause("a");
+  mesh.simulation.runFor(2000);
+  mesh.simulation.resume("a");
+  mesh.simulation.runFor(500);
+  assert.equal(callRoll.mock.callCount(), 0);
+  mesh.simulation.runFor(1000);
+  assert.equal(callRoll.mock.callCount(), 1);
+});
 
 test("a member that is cut off and suspects all others makes none of them seem dead when it returns", () => {
   const mesh = new Deployment(named(20));

@@ -41,6 +41,8 @@ export class Joining {
   private source: NodeId | undefined = undefined;
   /** The seeds that have answered, and with which this member has not exchanged member lists yet. */
   private readonly strangers: Map<NodeId, Actor> = new Map();
+  /** The other members that the seeds have named. */
+  private readonly referrals: Set<NodeId> = new Set();
   /** The members with which it has begun to exchange member lists. */
   private readonly met: Set<NodeId> = new Set();
 
@@ -57,13 +59,14 @@ export class Joining {
   }
 
   /** Handles a seed's answer. Returns whether the join was waiting for it. */
-  onWelcome(ctx: Ctx, from: NodeId, { seed, actor, held, isJoining }: Welcome): boolean {
+  onWelcome(ctx: Ctx, from: NodeId, { seed, actor, held, isJoining, others }: Welcome): boolean {
     const isAwaited = this.unanswered.delete(seed) || this.failures.delete(seed);
     // A seed may be another name for this member's own address.
     if (!isAwaited || from === ctx.self) return false;
     if (this.found !== "members") this.found = isJoining ? "newcomers" : "members";
     this.goals.set(from, held);
     this.strangers.set(from, actor);
+    for (const address of others) this.referrals.add(address);
     return true;
   }
 
@@ -108,6 +111,7 @@ export class Joining {
     for (const id of this.requests.splice(0)) ctx.replyEagerly(id, response);
     ctx.cancelTimer("seeds");
     this.met.clear();
+    this.referrals.clear();
     this.failures.clear();
     this.found = "nobody";
     this.hasJoined = true;
@@ -125,6 +129,8 @@ export class Joining {
   /**
    * Exchanges member lists with the first seed that has answered. In a large mesh, further exchanges are only needed
    * with seeds that are not on that list, because they belong to a group that has started separately.
+   * If data is still lacking after that, and members that a seed has named are unknown, the exchange with that seed must
+   * have failed. Those members probably have its data too, so they come next.
    */
   private meet(ctx: Ctx, membership: Membership): void {
     if (membership.isMeeting) return;
@@ -133,6 +139,10 @@ export class Joining {
       if (!membership.isSmall && membership.members.has(actor)) strangers.delete(address);
     }
     const addresses = [...strangers.keys()].slice(0, met.size === 0 ? 1 : SMALL_MESH);
+    if (addresses.length === 0 && this.goals.size > 0) {
+      addresses.push(...[...this.referrals].filter((address) => !membership.hasAddress(address)).slice(0, SMALL_MESH));
+      this.referrals.clear();
+    }
     if (addresses.length === 0) return;
     for (const address of addresses) {
       strangers.delete(address);

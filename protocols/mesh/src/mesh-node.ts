@@ -295,7 +295,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   private onHello(ctx: Ctx, from: NodeId, seed: NodeId): void {
     const [{ actor }, held, isJoining] = [this, this.replica.header, !this.joining.hasJoined];
     const cursors = this.messaging.cursors(ctx, this.members);
-    ctx.sendEagerly(from, { type: "welcome", seed, actor, held, cursors, isJoining });
+    const others = this.membership.sample(ctx, NEIGHBOURS, (address) => address !== from);
+    ctx.sendEagerly(from, { type: "welcome", seed, actor, held, cursors, isJoining, others });
   }
 
   private becomeNew(ctx: Ctx): void {

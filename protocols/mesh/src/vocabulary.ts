@@ -83,6 +83,8 @@ export interface Welcome {
   readonly cursors: VersionVector;
   /** Whether the seed has not completed its own join, so that it may still lack the mesh's data. */
   readonly isJoining: boolean;
+  /** The addresses of a few other members, to which the new one can turn if the seed fails after this answer. */
+  readonly others: readonly NodeId[];
 }
 
 /** Who has answered a join: no seed, only seeds that were joining too, or at least one that had joined. */
