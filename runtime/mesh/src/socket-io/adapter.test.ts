@@ -180,6 +180,32 @@ test("a request times out if an instance does not answer", async (t) => {
   await assert.rejects(near.serverSideEmitWithAck("unheard"), { code: "unavailable", message: /only 0 of 1/ });
 });
 
+test("the timeout of one fetchSockets call overrides the adapter's", { timeout: 20_000 }, async (t) => {
+  const { meshes, near } = await twoServers(t);
+  await meshes[1]!["member"].stop();
+  await assert.rejects(near.timeout(20).fetchSockets(), { code: "unavailable" });
+});
+
+test("fetchSockets leaves out the session store of express-session, which has cycles", async (t) => {
+  const { near, far } = await twoServers(t, 5000);
+  const { id } = await connect(t, far);
+  const sessionStore: Record<string, unknown> = {};
+  sessionStore["self"] = sessionStore;
+  Object.assign(far.sockets.sockets.get(id!)!.handshake, { sessionStore });
+  assert.equal((await near.fetchSockets())[0]?.id, id);
+});
+
+test("an instance that calls the callback twice gives only one answer", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  const third = await serve(t, createAdapter(meshes[2]!));
+  for (const { sockets } of [near, far]) await until(async () => (await sockets.adapter.serverCount()) === 3);
+  const hasAnswered = new Promise((resolve) => near.on("answered", resolve));
+  far.on("ask", (answer) => [answer("first"), answer("second"), far.serverSideEmit("answered")]);
+  // The third instance keeps the request open until both calls have had their effect.
+  third.on("ask", (answer) => void hasAnswered.then(() => answer("third")));
+  assert.deepEqual(await near.serverSideEmitWithAck("ask"), ["first", "third"]);
+});
+
 test("a request gets the last answer of an instance that closes, and does not wait for one that has gone", async (t) => {
   const { meshes, near, far } = await twoServers(t);
   const unheard = near.serverSideEmitWithAck("unheard");
