@@ -65,7 +65,7 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
     14,
     { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec, isJoining: bool, others: list(text) },
   ],
-  bequest: [15, { heir: text, held: header }],
+  bequest: [15, { heir: text, held: header, actor: actorCodec, published: uint }],
   inherited: [16, { heir: text, isTaken: bool }],
   cursors: [20, { cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint }],

@@ -24,6 +24,7 @@ export class Deployment {
   /** Decides whether a message makes its sender hear that the receiver is unreachable, as a refused connection does. */
   refuses = (_from: NodeId, _to: NodeId): boolean => false;
   pruneAfterMs = 86_400_000;
+  isDurable = false;
   /** How many messages of each type have been sent. */
   readonly sent = new Map<MeshMessage["type"], number>();
   /** How many payloads the broadcast tree has sent. */
@@ -45,7 +46,8 @@ export class Deployment {
       latencyMs,
       create: (name) => {
         const wallMs = 1e9 + this.simulation.now + (this.aheadMs.get(name) ?? 0);
-        const config = { pruneAfterMs: this.pruneAfterMs, intervalMs: 1000, bufferBytes: 1 << 20, isDurable: false };
+        const { pruneAfterMs, isDurable } = this;
+        const config = { pruneAfterMs, isDurable, intervalMs: 1000, bufferBytes: 1 << 20 };
         return new MeshNode({ name, seeds: [...this.running], wallMs, ...config }, this.parts());
       },
       observer: {

@@ -190,6 +190,47 @@ test("a member does not take data over while its own join may still fail", () =>
   assert.deepEqual([mesh.responses.get("a"), mesh.responses.get("late")], ["timeout", undefined]);
 });
 
+test("a member confirms nothing in the turn in which its join ends, because its host may still give up", () => {
+  const mesh = started("a", "silent");
+  add(mesh, "a", "u", 3);
+  mesh.simulation.pause("silent");
+  mesh.start("late");
+  mesh.simulation.runFor(1000);
+  mesh.simulation.request("a", { type: "handOver" }, ({ type }) => mesh.responses.set("a", type));
+  while (!mesh.joins.has("late")) mesh.simulation.step();
+  assert.equal(mesh.sent.get("inherited"), undefined);
+  mesh.simulation.runFor(50);
+  assert.equal(mesh.responses.get("a"), "done");
+});
+
+test("a member confirms a handover only when the data is on its disk", () => {
+  const mesh = new Deployment(["a", "b"]);
+  mesh.isDurable = true;
+  mesh.join("a", "b");
+  let isConfirmed = false;
+  mesh.onSent = (_from, _to, { type }) => (isConfirmed ||= type === "inherited");
+  mesh.simulation.partition(["b"]);
+  add(mesh, "a", "u", 3);
+  mesh.simulation.runFor(100);
+  mesh.simulation.heal();
+  mesh.request("a", { type: "handOver" });
+  while (!isConfirmed) mesh.simulation.step();
+  mesh.kill("a");
+  mesh.simulation.crash("b");
+  mesh.simulation.start("b");
+  assert.equal(sizeAt(mesh, "b"), 3);
+});
+
+test("a leaving member without data hands over its last messages", () => {
+  const mesh = started("job", "b");
+  mesh.simulation.partition(["b"]);
+  mesh.publish("job", "lost on the way");
+  mesh.simulation.runFor(100);
+  mesh.simulation.heal();
+  mesh.leave(["job"]);
+  assert.deepEqual([mesh.responses.get("job"), mesh.received.get("b")], ["done", ["lost on the way"]]);
+});
+
 test("members that all leave together do not rely on each other, and do not wait", () => {
   const mesh = started(...named(7));
   add(mesh, "n0", "u");
@@ -317,8 +358,16 @@ test("in a large mesh, an idle member talks to few others, and a crash is still 
   const average = [...partners.values()].reduce((sum, { size }) => sum + size, 0) / nodes.length;
   assert.ok(average <= 6, `${average} partners`);
   for (const node of nodes.slice(0, 15)) mesh.kill(node);
+  const suspects = new Set<NodeId>();
+  const actors = new Map(mesh.running.map((node) => [mesh.at(node).actor, node]));
+  mesh.onSent = (_from, _to, sent) => {
+    const parts = sent.type === "swim" && sent.message.type === "packet" ? sent.message.parts : [];
+    for (const part of parts)
+      if (part.type === "suspect" && actors.has(part.node)) suspects.add(actors.get(part.node)!);
+  };
   mesh.simulation.runFor(60_000);
   assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([30]));
+  assert.deepEqual([...suspects], []);
 });
 
 /** Crashes all but `survivors` members. Returns how long it takes until messages arrive again, and until the lists are right. */

@@ -2,20 +2,33 @@
  * Decides when a member may leave without taking the last copy of some data with it (mesh-R14).
  *
  * The leaving member tells a few others, its _heirs_, what it holds. That includes other members' writes, because in a
- * rolling update their writers may be gone already. An heir fetches what it lacks, and then confirms. From then on the
+ * rolling update their writers may be gone already. It also includes its last messages, which the other members can then
+ * get from the heir. An heir fetches what it lacks, and then confirms. From then on the
  * heir is responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else
  * two members that leave together would each rely on the other.
  */
 
+import type { Actor } from "@quorate/clocks";
 import type { NodeId, RequestId } from "@quorate/kernel";
 
 import type { AntiEntropy } from "./anti-entropy.ts";
 import type { Membership } from "./membership.ts";
+import type { Messaging } from "./messaging.ts";
 import type { Replica } from "./replica.ts";
 import type { Bequest, Ctx, MeshResponse } from "./vocabulary.ts";
 
 /** A leaving member asks this many heirs at once, and as many more in each interval without a confirmation. */
 export const HEIRS = 4;
+
+/** What a handover needs to know about its member. */
+interface Holdings {
+  readonly actor: Actor;
+  readonly replica: Replica;
+  readonly messaging: Messaging;
+  readonly membership: Membership;
+  /** A member does not confirm before it has joined, because it stops without a handover if that fails. */
+  readonly hasJoined: boolean;
+}
 
 export class Handover {
   /** Whether this member has begun to leave. */
@@ -68,11 +81,11 @@ export class Handover {
   /**
    * Answers the leaving members, and asks heirs if this member is leaving. Call it after all changes have been passed
    * to `persist`, so that the write-ahead rule (K4) holds a confirmation back until they are durable.
-   * @param isJoining - A member does not confirm while it is joining, because it stops without a handover if that fails.
    */
-  settle(ctx: Ctx, replica: Replica, membership: Membership, isJoining: boolean): void {
-    for (const [from, { heir, held }] of this.bequests) {
-      if (!this.refuses() && (isJoining || !replica.includes(held))) continue;
+  settle(ctx: Ctx, { actor, replica, messaging, membership, hasJoined }: Holdings): void {
+    for (const [from, { heir, held, actor: publisher, published }] of this.bequests) {
+      const hasAll = replica.includes(held) && messaging.countOf(publisher) >= published;
+      if (!this.refuses() && !(hasJoined && hasAll)) continue;
       ctx.send(from, { type: "inherited", heir, isTaken: !this.refuses() });
       this.bequests.delete(from);
     }
@@ -85,14 +98,16 @@ export class Handover {
     for (const heir of waiting) if (!isFit(heir)) waiting.delete(heir);
     if (!this.isDue && waiting.size > 0) return;
     this.isDue = false;
-    if (replica.isBlank) return this.end(ctx, { type: "done" });
+    const published = messaging.countOf(actor);
+    if (replica.isBlank && published === 0) return this.end(ctx, { type: "done" });
     const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && isFit(address);
     // Seeds and suspected members may be heirs too, because this member may never have met its successor.
     const others = [...membership.others(ctx), ...membership.seeds];
     const heirs = new Set([...membership.sample(ctx, HEIRS, isNew), ...others.filter(isNew)]);
     for (const heir of [...heirs].slice(0, HEIRS)) waiting.add(heir);
     if (waiting.size === 0) return this.end(ctx, { type: "last" });
-    for (const heir of waiting) ctx.sendEagerly(heir, { type: "bequest", heir, held: replica.header });
+    for (const heir of waiting)
+      ctx.sendEagerly(heir, { type: "bequest", heir, held: replica.header, actor, published });
   }
 
   protected refuses(): boolean {

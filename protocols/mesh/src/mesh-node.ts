@@ -163,6 +163,8 @@ export class MeshNode implements Process<MeshVocabulary> {
         this.confirmations.abandon(request.request);
         return ctx.replyEagerly(id, { type: "done" });
       case "handOver":
+        // Number the messages that pacing has held back, so that the handover covers them.
+        this.hasExpress = true;
         return this.handover.start(id);
       case "leave":
         return this.onLeave(ctx, id);
@@ -190,6 +192,7 @@ export class MeshNode implements Process<MeshVocabulary> {
         if (this.joining.onWelcome(ctx, from, message)) this.messaging.adopt(ctx, message.cursors);
         return;
       case "bequest":
+        this.messaging.expect(ctx, from, message.actor, message.published);
         return this.handover.onBequest(ctx, from, message, replica, antiEntropy);
       case "inherited":
         return this.handover.onAnswer(ctx, message.heir, message.isTaken);
@@ -233,7 +236,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "confirm") return this.confirmations.onTimer();
     if (timer === "pace") return this.broadcast.pacing.onTimer();
     if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
-    // This timer only causes another `onIdle`, which reports the next keys.
+    // This timer only causes another `onIdle`, which reports the next keys or confirms a handover.
     if (timer === "report") return;
     if (timer === "repair") {
       const gap = this.messaging.onRepairTimer(ctx, this.members);
@@ -270,12 +273,15 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.messaging.unblock(ctx);
     if (this.hasExpress || this.broadcast.isDue(ctx, this.messaging.hasUnsent)) this.sendRound(ctx);
     this.confirmations.settle(ctx, this.actor, replica, membership, this.broadcast.pacing.isHolding);
+    // The host may still give up when it sees the join's response, as it does for a wrong secret. So this member takes
+    // over no data until the turn after that response.
+    const { hasJoined } = this.joining;
     this.joining.settle(ctx, replica, membership, antiEntropy);
-    this.handover.settle(ctx, replica, membership, this.joining.isActive);
+    this.handover.settle(ctx, { actor: this.actor, replica, messaging: this.messaging, membership, hasJoined });
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }
-    if (replica.store.hasUnreported) ctx.setTimer("report", 1);
+    if (replica.store.hasUnreported || hasJoined !== this.joining.hasJoined) ctx.setTimer("report", 1);
   }
 
   // Members.

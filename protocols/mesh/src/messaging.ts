@@ -134,6 +134,16 @@ export class Messaging {
     this.learn(ctx, from, stream, lastOf(batch));
   }
 
+  /** Returns how many of a publisher's messages this member has delivered or skipped. */
+  countOf(publisher: Actor): number {
+    return this.streams.get(publisher)?.cursor ?? 0;
+  }
+
+  /** Notes that `from` has a publisher's messages up to `last`, and asks for those that do not arrive by themselves. */
+  expect(ctx: Ctx, from: NodeId, publisher: Actor, last: number): void {
+    if (last > 0) this.learn(ctx, from, this.streamOf(publisher), last);
+  }
+
   /** Delivers the batches whose writes have arrived. Call it after the data has changed. */
   unblock(ctx: Ctx): void {
     for (const [publisher, dot] of this.blocked) {

@@ -101,6 +101,9 @@ export interface Bequest {
   /** The address to which the request was sent. It may be another name for the receiver's own address. */
   readonly heir: NodeId;
   readonly held: StateHeader;
+  readonly actor: Actor;
+  /** The number of messages that the sender has published. */
+  readonly published: number;
 }
 
 /** Asks for the piece of the state that begins at `offset`. The asking member chooses an `id` for each transfer. */

@@ -27,6 +27,7 @@ import { Transport } from "./transport.ts";
 
 export interface MemberEvents {
   onOutput(output: MeshOutput): void;
+  onRefused(address: string): void;
   onWarning(warning: Warning): void;
   /** Called when the member has stopped because of an error. */
   onFailure(error: Error): void;
@@ -85,6 +86,7 @@ export class LocalMember {
     const transport = new Transport(keys, turn, {
       onMessage: (from, message) => this.driver?.receive(from, message),
       onUnreachable: (address) => this.driver?.unreachable(address),
+      onRefused: (address) => events.onRefused(address),
       onWarning: (warning) => events.onWarning(warning),
     });
     this.transport = transport;

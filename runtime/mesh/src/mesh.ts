@@ -111,6 +111,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
   private readonly wrongSecrets: Warning[] = [];
   /** The Socket.IO adapter's requests that wait for other members' answers. */
   private readonly requests = new Set<Promise<void>>();
+  /**
+   * These are told when nothing listens at a member's address, which is long before the member counts as failed.
+   * @internal
+   */
+  readonly refusalListeners: Set<(address: string) => void> = new Set();
   private closing: Promise<void> | undefined;
 
   private constructor(settings: MeshSettings) {
@@ -121,6 +126,9 @@ export class Mesh extends EventEmitter<MeshEvents> {
     this.topics = new Topics(settings.logger);
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
+      onRefused: (address) => {
+        for (const listener of this.refusalListeners) listener(address);
+      },
       onWarning: (warning) => this.warn(warning),
       onFailure: (error) => this.later(() => this.reportFailure(error)),
     });
@@ -333,7 +341,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Waits until a member that stays has all of this member's data. It then ends this member's presence, leaves the mesh,
+   * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence, leaves the mesh,
    * and releases the port and the directory. Later writes throw, but the local data can still be read.
    * @param options - If no member has taken the data over within `timeoutMs`, by default 5 s, a warning with the reason
    *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
@@ -388,7 +396,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const [hasEnded] = await Promise.all([atMost(waitMs, response), atMost(waitMs, Promise.all(this.requests))]);
     const outcome = hasEnded ? (await response).type : "timeout";
     if (outcome === "timeout" && hadOthers) {
-      const message = "no other member has confirmed in time that it has this member's data, so some of it may be lost";
+      const message =
+        "no other member has confirmed in time that it has this member's data and messages, so some may be lost";
       this.warn({ reason: "lastCopy", message });
     } else if (outcome !== "done" && outcome !== "stopped" && this.hasVolatileData()) {
       const message = "no member stays to take over this member's data, so it is lost; to keep it, set dataDir";

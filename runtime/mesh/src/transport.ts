@@ -40,6 +40,8 @@ export interface TransportEvents {
   onMessage(from: NodeId, message: MeshMessage): void;
   /** Called when a connection to this address has failed. */
   onUnreachable(address: NodeId): void;
+  /** Called before `onUnreachable` if the host has answered that nothing listens at this address. */
+  onRefused(address: NodeId): void;
   onWarning(warning: Warning): void;
 }
 
@@ -155,6 +157,7 @@ export class Transport {
       socket.destroy();
     });
     socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
+      if (code === "ECONNREFUSED") this.events.onRefused(to);
       if (WRONG_KEY.test(code)) this.warnings.warn(to, code);
     });
     socket.once("close", () => {

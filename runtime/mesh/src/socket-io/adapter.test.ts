@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createServer } from "node:http";
 import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
@@ -50,6 +51,34 @@ test("the clients of another instance get the same values as those of the sendin
     near.emit("e", sent);
     assert.deepEqual(await received, [expected, expected]);
   }
+});
+
+test("a request goes on without an instance whose port is closed, before the mesh has noticed its crash", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  await Promise.all([connect(t, near), connect(t, far)]);
+  await meshes[1]!["member"].stop();
+  // The first request may still go into the old connection.
+  await near.fetchSockets();
+  assert.equal((await near.fetchSockets()).length, 1);
+  assert.equal(await near.sockets.adapter.serverCount(), 2);
+});
+
+test("a worker without clients emits, and closes in order", async (t) => {
+  const [own, other] = await meshOf(t, 2);
+  const received = next(await connect(t, await serve(t, createAdapter(other!))), "report");
+  const worker = new Server(createServer(), { adapter: createAdapter(own!) });
+  worker.emit("report", 7);
+  await worker.close();
+  await own!.close();
+  assert.equal(await received, 7);
+});
+
+test("forgetting a server that has gone keeps the incomplete message of another", () => {
+  const [sender, receiver] = [new Wire(), new Wire()];
+  const [first, second] = sender.encode({ text: "x".repeat(300_000) }, false);
+  receiver.decode(first!);
+  receiver.forget((id) => id === sender.id);
+  assert.equal(receiver.decode(second!)?.from, sender.id);
 });
 
 test("a broadcast leaves out the excepted clients of another instance", async (t) => {
@@ -182,7 +211,7 @@ test("a request times out if an instance does not answer", async (t) => {
 
 test("the timeout of one fetchSockets call overrides the adapter's", { timeout: 20_000 }, async (t) => {
   const { meshes, near } = await twoServers(t);
-  await meshes[1]!["member"].stop();
+  dropMessages(t, (_, from) => from === meshes[1]!.address);
   await assert.rejects(near.timeout(20).fetchSockets(), { code: "unavailable" });
 });
 

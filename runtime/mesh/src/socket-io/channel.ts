@@ -45,8 +45,11 @@ type Response =
   | { readonly type: "absent"; readonly number: number };
 
 interface Request extends Answers {
-  /** The servers that were listed at the time of the request. Socket.IO expects answers from exactly that many. */
-  readonly asked: ReadonlySet<string>;
+  /**
+   * The servers whose answers count. These were listed at the time of the request, and have not been excused. Socket.IO
+   * expects exactly one count or excuse from each.
+   */
+  readonly asked: Set<string>;
   readonly waiting: Set<string>;
   readonly timer: NodeJS.Timeout | undefined;
   /** Lets the mesh close. Only requests with `onEnd` delay that, because the others always last until their timeout. */
@@ -56,6 +59,7 @@ interface Request extends Answers {
 export class Channel<Message> {
   private readonly mesh: Mesh;
   private readonly topic: string;
+  /** The open servers, each with its member's address as its value. */
   private readonly servers: MeshPresence;
   private readonly find: (namespace: string) => Receiver<Message> | undefined;
   /** Notices and responses travel separately, so the parts of one can arrive between those of the other. */
@@ -78,7 +82,7 @@ export class Channel<Message> {
     this.topic = `${key}#`;
     this.servers = mesh.reservedPresence(key);
     this.subscribe();
-    this.servers.track(this.notices.id, null);
+    this.servers.track(this.notices.id, mesh.address);
     // An express message takes the writes before it along, which might otherwise wait for the next round.
     this.announce({ type: "opened" });
   }
@@ -88,10 +92,16 @@ export class Channel<Message> {
     return this.mesh.isClosed ? [] : this.listed().filter((id) => id !== this.notices.id);
   }
 
+  /** Sends an event, which may wait a moment to share a packet with others. */
   send(namespace: string, message: Message, isForClients: boolean = false): void {
     if (this.warnIfClosed()) return;
     const notice: Notice<Message> = { type: "message", namespace, message };
     for (const part of this.notices.encode(notice, isForClients)) this.mesh.publish(this.topic, part);
+  }
+
+  /** Sends a change of rooms or connections at once, because other instances' next events depend on it. */
+  command(namespace: string, message: Message): void {
+    if (!this.warnIfClosed()) this.announce({ type: "message", namespace, message });
   }
 
   /** Sends a message, and passes the other servers' answers to `answers`. This also works after {@link close}. */
@@ -124,10 +134,15 @@ export class Channel<Message> {
       mesh.subscribe(responsesFor(this.notices.id), (bytes: Uint8Array) => this.onResponse(bytes)),
     ];
     const onLeave = (): void => this.onMemberLeft();
-    mesh.on("leave", onLeave);
+    const onRefused = (address: string): void => {
+      for (const { key, value } of this.requests.size === 0 ? [] : this.servers.list) {
+        if (value === address) this.onGone(key);
+      }
+    };
+    mesh.on("leave", onLeave).refusalListeners.add(onRefused);
     this.unsubscribe = () => {
       for (const end of ends) end();
-      mesh.off("leave", onLeave);
+      mesh.off("leave", onLeave).refusalListeners.delete(onRefused);
     };
   }
 
@@ -183,6 +198,7 @@ export class Channel<Message> {
   private excuse(number: number, id: string): void {
     const request = this.requests.get(number);
     if (request?.waiting.has(id) !== true) return;
+    request.asked.delete(id);
     request.onAbsent?.();
     this.release(number, id);
   }
