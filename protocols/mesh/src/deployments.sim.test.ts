@@ -231,6 +231,19 @@ test("a leaving member without data hands over its last messages", () => {
   assert.deepEqual([mesh.responses.get("job"), mesh.received.get("b")], ["done", ["lost on the way"]]);
 });
 
+test("an heir fetches the last messages before it confirms, even if no gossip tells it of them", () => {
+  const mesh = started("job", "b");
+  mesh.at("job")["messaging"].gossip = () => {};
+  mesh.simulation.partition(["b"]);
+  mesh.publish("job", "lost on the way");
+  mesh.simulation.runFor(100);
+  mesh.simulation.heal();
+  let isConfirmed = false;
+  mesh.simulation.request("job", { type: "handOver" }, ({ type }) => (isConfirmed = type === "done"));
+  mesh.runUntil("the heir has confirmed", () => isConfirmed);
+  assert.deepEqual(mesh.received.get("b"), ["lost on the way"]);
+});
+
 test("members that all leave together do not rely on each other, and do not wait", () => {
   const mesh = started(...named(7));
   add(mesh, "n0", "u");

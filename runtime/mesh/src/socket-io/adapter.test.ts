@@ -63,6 +63,33 @@ test("a request goes on without an instance whose port is closed, before the mes
   assert.equal(await near.sockets.adapter.serverCount(), 2);
 });
 
+test("a closed port of another member does not end the wait for a healthy instance", async (t) => {
+  const { meshes, near, far } = await twoServers(t);
+  await connect(t, far);
+  const fetched = near.fetchSockets();
+  for (const listener of meshes[0]!.refusalListeners) listener(meshes[2]!.address);
+  assert.equal((await fetched).length, 1);
+});
+
+test("an instance still answers after it has cleaned up an empty namespace", async (t) => {
+  const { near, far } = await twoServers(t, 60_000, { cleanupEmptyChildNamespaces: true });
+  far.of(/^\/team-/);
+  await connect(t, far);
+  (await connect(t, far, "/team-1")).close();
+  await until(() => !far._nsps.has("/team-1"));
+  assert.equal((await near.fetchSockets()).length, 1);
+});
+
+test("disconnectSockets(true) closes the connections of another instance's clients", async (t) => {
+  const { near, far } = await twoServers(t);
+  await connect(t, far);
+  const { conn } = [...far.sockets.sockets.values()][0]!;
+  const close = t.mock.method(conn, "close");
+  near.disconnectSockets(true);
+  await near.fetchSockets();
+  assert.equal(close.mock.callCount(), 1);
+});
+
 test("a worker without clients emits, and closes in order", async (t) => {
   const [own, other] = await meshOf(t, 2);
   const received = next(await connect(t, await serve(t, createAdapter(other!))), "report");
