@@ -105,6 +105,35 @@ function withPruning(nodes: readonly NodeId[], seed: number): Deployment {
   return mesh;
 }
 
+test("a join ends although a seed has first answered with a state from two prunings ago", () => {
+  const mesh = new Deployment(["a", "old", "x", "y", "z", "late"]);
+  mesh.pruneAfterMs = 20_000;
+  mesh.isDurable = true;
+  const prune = (node: NodeId): void => {
+    const { id } = mesh.at("a").replica.generation;
+    mesh.join(node);
+    add(mesh, node, node);
+    mesh.leave([node]);
+    mesh.runUntil("a pruning", () => mesh.at("a").replica.generation.id !== id);
+  };
+  mesh.join("a");
+  prune("x");
+  mesh.join("old");
+  mesh.leave(["old"]);
+  for (const node of ["y", "z"]) prune(node);
+  // The new member stands still after the old one's answer, until that one has caught up.
+  mesh.onSent = (from, to, { type }) => {
+    if (from !== "old" || to !== "late" || type !== "welcome") return;
+    mesh.simulation.pause("late");
+    mesh.onSent = () => {};
+  };
+  mesh.start("old", "late");
+  mesh.simulation.runFor(2000);
+  mesh.simulation.resume("late");
+  mesh.runUntil("the join has ended", () => mesh.joins.has("late"));
+  assert.equal(sizeAt(mesh, "late"), 3);
+});
+
 for (const [seeds, last] of [
   [["n1"], "welcome"],
   [["n1"], "swim"],
@@ -381,6 +410,17 @@ test("in a large mesh, an idle member talks to few others, and a crash is still 
   mesh.simulation.runFor(60_000);
   assert.deepEqual(new Set(mesh.running.map((node) => mesh.at(node).members.size)), new Set([30]));
   assert.deepEqual([...suspects], []);
+});
+
+test("in a large mesh, a new member's neighbours know of it one round trip after its join", () => {
+  const nodes = named(30);
+  const mesh = new Deployment([...nodes, "late"], 1, [1, 1]);
+  for (let at = 0; at < 30; at += 10) mesh.join(...nodes.slice(at, at + 10));
+  mesh.simulation.runFor(5000);
+  mesh.join("late");
+  mesh.simulation.runFor(4);
+  const { actor } = mesh.at("late");
+  for (const node of mesh.at("late")["membership"].onRings) assert.ok(mesh.at(node).members.has(actor), node);
 });
 
 /** Crashes all but `survivors` members. Returns how long it takes until messages arrive again, and until the lists are right. */

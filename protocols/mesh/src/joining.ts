@@ -61,6 +61,8 @@ export class Joining {
   /** Handles a seed's answer. Returns whether the join was waiting for it. */
   onWelcome(ctx: Ctx, from: NodeId, { seed, actor, held, isJoining, others }: Welcome): boolean {
     const isAwaited = this.unanswered.delete(seed) || this.failures.delete(seed);
+    // A seed that has pruned or discarded something since its first answer may no longer have what that answer named.
+    if ((this.goals.get(from) ?? held).generation.id !== held.generation.id) this.goals.set(from, held);
     // A seed may be another name for this member's own address.
     if (!isAwaited || from === ctx.self) return false;
     if (this.found !== "members") this.found = isJoining ? "newcomers" : "members";
@@ -99,7 +101,10 @@ export class Joining {
     for (const [address, held] of goals) if (replica.includes(held)) goals.delete(address);
     if (goals.size > 0 && !goals.has(this.source ?? "")) {
       this.source = [...goals.keys()][ctx.choose(goals.size)]!;
-      antiEntropy.catchUp(ctx, this.source, goals.get(this.source)!, replica);
+      const held = goals.get(this.source)!;
+      antiEntropy.catchUp(ctx, this.source, held, replica);
+      if (held.generation.id !== replica.generation.id)
+        ctx.sendEagerly(this.source, { type: "hello", seed: this.source });
     }
     this.meet(ctx, membership);
     if (!this.hasHeardEnough(this.unanswered.size) || goals.size > 0 || membership.isMeeting) return;

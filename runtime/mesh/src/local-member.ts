@@ -45,6 +45,8 @@ export class LocalMember {
   closed: MeshError | undefined;
   /** For each seed whose name did not resolve at the last attempt, the reason why. */
   seedFaults: ReadonlyMap<string, string> = new Map();
+  /** Whether this member has found data on its disk. */
+  hasRecovered = false;
   private readonly intervalMs: number;
   private readonly solitude = new Solitude();
   private resolving: NodeJS.Timeout | undefined;
@@ -83,6 +85,7 @@ export class LocalMember {
     const { settings, events } = this;
     const [keys, turn] = [await keysOf(settings.secrets), new Turn()];
     const log = settings.dataDir === undefined ? undefined : await this.recover(settings.dataDir);
+    this.hasRecovered = !this.node.replica.isBlank;
     const transport = new Transport(keys, turn, {
       onMessage: (from, message) => this.driver?.receive(from, message),
       onUnreachable: (address) => this.driver?.unreachable(address),

@@ -426,7 +426,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (output.type === "direct") return this.topics.deliver({ name: output.name, messages: [output] });
     if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
     if (output.type === "clock") return this.warn(clockWarning(output.aheadMs));
-    if (output.type === "pruned") return this.later(() => this.announce("pruned"));
+    if (output.type === "pruned") {
+      // A new member that has first taken a stale seed's state has nothing of its own to lose.
+      const isNew = this.backlog !== undefined && !this.member.hasRecovered;
+      return isNew ? undefined : this.later(() => this.announce("pruned"));
+    }
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
     if (name.startsWith(RESERVED)) return;

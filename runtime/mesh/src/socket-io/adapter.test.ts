@@ -90,6 +90,18 @@ test("disconnectSockets(true) closes the connections of another instance's clien
   assert.equal(close.mock.callCount(), 1);
 });
 
+test("a request reaches a new server whose member is not listed yet", async (t) => {
+  const meshes = await meshOf(t, 2);
+  const near = await serve(t, createAdapter(meshes[0]!));
+  const presence = meshes[0]!.reservedPresence("socket.io");
+  const own = presence.list;
+  t.mock.getter(Object.getPrototypeOf(presence), "list", () => own);
+  const far = await serve(t, createAdapter(meshes[1]!));
+  await connect(t, far);
+  await far.fetchSockets();
+  assert.equal((await near.fetchSockets()).length, 1);
+});
+
 test("a worker without clients emits, and closes in order", async (t) => {
   const [own, other] = await meshOf(t, 2);
   const received = next(await connect(t, await serve(t, createAdapter(other!))), "report");

@@ -38,7 +38,8 @@ type Notice<Message> =
       readonly message: Message;
       readonly request?: { readonly number: number; readonly address: string };
     }
-  | { readonly type: "opened" | "closed" };
+  | { readonly type: "opened"; readonly address: string }
+  | { readonly type: "closed" };
 
 type Response =
   | { readonly type: "answer"; readonly number: number; readonly answer: unknown }
@@ -56,11 +57,16 @@ interface Request extends Answers {
   readonly finish: (() => void) | undefined;
 }
 
+/** In a large mesh, the presence lists a new server only once gossip has announced its member. It gets this long for that. */
+const GOSSIP_MS = 5000;
+
 export class Channel<Message> {
   private readonly mesh: Mesh;
   private readonly topic: string;
   /** The open servers, each with its member's address as its value. */
   private readonly servers: MeshPresence;
+  /** The servers that have said that they are open, and that the presence has not listed yet. */
+  private readonly newcomers = new Map<string, { readonly address: string; readonly untilMs: number }>();
   private readonly find: (namespace: string) => Receiver<Message> | undefined;
   /** Notices and responses travel separately, so the parts of one can arrive between those of the other. */
   private readonly notices = new Wire();
@@ -84,12 +90,12 @@ export class Channel<Message> {
     this.subscribe();
     this.servers.track(this.notices.id, mesh.address);
     // An express message takes the writes before it along, which might otherwise wait for the next round.
-    this.announce({ type: "opened" });
+    this.announce({ type: "opened", address: mesh.address });
   }
 
   /** The ids of the other servers that a request would reach. */
   get others(): readonly string[] {
-    return this.mesh.isClosed ? [] : this.listed().filter((id) => id !== this.notices.id);
+    return this.mesh.isClosed ? [] : [...this.listed().keys()].filter((id) => id !== this.notices.id);
   }
 
   /** Sends an event, which may wait a moment to share a packet with others. */
@@ -135,9 +141,7 @@ export class Channel<Message> {
     ];
     const onLeave = (): void => this.onMemberLeft();
     const onRefused = (address: string): void => {
-      for (const { key, value } of this.requests.size === 0 ? [] : this.servers.list) {
-        if (value === address) this.onGone(key);
-      }
+      for (const [id, own] of this.requests.size === 0 ? [] : this.listed()) if (own === address) this.onGone(id);
     };
     mesh.on("leave", onLeave).refusalListeners.add(onRefused);
     this.unsubscribe = () => {
@@ -157,13 +161,17 @@ export class Channel<Message> {
     if (decoded === undefined) return undefined;
     // The cast is safe because only other channels publish to this topic.
     const [{ from }, notice] = [decoded, decoded.message as Notice<Message>];
-    if (notice.type === "closed") this.onGone(from);
+    if (notice.type === "opened") {
+      this.newcomers.set(from, { address: notice.address, untilMs: performance.now() + GOSSIP_MS });
+    } else if (notice.type === "closed") {
+      this.newcomers.delete(from);
+      this.onGone(from);
+    }
     if (notice.type !== "message" || !this.isOpen) return undefined;
     const { number = 0, address } = notice.request ?? {};
     const respond = (response: Response, isForClients = false): void => {
       if (address === undefined || this.warnIfClosed()) return;
-      const parts = this.responses.encode(response, isForClients);
-      for (const part of parts) this.mesh.express(responsesFor(from), part, address);
+      for (const part of this.partsOf(response, isForClients)) this.mesh.express(responsesFor(from), part, address);
     };
     const receiver = this.find(notice.namespace);
     if (receiver === undefined) return respond({ type: "absent", number });
@@ -185,7 +193,7 @@ export class Channel<Message> {
 
   /** Stops waiting for the servers whose member has left or failed. */
   private onMemberLeft(): void {
-    const listed = new Set(this.listed());
+    const listed = this.listed();
     for (const wire of [this.notices, this.responses]) wire.forget((id) => listed.has(id));
     for (const { waiting } of this.requests.values()) for (const id of waiting) if (!listed.has(id)) this.onGone(id);
   }
@@ -218,12 +226,29 @@ export class Channel<Message> {
     request.onEnd?.(request.waiting.size);
   }
 
-  private listed(): readonly string[] {
-    return this.servers.list.map(({ key }) => key);
+  /** Returns the address of each open server's member, by the server's id. */
+  private listed(): ReadonlyMap<string, unknown> {
+    const listed = new Map<string, unknown>(this.servers.list.map(({ key, value }) => [key, value]));
+    for (const [id, { address, untilMs }] of this.newcomers) {
+      if (listed.has(id) || untilMs < performance.now()) this.newcomers.delete(id);
+      else listed.set(id, address);
+    }
+    return listed;
   }
 
   private announce(notice: Notice<Message>, isForClients = false): void {
     for (const part of this.notices.encode(notice, isForClients)) this.mesh.express(this.topic, part);
+  }
+
+  /** A client chooses what its acknowledgement contains, so one that cannot be encoded must not end the process. */
+  private partsOf(response: Response, isForClients: boolean): readonly Uint8Array[] {
+    try {
+      return this.responses.encode(response, isForClients);
+    } catch (error) {
+      if (!isForClients) throw error;
+      this.mesh.warn({ reason: "missed", message: `a client's acknowledgement was dropped: ${String(error)}` });
+      return [];
+    }
   }
 
   /** A closed mesh causes only a warning, because an exception in a handler of `disconnect` would end the process. */
