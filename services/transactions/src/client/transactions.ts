@@ -8,12 +8,14 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import {
   atMost,
   type CallOptions,
+  type CallOutcome,
   cancelled,
   checkCall,
   type ClientTls,
   closed,
   type CloseOptions,
   closeTimeout,
+  pause,
 } from "@quorate/calls";
 import { checkTls } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
@@ -23,6 +25,7 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
+import { Roster } from "../roster.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
 import { Contention } from "./contender.ts";
@@ -30,6 +33,7 @@ import type { Coordination } from "./coordination.ts";
 import { joinRun } from "./joined-run.ts";
 import { checkRun, type Committed, Run, type RunContext, TIMEOUT_MS, type TransactionRunOptions } from "./run.ts";
 import { prometheusText, type TransactionStats } from "./stats.ts";
+import { Stop } from "./stop.ts";
 import type { DistributedTransaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
@@ -71,8 +75,8 @@ export class Transactions {
    */
   private readonly withoutCluster: WithoutCluster;
   private readonly running = new AsyncLocalStorage<DistributedTransaction | undefined>();
-  /** The calls in progress, which `close` waits for, each with the controller that stops it. */
-  private readonly calls = new Map<Promise<unknown>, AbortController>();
+  /** The calls in progress, which `close` waits for, each with the object that stops it. */
+  private readonly calls = new Roster<{ readonly call: Promise<unknown>; readonly stop: Stop }>();
   private readonly timers = new ExpiringTimers();
   private readonly context: RunContext;
   private closing: Promise<void> | undefined;
@@ -117,7 +121,15 @@ export class Transactions {
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
    */
   outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
-    return this.running.run(undefined, async () => work());
+    return this.leave(async () => work());
+  }
+
+  /**
+   * Calls `work` outside the current transaction, like {@link outside}, but does not wrap its result in a promise.
+   * @internal
+   */
+  leave<T>(work: () => T): T {
+    return this.running.run(undefined, work);
   }
 
   /**
@@ -142,7 +154,7 @@ export class Transactions {
   }
 
   /**
-   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
+   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a participant's conflict or lost connection
    * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction,
    * and commits with it. If it fails, the outer run cannot commit either.
    *
@@ -174,7 +186,7 @@ export class Transactions {
     options: TransactionRunOptions = {},
   ): Promise<T | undefined> {
     const outer = this.current;
-    if (outer === undefined) return (await this.commit(work, options)).value;
+    if (outer === undefined) return (await this.start(work, options)).value;
     // A nested call is accepted even during `close`, which waits for the outer run.
     checkRun(work, options);
     return joinRun(outer, work, options);
@@ -188,12 +200,7 @@ export class Transactions {
     work: (tx: DistributedTransaction) => Promise<T>,
     options: TransactionRunOptions = {},
   ): Promise<Committed<T>> {
-    checkRun(work, options);
-    const coordination = this.coordinationFor(options);
-    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
-    return this.whileOpen(options.signal, (signal) =>
-      new Run(asCurrent, { ...options, signal }, coordination, this.context).result(),
-    );
+    return this.start(work, options);
   }
 
   /**
@@ -207,25 +214,48 @@ export class Transactions {
    * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
    */
   async outcome(tx: TxId, options: CallOptions = {}): Promise<Outcome | "forgotten"> {
-    if (typeof tx !== "string" || parseTxId(tx) === undefined)
-      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
+    const coordination = this.coordinationOf(tx);
     checkCall(options);
-    const { signal, timeoutMs = TIMEOUT_MS } = options;
-    const coordination = (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
     const what = `the database or cluster that decides ${tx} did not answer`;
-    return this.whileOpen(signal, async (stop) => {
-      try {
-        return await waitAndStop(
-          (ended) => coordination.outcome(tx, ended),
-          { signal: stop, timeoutMs },
-          what,
-          "unknown",
-        );
-      } catch (error) {
-        if (!stop.aborted) throw error;
-        throw signal?.aborted === true ? cancelled(signal, "unknown") : closed("unknown");
-      }
-    });
+    return this.ask((ended) => coordination.outcome(tx, ended), options, what, "unknown");
+  }
+
+  /**
+   * Waits until the changes of a committed run can be read in all databases. They commit one after another, so a job that
+   * the run has queued in one database may start before its rows have appeared in another. Call this first in such a job.
+   * @param tx - The run's `tx.id`, which you put into the job.
+   * @param options - `participants` names the databases that the job will read, and is all of them by default. `timeoutMs`
+   *   is 10 s by default.
+   * @throws QuorateError `unavailable` if a branch is still prepared after `timeoutMs`, `participant` if a database cannot be
+   *   asked, `cancelled` or `closed`. The call changes nothing, and is safe to repeat.
+   * @example
+   * await transactions.visible(job.data.tx);
+   */
+  async visible(
+    tx: TxId,
+    options: CallOptions & { readonly participants?: readonly string[] | undefined } = {},
+  ): Promise<void> {
+    const coordination = this.coordinationOf(tx);
+    checkCall(options, { signal: true, timeoutMs: true, participants: true });
+    const { participants: names } = options;
+    if (names !== undefined && !Array.isArray(names)) throw new TypeError("participants must be a list of names");
+    const { participants } = coordination;
+    const waitAt = async (name: string, ended: AbortSignal): Promise<void> => {
+      const database = await participants.get(name);
+      if (database?.type !== "postgres" && database?.type !== "mariadb") return;
+      // A branch's name is that of its attempt, followed by the deciding database.
+      const isPrepared = async () =>
+        (await database.inDoubt(parseTxId(tx)!.ledger)).some((each) => `${each}.`.startsWith(`${tx}.`));
+      for (let ms = 2; !ended.aborted && (await isPrepared()); ms *= 2)
+        await pause(Math.min(ms, 250), { signal: ended });
+    };
+    const wait = async (ended: AbortSignal): Promise<void> => {
+      await coordination.ready?.(ended);
+      const unknown = names?.find((name) => !participants.names.includes(name));
+      if (unknown !== undefined) throw new TypeError(`${unknown} is no participant`);
+      await Promise.all((names ?? participants.names).map((name) => waitAt(name, ended)));
+    };
+    await this.ask(wait, options, `${tx} has not ended in all databases`, "never");
   }
 
   /**
@@ -265,29 +295,67 @@ export class Transactions {
     return this.close();
   }
 
+  private start<T>(
+    work: (tx: DistributedTransaction) => Promise<T>,
+    options: TransactionRunOptions,
+  ): Promise<Committed<T>> {
+    checkRun(work, options);
+    const coordination = this.coordinationFor(options);
+    const asCurrent = (tx: DistributedTransaction) => this.running.run(tx, () => tx.perform(work));
+    return this.whileOpen(options.signal, (stop) =>
+      new Run(asCurrent, options, stop, coordination, this.context).result(),
+    );
+  }
+
   private async shutDown(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
-    await atMost(timeoutMs, Promise.allSettled(this.calls.keys()));
-    for (const stop of this.calls.values()) stop.abort(closed());
+    await atMost(timeoutMs, Promise.allSettled(this.calls.values.map(({ call }) => call)));
+    for (const { stop } of this.calls.values) stop.abort(closed());
     await Promise.all([this.withCluster?.close(), this.withoutCluster.close(deadlineMs)]);
     // A commit that is still waiting for an answer will get none now.
     this.timers.expire();
   }
 
-  /** Makes a call. It gets a signal that aborts with the error to reject with, after the caller's signal or `close`. */
-  private async whileOpen<T>(signal: AbortSignal | undefined, start: (stop: AbortSignal) => Promise<T>): Promise<T> {
-    if (this.closing !== undefined) throw closed();
-    const stop = new AbortController();
+  /** Makes a call, which is stopped by the caller's signal or by `close`. */
+  private whileOpen<T>(signal: AbortSignal | undefined, start: (stop: Stop) => Promise<T>): Promise<T> {
+    if (this.closing !== undefined) return Promise.reject(closed());
+    const stop = new Stop();
     const onAbort = (): void => stop.abort(cancelled(signal!));
     signal?.addEventListener("abort", onAbort);
-    const call = start(stop.signal);
-    this.calls.set(call, stop);
-    try {
-      return await call;
-    } finally {
-      this.calls.delete(call);
+    const call = start(stop);
+    const remove = this.calls.add({ call, stop });
+    const onEnd = (): void => {
+      remove();
       signal?.removeEventListener("abort", onAbort);
+    };
+    call.then(onEnd, onEnd);
+    return call;
+  }
+
+  /** Makes a call that keeps asking until it has its answer, or until its signal aborts. */
+  private ask<T>(
+    call: (ended: AbortSignal) => Promise<T>,
+    options: CallOptions,
+    what: string,
+    outcome: CallOutcome,
+  ): Promise<T> {
+    const { signal, timeoutMs = TIMEOUT_MS } = options;
+    return this.whileOpen(signal, async (stop) => {
+      try {
+        return await waitAndStop(call, { signal: stop.signal, timeoutMs }, what, outcome);
+      } catch (error) {
+        if (stop.reason === undefined) throw error;
+        throw signal?.aborted === true ? cancelled(signal, outcome) : closed(outcome);
+      }
+    });
+  }
+
+  /** @throws TypeError unless `tx` is the name of a transaction */
+  private coordinationOf(tx: TxId): Coordination {
+    if (typeof tx !== "string" || parseTxId(tx) === undefined) {
+      throw new TypeError(`${shownValue(tx)} is not the name of a transaction`);
     }
+    return (isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster) ?? this.withoutCluster;
   }
 
   private coordinationFor({ key = "", decidedBy }: TransactionRunOptions): Coordination {

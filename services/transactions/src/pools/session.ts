@@ -1,142 +1,150 @@
 /**
- * One connection as the application sees it. It decides for each statement whether it joins the caller's
- * `Transactions.run` or goes directly to the database.
- *
- * After a `BEGIN`, all statements go to the same place as that `BEGIN` until its transaction ends. We cannot ask the
- * async context each time, because ORMs send some statements from another caller's context.
+ * One connection that the application has opened inside `Transactions.run`. It is _virtual_: it has no socket, and its
+ * statements run in that transaction's branch, even if an ORM sends one of them from another caller's async context.
  */
 
 import { unreachable } from "@quorate/kernel";
 
 import type { DistributedTransaction } from "../client/transaction.ts";
-import type { Transactions } from "../client/transactions.ts";
-import { checkDriver, followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
-import type { PasswordFunction } from "../participants/passwords.ts";
-import { effectsOf } from "./effects.ts";
-import { type PooledDatabase, Savepoint } from "./savepoints.ts";
+import type { Database } from "./database.ts";
 import { Settings } from "./settings.ts";
-import type { DatabaseType, Modes, Statement } from "./statements.ts";
-
-/** The database that a pool connects to. */
-export interface Database extends PooledDatabase {
-  readonly transactions: Transactions;
-  readonly url: string;
-  readonly password: () => string | undefined;
-  /** The participant's `secret`, if that is a function. */
-  readonly newPassword: PasswordFunction | undefined;
-  /** The pool's own address, without its password, if that differs from the participant's; see replicas.ts. */
-  readonly replica?: string;
-}
+import { type Send, type SharedBranch, Unit } from "./shared-branch.ts";
+import type { Change, Modes, Statement } from "./statements.ts";
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
-const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = { postgres: /^postgres(ql)?:/, mariadb: /^(mysql|mariadb):/ };
 const LATE = "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
-  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
+  "within run(), BEGIN, SET TRANSACTION and the SET of MariaDB and MySQL each need a query of its own, and WITH CONSISTENT SNAPSHOT is not available";
+const LATE_MODES = "within run(), SET TRANSACTION must come before a transaction's first statement";
+const SECOND_BEGIN = "within run(), a connection must end its transaction before it begins the next one";
+const EARLY_HOOKS =
+  "the ORM would call its after-commit hooks before run() has committed: pass it to deferCommitHooks(transactions, orm), or give its driver the option hasCommitHooks: false";
+const EARLY_CONNECTION =
+  "this connection was opened outside run(), and its settings cannot move into the transaction: take it from its pool within run(), or use transactions.outside()";
 
 /**
- * Looks up a pool's database among the client's participants.
- * @throws TypeError unless `name` has an address of this database type, or ParticipantError if the driver is too old
+ * Returns the error for a query on a real connection, unless the caller is outside `run`. We cannot read all of a
+ * session's state, so in the branch such a connection might have another tenant, role or database than it has had so far.
+ * @param isInTransaction - Whether the connection has a transaction of its own, to which the query then belongs.
  */
-export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
-  if (typeof (transactions as Partial<Transactions> | undefined)?.addressOf !== "function") {
-    throw new TypeError("the first argument must be a Transactions object");
-  }
-  const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
-  if (!SCHEMES[type].test(url)) {
-    const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
-    throw new TypeError(`${name}: its pool needs an address: new Transactions({ participants: { ${example} } })`);
-  }
-  checkDriver(name, type);
-  return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
-}
-
-/**
- * Builds the error for an option that is set on the pool but missing from the participant's URL. A transaction's
- * connections are configured only by that URL, so they would not get the option.
- * @param parameter - The URL parameter that sets the option.
- */
-export function missingParameter({ name }: Database, parameter: string): TypeError {
-  return new TypeError(`${name}: branches need the same options as the pool: add ?${parameter} to the address`);
+export function refusalOfReal({ transactions, name }: Database, isInTransaction: boolean): Error | undefined {
+  if (transactions.current === undefined || isInTransaction) return undefined;
+  return new ParticipantError(name, EARLY_CONNECTION);
 }
 
 export class Session {
-  readonly settings: Settings = new Settings();
+  private readonly settings: Settings;
   private readonly database: Database;
-  /** The transaction in which the connection was taken from its pool. */
-  private readonly owner: DistributedTransaction | undefined;
-  /**
-   * The transaction that the application has begun on this connection inside `Transactions.run`. It is emulated as a
-   * savepoint.
-   */
-  private open: { readonly tx: DistributedTransaction; readonly savepoint: Savepoint } | undefined;
+  private readonly tx: DistributedTransaction;
+  /** The transaction that the application has begun on this connection. */
+  private open: Unit | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
+  /** Resolves when the connection's statements have ended. It is undefined if none is under way. */
+  private last: Promise<void> | undefined;
+  private isInHook = false;
 
-  constructor(database: Database, owner?: DistributedTransaction) {
+  constructor(database: Database, login: readonly Change[], tx: DistributedTransaction) {
     this.database = database;
-    this.owner = owner;
+    this.settings = new Settings(login);
+    this.tx = tx;
+  }
+
+  private get shared(): SharedBranch {
+    return this.tx.sharedBranch(this.database.name, this.database.type);
   }
 
   /**
-   * Returns the transaction in which a statement must run, if any. If that transaction has already ended, it will
-   * refuse the statement.
-   * @param isInTransaction - Whether the connection has an open transaction outside `run`.
-   */
-  route(statement: Statement, isInTransaction: boolean): DistributedTransaction | undefined {
-    if (this.open !== undefined) return this.open.tx;
-    if (isInTransaction) return undefined;
-    const tx = this.owner ?? this.database.transactions.current;
-    if (statement.type !== "setting" || (tx !== undefined && statement.name === "ALL")) return tx;
-    // Remember the setting for later queries. An ORM may open and configure a connection during one transaction, and
-    // keep using it after that transaction has ended.
-    this.settings.record(statement.name, statement.sql);
-    return this.owner;
-  }
-
-  /**
-   * Runs a statement in a branch, and emulates transaction control with savepoints.
+   * Runs a statement in the branch, and emulates transaction control. As on a real connection, a statement begins only
+   * when the earlier ones have ended, so that a `SET` cannot overtake a query.
    * @param send - Sends the statement unchanged.
-   * @param values - The parameters of a statement for PostgreSQL.
+   * @param answer - Builds the driver's result for a statement that is not sent.
    */
-  async run<Result>(
-    tx: DistributedTransaction,
-    statement: Statement,
-    send: () => Promise<Result>,
-    values?: readonly unknown[],
-  ): Promise<Result | Command> {
-    const { name, type } = this.database;
-    const savepoint = this.open?.savepoint;
-    if (statement.type === "setting" && statement.name === "ALL") {
-      throw new ParticipantError(name, "a branch cannot reset all settings: reset each by its name");
+  run<Result>(statement: Statement, send: Send<Result>, answer: (command: Command) => Result): Promise<Result> {
+    const start = (): Promise<Result> => {
+      try {
+        return this.start(statement, send, answer);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
+    const result = this.last?.then(start) ?? start();
+    const onEnd = (): void => {
+      if (this.last === last) this.last = undefined;
+    };
+    const last = (this.last = result.then(onEnd, onEnd));
+    // A query that a `release` hook sends at the end of the work may come too late, but then nothing depends on it.
+    if (this.isInHook) this.shared.tracked(result).catch((error: unknown) => this.tx.isWorking && this.fail(error));
+    return result;
+  }
+
+  /**
+   * Calls the hooks of a pool, which do not await their queries. So the run waits for those queries, and fails if one of
+   * them does, because the connection may then lack a setting.
+   */
+  callHooks(call: () => void): void {
+    this.isInHook = this.tx.isWorking;
+    try {
+      if (this.isInHook) call();
+    } finally {
+      this.isInHook = false;
     }
-    // Report success now, and send the setting together with the next query. A pool's hooks do not await their `SET`
-    // statements, so nobody would handle an error here.
-    if (statement.type === "setting" && savepoint === undefined) return "SET";
-    if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
-    const savepoints = tx.savepointsOf(this.database);
+  }
+
+  /** Fails the run with the error of a query that nobody awaits. */
+  fail(error: unknown): void {
+    this.shared.fail(error);
+  }
+
+  /** Rolls back the open transaction, as when the connection is released or closed. */
+  reset(): Promise<unknown> | undefined {
+    if (this.open === undefined && this.last === undefined) return undefined;
+    const nothing = (): Promise<void> => Promise.resolve();
+    return this.shared.tracked(this.run({ type: "rollback" }, nothing, () => {}));
+  }
+
+  private start<Result>(
+    statement: Statement,
+    send: Send<Result>,
+    answer: (command: Command) => Result,
+  ): Promise<Result> {
+    const { name, type, driver } = this.database;
+    const { open: unit, shared } = this;
+    // Report success now, and send the setting with the next query. Only PostgreSQL's settings are part of a transaction.
+    if (statement.type === "setting" && (unit === undefined || type === "mariadb")) {
+      for (const step of statement.steps) if ("names" in step) this.settings.record(step);
+      return Promise.resolve(answer("SET"));
+    }
+    if (statement.type !== "rollback") {
+      if (!this.tx.isWorking) throw new ParticipantError(name, LATE);
+      if (driver?.hasEarlyHooks === true) throw shared.fail(EARLY_HOOKS);
+    }
     switch (statement.type) {
-      case "begin":
-        if (savepoint === undefined) await this.begin(tx, statement.modes);
-        return "BEGIN";
+      case "begin": {
+        // PostgreSQL ignores a second `BEGIN`, but MariaDB would commit.
+        if (unit !== undefined && type === "mariadb") throw shared.fail(SECOND_BEGIN);
+        if (unit !== undefined) return Promise.resolve(answer("BEGIN"));
+        const next = this.newUnit("transaction", statement.modes);
+        const begun = (): Result => ((this.open = next), answer("BEGIN"));
+        return shared.begin(next)?.then(begun) ?? Promise.resolve(begun());
+      }
       case "modes":
-        if (savepoint !== undefined) await savepoints.setModes(savepoint, statement.modes);
-        else if (type === "mariadb") this.nextModes = { ...this.nextModes, ...statement.modes };
-        return "SET";
+        if (unit === undefined) this.nextModes = type === "mariadb" ? { ...this.nextModes, ...statement.modes } : {};
+        else if (unit.statements > 0) throw new ParticipantError(name, LATE_MODES);
+        else unit.modes = this.withAccess({ ...unit.modes, ...statement.modes });
+        return Promise.resolve(answer("SET"));
       case "commit":
+      case "rollback": {
+        const command = statement.type === "commit" ? "COMMIT" : "ROLLBACK";
         this.open = undefined;
-        return savepoint === undefined ? "COMMIT" : savepoints.commit(savepoint);
-      case "rollback":
-        await this.reset();
-        return "ROLLBACK";
+        return unit === undefined ? Promise.resolve(answer(command)) : shared.finish(unit, command).then(answer);
+      }
       case "setting":
       case "query":
-        this.refuseWriteToReplica(statement.sql);
-        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send, values);
-        return savepoints.alone(this.settings, statement.sql, send, values);
+        return shared.query(unit ?? this.newUnit("single", {}), statement, send);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
@@ -144,36 +152,14 @@ export class Session {
     }
   }
 
-  /** Rolls back the open savepoint, as when the connection is released or closed. */
-  async reset(): Promise<void> {
-    const { open, database } = this;
-    this.open = undefined;
-    await open?.tx.savepointsOf(database).rollback(open.savepoint);
-  }
-
-  /**
-   * Refuses a write inside `run` through a pool that counts as a read replica's. The write would go to the participant,
-   * although the pool's address may in fact lead to an unrelated database.
-   */
-  private refuseWriteToReplica(sql: string): void {
-    const { name, replica } = this.database;
-    if (replica === undefined || effectsOf(sql).written === undefined) return;
-    throw new ParticipantError(
-      name,
-      `within run(), a pool for ${replica} cannot write, because that is not the participant's address, so it counts as a read replica: give the ORM the participant's address for its primary, or none`,
-    );
-  }
-
-  private async begin(tx: DistributedTransaction, own: Modes): Promise<void> {
-    const modes = { ...this.nextModes, ...own };
+  private newUnit(type: "transaction" | "single", modes: Modes): Unit {
+    const unit = new Unit(type, this.settings, this.withAccess(Object.assign(this.nextModes, modes)));
     this.nextModes = {};
-    // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
-    const open = (this.open = { tx, savepoint: new Savepoint(modes, this.settings) });
-    try {
-      await tx.savepointsOf(this.database).begin(open.savepoint);
-    } catch (error) {
-      if (this.open === open) this.open = undefined;
-      throw error;
-    }
+    return unit;
+  }
+
+  /** A replica's connection stays read-only, whatever it asks for. */
+  private withAccess(modes: Modes): Modes {
+    return this.database.isReplica ? { ...modes, isReadOnly: true } : modes;
   }
 }
