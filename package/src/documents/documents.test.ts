@@ -89,21 +89,35 @@ test("a call that was cancelled while it waited for the load hook writes nothing
   const template = new Doc({ client: 1 });
   template.root("text", SharedText).insert(0, "Dear");
   const stop = new AbortController();
-  let loads = 0;
   const load = (): Uint8Array => {
-    if (++loads === 2) stop.abort();
+    stop.abort();
     return template.encode();
   };
-  const documents = await Documents.start({ dataDir, load });
+  const documents = await Documents.start({ dataDir, load, change() {}, flags: { documentsUnloadMs: 60_000 } });
   t.after(async () => {
     await documents.close();
     await rm(dataDir, { recursive: true });
   });
-  await documents.content().text("letter");
-  await documents.unload("letter");
   const cancelled = documents.keep("letter", "cancelled", { signal: stop.signal });
   await assert.rejects(cancelled, { code: "cancelled", outcome: "never" });
   await documents.keep("letter", "later");
   const labels = (await documents.content().versions("letter"))!.map(({ label }) => label);
   assert.deepEqual(labels.filter(Boolean), ["later"]);
+});
+
+test("the calls that may load a document pass their context to the load hook", async () => {
+  const contexts = new Set<string>();
+  const load = ({ document, context }: { document: string; context?: unknown }) => {
+    contexts.add(`${document} ${String(context)}`);
+    return { text: "Dear" };
+  };
+  const documents = await Documents.start({ load, change() {} });
+  try {
+    await documents.keep("kept", "label", { context: "a" });
+    await documents.replace("replaced", { text: "Hello" }, { context: "b" });
+    await documents.delete("deleted", { context: "c" });
+  } finally {
+    await documents.close();
+  }
+  assert.deepEqual([...contexts], ["kept a", "replaced b", "deleted c"]);
 });

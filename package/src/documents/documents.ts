@@ -4,7 +4,15 @@
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 
-import { type CallOptions, checkCall, type CloseOptions, closeTimeout, pause, QuorateError } from "@quorate/calls";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  pause,
+  QuorateError,
+} from "@quorate/calls";
 import { DocumentContent } from "@quorate/documents/client";
 import { checkHooks, HOOK_NAMES, type Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
@@ -29,6 +37,13 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 }
 
 const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
+/** The options of a call that may have to load its document. */
+type LoadingCallOptions = CallOptions & {
+  /** What the `load` hook gets as its `context`. Default: that of the last user of a document that is being refreshed. */
+  readonly context?: unknown;
+};
+
+const LOADING_OPTIONS: OptionNames<LoadingCallOptions> = { signal: true, timeoutMs: true, context: true };
 /** Pause before a call asks again whether a majority can be reached. */
 const RETRY_MS = 100;
 
@@ -172,9 +187,9 @@ export class Documents {
    * @example
    * await documents.keep("notes", "First draft");
    */
-  async keep(name: string, label: string, options?: CallOptions): Promise<void> {
+  async keep(name: string, label: string, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name, label });
-    await this.call(options, (administration) => administration.keep(name, label));
+    await this.call(options, (administration) => administration.keep(name, label), LOADING_OPTIONS);
   }
 
   /**
@@ -199,24 +214,33 @@ export class Documents {
    * @example
    * await documents.delete("notes");
    */
-  async delete(name: string, options?: CallOptions): Promise<void> {
+  async delete(name: string, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name });
-    await this.call(options, (administration) => administration.delete(name));
+    await this.call(options, (administration) => administration.delete(name), LOADING_OPTIONS);
   }
 
   /**
-   * Makes the cluster ask the `load` hook for a document again. Call it after you have replaced the document in your
-   * database. Open editors get the new content, and a client that returns later cannot merge the old content back. The
-   * document's versions and its undelivered changes are discarded.
+   * Replaces a document's whole content, for example by a backup or an import, and creates the document if necessary.
+   * Open editors receive the change as an edit, and the `change` hook stores it, so do not write the row yourself. A
+   * client that returns later cannot merge the old content back. If several instances replace a document by the same
+   * content, it appears once.
+   * @param content - A whole document as a Yjs update, or JSON with the roots by name, as the `load` hook returns them.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
-   *   document may have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
+   *   document may have been replaced, or may still be replaced later. It is safe to call again. `refused` if the content
+   *   is invalid or too large, or if the `load` hook fails.
    * @example
-   * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
-   * await documents.unload("notes");
+   * await documents.replace("notes", await readFile("backups/notes.yjs"));
    */
-  async unload(name: string, options?: CallOptions): Promise<void> {
+  async replace(
+    name: string,
+    content: Parameters<DocumentContent["apply" | "write"]>[1],
+    options?: LoadingCallOptions,
+  ): Promise<void> {
     checkTexts({ name });
-    await this.call(options, (administration) => administration.unload(name));
+    if (typeof content !== "object" || (content as object | null) === null) {
+      throw new TypeError("the content must be a Yjs update, or an object with the roots by name");
+    }
+    await this.call(options, (administration) => administration.replace(name, content), LOADING_OPTIONS);
   }
 
   /**
@@ -325,11 +349,12 @@ export class Documents {
    * with the outcome `never`.
    */
   private call<T>(
-    options: CallOptions = {},
+    options: LoadingCallOptions = {},
     work: (administration: DocumentServer["administration"]) => Promise<Answer<T>>,
+    names: OptionNames<CallOptions> = CALL_OPTIONS,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      checkCall(options);
+      checkCall(options, names);
       this.checkRunning();
       const call = this.calls.add("never", options, resolve, reject);
       const mayWrite = (): boolean => {
@@ -340,7 +365,7 @@ export class Documents {
         while (call.isWaiting && !(await this.server.administration.catchUp()))
           await pause(RETRY_MS, { isBackground: true });
         if (!call.isWaiting) return;
-        const answer = await work(this.server.administration.guardedBy(mayWrite));
+        const answer = await work(this.server.administration.guardedBy(mayWrite, options.context));
         if (answer.type === "done") return call.resolve(answer.value);
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
         const outcome = answer.type === "unknown" ? "unknown" : "never";

@@ -193,7 +193,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       keep: (documents, options) => documents.keep("a", "label", options),
       restore: (documents, options) => documents.restore("a", 1, options),
       delete: (documents, options) => documents.delete("a", options),
-      unload: (documents, options) => documents.unload("a", options),
+      replace: (documents, options) => documents.replace("a", {}, options),
       revoke: (documents, options) => documents.revoke("ada", options),
     },
     promptCalls: {

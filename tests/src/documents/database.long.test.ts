@@ -84,59 +84,40 @@ async function start(t: TestContext, options: DocumentsOptions) {
   return { documents, content: documents.content(), open, address };
 }
 
-test("after an unload, open and returning clients show only the new row", async (t) => {
+test("after a replacement, open and returning clients show only the new content", async (t) => {
   const table = new Table();
   const options = { ...table.hooks, dataDir: newDirectory() };
   table.set("page", "old");
   const first = await start(t, options);
   const [away, present] = [await first.open("page"), await first.open("page")];
   away.close();
-  table.set("page", "new");
-  assert.equal(await first.content.text("page"), "old");
-  await first.documents.unload("page");
+  await first.documents.replace("page", { text: "new" });
   assert.equal(await first.content.text("page"), "new");
   await present.shows("new");
   present.close();
-
-  // The node remembers an unloaded document across a restart.
-  await until(async () => (await first.documents.undelivered()).length === 0);
-  await first.documents.unload("page");
   await first.documents.close();
-  table.set("page", "newer");
-  const second = await start(t, options);
+
+  // The row alone keeps the old content out, so an instance that has never seen that content does so too.
+  const second = await start(t, table.hooks);
   const returned = await second.open("page", away.doc);
-  await returned.shows("newer");
-  returned.text.insert(5, "!");
-  await until(() => table.text("page") === "newer!");
+  await returned.shows("new");
+  returned.text.insert(3, "!");
+  await until(() => table.text("page") === "new!");
 });
 
-test("a row can be put back to an earlier state of the same document, or be removed", async (t) => {
+test("a document can be put back to a backup, and invalid content is refused", async (t) => {
   const table = new Table();
   table.set("page", "one two");
   const backup = table.rows.get("page")!;
-  const { documents, content, open } = await start(t, { ...table.hooks, dataDir: newDirectory() });
+  const { documents, open } = await start(t, { ...table.hooks, dataDir: newDirectory() });
   const editor = await open("page");
   editor.text.delete(0, 4);
   await until(() => table.text("page") === "two");
-  table.rows.set("page", backup);
-  await documents.unload("page");
+  await documents.replace("page", backup);
   await editor.shows("one two");
-  await until(async () => (await documents.undelivered()).length === 0);
-  table.rows.delete("page");
-  await documents.unload("page");
-  await editor.shows("");
-  assert.deepEqual([await content.text("page"), table.rows.size], [undefined, 0]);
-});
-
-test("a load that began before an unload does not store the replaced row", async (t) => {
-  let answer: ((content: { text: string }) => void) | undefined;
-  const load = () => (answer ? { text: "new" } : new Promise<{ text: string }>((resolve) => (answer = resolve)));
-  const { documents, content } = await start(t, { load, dataDir: newDirectory() });
-  const text = content.text("page");
-  await until(() => answer !== undefined);
-  await documents.unload("page");
-  answer!({ text: "old" });
-  assert.equal(await text, "new");
+  await until(() => table.text("page") === "one two");
+  await assert.rejects(documents.replace("page", Uint8Array.of(9)), { code: "refused" });
+  await assert.rejects(documents.replace("page", undefined as never), TypeError);
 });
 
 test("a cluster drops the documents that are closed on all nodes and delivered, and no others", async (t) => {
@@ -160,25 +141,21 @@ test("a cluster drops the documents that are closed on all nodes and delivered, 
   const { content, open } = nodes[0]!;
   await content.write("undelivered", { text: "kept" });
   table.set("same", "one");
-  table.set("replaced", "old");
-  const [same, replaced] = [await open("same"), await open("replaced")];
+  const same = await open("same");
   same.close();
-  replaced.close();
-  table.set("replaced", "new");
   same.text.insert(3, " offline");
   // Reading the content would count as a use, so watch the number of loaded documents instead.
   await until(async () => {
     const response = await fetch(`http://${nodes[0]!.documents.address("http")}/metrics`);
     return /^quorate_documents_documents(\{.*\})? 4$/m.test(await response.text());
   });
-  await (await open("replaced", replaced.doc)).shows("new");
   await open("same", same.doc);
   await until(() => table.text("same") === "one offline");
   assert.equal(await content.text("undelivered"), "kept");
   assert.equal(table.loads.filter((name) => name.startsWith("open")).length, 3);
 });
 
-test("two instances without disks show each other's stored edits, and an unload reaches both", async (t) => {
+test("two instances without disks show each other's stored edits, and a replacement reaches both", async (t) => {
   const table = new Table();
   table.set("page", "one");
   const options = { ...table.hooks, flags: { documentsRefreshMs: 50 } };
@@ -188,8 +165,7 @@ test("two instances without disks show each other's stored edits, and an unload 
   await visitor.shows("one two");
   visitor.text.delete(0, 4);
   await editor.shows("two");
-  table.set("page", "imported");
-  await old.documents.unload("page");
+  await old.documents.replace("page", { text: "imported" });
   await Promise.all([editor.shows("imported"), visitor.shows("imported")]);
 });
 

@@ -38,7 +38,8 @@ async function withVersion(t: TestContext) {
   const randomId = (): number => ++ids;
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
-  const loading = { hasHook: false, recall: (_: string, reply: OnLoaded) => reply(undefined), reload() {} };
+  const recall = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
+  const loading = { recall, prepareLatest: recall };
   const administration = new Administration(store, calls, loading, randomId);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");

@@ -1,9 +1,13 @@
-/** The operator's commands for documents: list, keep and restore versions, delete, and revoke access. */
+/** The operator's commands for documents: list, keep and restore versions, replace, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
+import { type Doc, DocumentError, replacementOf } from "@quorate/crdt/document";
 import type { Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
+import { contextText } from "../hooks/context.ts";
+import { copyOf } from "../hooks/readable.ts";
+import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
 import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
@@ -11,6 +15,7 @@ import { restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
 import type { Loading } from "../storage/loading.ts";
+import { rowOf } from "../storage/rows.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
@@ -36,7 +41,7 @@ export type Answer<T> =
  */
 const RESTORE_ATTEMPTS = 3;
 
-type AdministrationLoading = Pick<Loading, "hasHook" | "recall" | "reload">;
+type AdministrationLoading = Pick<Loading, "prepareLatest" | "recall">;
 type AdministrationCalls = Pick<StoreCalls, "catchUp" | "execute">;
 
 export class Administration {
@@ -44,13 +49,17 @@ export class Administration {
   private readonly calls: AdministrationCalls;
   private readonly loading: AdministrationLoading;
   private readonly randomId: () => number;
+  /** The context for the `load` hook, as JSON. */
+  private readonly context: string | undefined;
 
   constructor(
     documents: DocumentStore,
     calls: AdministrationCalls,
     loading: AdministrationLoading,
     randomId: () => number,
+    context?: string,
   ) {
+    this.context = context;
     this.documents = documents;
     this.calls = calls;
     this.loading = loading;
@@ -60,14 +69,16 @@ export class Administration {
   /**
    * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
    * first have to wait for the `load` hook.
+   * @param context - What that hook gets as its context.
+   * @throws TypeError if the context is not a JSON value, or is too long.
    */
-  guardedBy(mayWrite: () => boolean): Administration {
+  guardedBy(mayWrite: () => boolean, context?: unknown): Administration {
     const calls: AdministrationCalls = {
       catchUp: (reply) => this.calls.catchUp(reply),
       execute: (command, reply) =>
         mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
     };
-    return new Administration(this.documents, calls, this.loading, this.randomId);
+    return new Administration(this.documents, calls, this.loading, this.randomId, contextText(context));
   }
 
   /** Resolves to whether this node has reached a majority. */
@@ -111,14 +122,26 @@ export class Administration {
     return this.execute({ type: "keep", name, label });
   }
 
-  /** Discards a document, so that the `load` hook is asked for it again. */
-  async unload(name: string): Promise<Answer<undefined>> {
-    if (!this.loading.hasHook) {
-      return { type: "refused", reason: "unload needs a load hook; use delete to remove a document" };
+  /**
+   * Replaces a document's content by making an ordinary edit, which reaches the application through the `change` hook.
+   * @param content - A Yjs update, or JSON with the roots by name.
+   */
+  replace(name: string, content: object): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginReplace(name, content, resolve));
+  }
+
+  /** Works like {@link replace}, but passes the answer to a callback. */
+  beginReplace(name: string, content: object, reply: (answer: Answer<undefined>) => void): void {
+    let wanted: Doc;
+    try {
+      wanted = copyOf(rowOf(content)!);
+      if (wanted.isWaiting) throw new Error("it is only a part of a document");
+    } catch (error) {
+      return reply({ type: "refused", reason: `the content cannot replace ${name}: ${(error as Error).message}` });
     }
-    const answer = await this.execute({ type: "unload", name });
-    if (answer.type === "done") await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
-    return answer;
+    this.calls.catchUp((isCurrent) =>
+      isCurrent ? this.replaceBy(name, wanted, reply) : reply({ type: "unavailable" }),
+    );
   }
 
   async delete(name: string): Promise<Answer<undefined>> {
@@ -174,6 +197,29 @@ export class Administration {
     });
   }
 
+  private replaceBy(name: string, wanted: Doc, reply: (answer: Answer<undefined>) => void): void {
+    const { documents } = this;
+    this.loading.prepareLatest(name, this.context, (hindrance) => {
+      if (hindrance?.type === "unavailable") return reply({ type: "unavailable" });
+      if (hindrance !== undefined) return reply({ type: "refused", reason: hindrance.reason });
+      let update: Uint8Array | undefined;
+      try {
+        update = replacementOf(documents.read(name), wanted);
+        if (update === undefined) return reply({ type: "done", value: undefined });
+        if (!documents.hasRoomFor(name, update)) return reply({ type: "refused", reason: TOO_LARGE });
+      } catch (error) {
+        if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
+        if (error instanceof ValueLost) return reply({ type: "unavailable" });
+        throw error;
+      }
+      const schema = documents.documents.get(name)?.schema ?? 0;
+      this.calls.execute({ type: "edit", name, schema, isFirst: true, update }, (outcome) => {
+        if (isRefused(outcome, "unloaded")) this.replaceBy(name, wanted, reply);
+        else reply(answerOf(outcome));
+      });
+    });
+  }
+
   /**
    * Computes the update that restores a version. Returns undefined if this node's disk has lost the version or the
    * document.
@@ -190,7 +236,9 @@ export class Administration {
 
   /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
   private recall(name: string): Promise<boolean> {
-    return new Promise((resolve) => this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)));
+    return new Promise((resolve) =>
+      this.loading.recall(name, this.context, (hindrance) => resolve(hindrance === undefined)),
+    );
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {

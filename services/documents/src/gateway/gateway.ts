@@ -30,7 +30,7 @@ export interface GatewayOptions
     HookCallsOptions,
     AdmissionOptions,
     ChangeFeedOptions,
-    LoadingOptions,
+    Omit<LoadingOptions, "isOpen">,
     DroppingOptions,
     StatelessOptions,
     Pick<ConnectionOptions, "rate"> {
@@ -99,7 +99,7 @@ export class DocumentGateway {
     this.dropping = new Dropping(options, this.calls, this.rooms);
     this.hooks = new HookCalls(options);
     const loading = new Loading(
-      { ...options, onUse: (name) => this.dropping.onUse(name) },
+      { ...options, onUse: (name) => this.dropping.onUse(name), isOpen: (name) => this.rooms.isOpen(name) },
       this.hooks,
       this.calls,
       this.editing,
@@ -136,7 +136,7 @@ export class DocumentGateway {
       }
       if (type === "restored") this.checkRevoked();
     });
-    const stopRefreshing = loading.startRefreshing((name) => this.rooms.isOpen(name));
+    const stopRefreshing = (): void => loading.close();
     this.stops = [stopListening, stopRefreshing, this.dropping.close, clock.every(TICK_MS, () => this.tick())];
   }
 

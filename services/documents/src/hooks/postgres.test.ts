@@ -1,4 +1,4 @@
-/** Races between the `change` hook and an application that replaces a row. The SQL is tested against PostgreSQL elsewhere. */
+/** What the hooks transfer and merge. The SQL is tested against PostgreSQL elsewhere. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,23 +8,27 @@ import * as Y from "yjs";
 import { postgresHooks } from "./postgres.ts";
 import { withContent } from "./readable.ts";
 
-/** A table with at most one row, which answers the three statements of the hooks. */
+/** A table that answers the three statements of the hooks. */
 class Table {
-  data: Uint8Array | undefined;
-  private xmin = 0;
+  readonly rows = new Map<string, { readonly data: Uint8Array; readonly xmin: string }>();
+  /** How many rows were sent with their content. */
+  transfers = 0;
+  private writes = 0;
 
-  set(data: Uint8Array | undefined): void {
-    this.data = data;
-    this.xmin++;
+  set(name: string, data: Uint8Array): void {
+    this.rows.set(name, { data, xmin: `${++this.writes}` });
   }
 
-  async query(sql: string, [, written, xmin]: unknown[]): Promise<{ rows: unknown[] }> {
+  async query(sql: string, [name, second, xmin]: unknown[]): Promise<{ rows: unknown[] }> {
     await Promise.resolve();
     const isSelect = sql.startsWith("SELECT");
-    if (sql.startsWith("UPDATE") && xmin !== `${this.xmin}`) return { rows: [] };
-    if (!isSelect) this.set(written as Uint8Array);
-    if (this.data === undefined) return { rows: [] };
-    return { rows: [{ xmin: `${this.xmin}`, data: Buffer.from(this.data).toString("base64") }] };
+    if (!isSelect && xmin !== this.rows.get(name as string)?.xmin) return { rows: [] };
+    if (!isSelect) this.set(name as string, second as Uint8Array);
+    const row = this.rows.get(name as string);
+    if (row === undefined) return { rows: [] };
+    if (!isSelect || second === row.xmin) return { rows: [{ xmin: row.xmin, data: null }] };
+    this.transfers++;
+    return { rows: [{ xmin: row.xmin, data: Buffer.from(row.data).toString("base64") }] };
   }
 }
 
@@ -36,30 +40,28 @@ function typed(doc: Y.Doc, text: string): Uint8Array {
 
 const document = "page";
 
-for (const kind of ["other content", "a backup", "nothing"] as const) {
-  test(`a running change does not write into a row that was replaced by ${kind}`, async () => {
-    const [table, doc] = [new Table(), new Y.Doc()];
-    const { load, change } = postgresHooks(table);
-    const rows = { "other content": typed(new Y.Doc(), "new"), "a backup": typed(doc, "one"), nothing: undefined };
-    table.set(typed(doc, " two"));
-    await load({ document });
-    const update = typed(doc, " three");
-    const running = change({ document, update });
-    table.set(rows[kind]);
-    await assert.rejects(running, /was replaced/);
-    assert.equal(table.data, rows[kind]);
-
-    // If the application does not call `unload`, the node retries, and the edit must not be lost.
-    await change({ document, update });
-    assert.match(withContent({ update: table.data! }).text!, /one two three/);
-  });
-}
-
-test("a change that includes the replacement is stored at once", async () => {
+test("a change is stored at once, whatever has happened to its row meanwhile", async () => {
   const [table, doc] = [new Table(), new Y.Doc()];
-  const { change } = postgresHooks(table);
-  await change({ document, update: typed(new Y.Doc(), "old") });
-  table.set(typed(doc, "new"));
-  await change({ document, update: typed(doc, "er") });
-  assert.equal(withContent({ update: table.data! }).text, "newer");
+  const { load, change } = postgresHooks(table);
+  const earlier = typed(doc, "one");
+  table.set(document, typed(doc, " two"));
+  await load({ document });
+  const running = change({ document, update: typed(doc, " three") });
+  table.set(document, earlier);
+  await running;
+  assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "one two three");
+});
+
+test("rows that are in use are transferred only when they change, even if they exceed the cache", async () => {
+  const [table, data] = [new Table(), new Uint8Array(10 << 20)];
+  const { load } = postgresHooks(table);
+  const names = Array.from({ length: 7 }, (_, at) => `page ${at}`);
+  for (const name of names) table.set(name, data);
+  const loadAll = () => Promise.all(names.map((name) => load({ document: name })));
+  const held = await loadAll();
+  assert.ok((await loadAll()).every((row, at) => row === held[at]));
+  assert.equal(table.transfers, names.length);
+  table.set(names[0]!, Uint8Array.of(0, 0));
+  assert.equal((await loadAll())[0]!.length, 2);
+  assert.equal(table.transfers, names.length + 1);
 });

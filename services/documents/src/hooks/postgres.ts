@@ -5,7 +5,6 @@
 
 import { checkOptionNames } from "@quorate/kernel";
 
-import { hasAllOf } from "../storage/known-ids.ts";
 import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
 import { type ReadableContent, withContent } from "./readable.ts";
@@ -40,7 +39,7 @@ interface Database {
  * node calls it again later.
  */
 const ATTEMPTS = 10;
-/** Memory limit for the cache of rows, and the memory that a row takes besides its content. */
+/** Memory limit for the rows that only the cache holds, and the memory that a row takes besides its content. */
 const RECENT_BYTES = 64 << 20;
 const ROW_BYTES = 1000;
 
@@ -48,8 +47,8 @@ const ROW_BYTES = 1000;
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
  * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
  *
- * @throws the driver's error, when a hook is called. `change` also fails once if it finds that the row was replaced. A failed
- *   `change` may have written its row, and the node calls it again.
+ * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
+ *   again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
  * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });
@@ -91,13 +90,8 @@ export function postgresHooks(
   return {
     load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
     change: async ({ document, update }) => {
-      const before = recent.get(document)?.data;
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
-        // The application has replaced the row, and merging would write the old content back. Fail this call once, to
-        // give the application time to call `unload`, which discards the change.
-        if (before && wasReplaced(before, row?.data, update))
-          throw new Error(`the row of ${document} was replaced, so its change waits for a call of unload`);
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
@@ -121,47 +115,50 @@ function checked(database: Partial<Database> | undefined, options: PostgresHooks
   return options;
 }
 
-/**
- * Whether the application has replaced or removed a row, while `update` still has the content from before the
- * replacement. These hooks only ever add to a row. So if the row `now` lacks something that it had `before`, somebody
- * else wrote it.
- */
-function wasReplaced(before: Uint8Array, now: Uint8Array | null | undefined, update: Uint8Array): boolean {
-  if (!now) return true;
-  if (now === before || hasAllOf(now, before)) return false;
-  // If the update has content that is new in the row, another node has already loaded the replacement.
-  return hasAllOf(before, now) || !hasAllOf(update, now);
-}
-
 /** A row's content, and its `xmin`. PostgreSQL changes `xmin` with each write, so it serves as the row's version. */
 interface Row {
   readonly data: Uint8Array | null;
   readonly xmin: string;
 }
 
-/** The rows that were used last. While a row's version stays the same, it is neither transferred nor decoded again. */
+/**
+ * Remembers rows, so that a row is neither transferred nor decoded again while its version stays the same. It keeps the
+ * rows that were used last, and also finds every row whose bytes are still in use elsewhere. The node holds the bytes of
+ * each document that it refreshes, so those are found however large they are together.
+ */
 class RecentRows {
   private readonly rows = new Map<string, Row>();
   private bytes = 0;
+  /** The rows that no longer fit into `rows`. */
+  private readonly evicted = new Map<string, { readonly data: WeakRef<Uint8Array>; readonly xmin: string }>();
+  private readonly collected = new FinalizationRegistry<string>((name) => this.evicted.delete(name));
 
   get(name: string): Row | undefined {
-    return this.rows.get(name);
+    const evicted = this.evicted.get(name);
+    const data = evicted?.data.deref();
+    return data === undefined ? this.rows.get(name) : { data, xmin: evicted!.xmin };
   }
 
   set(name: string, row: Row): void {
     this.delete(name);
     this.rows.set(name, row);
     this.bytes += ROW_BYTES + (row.data?.length ?? 0);
-    for (const oldest of this.rows.keys()) {
+    for (const [oldest, { data, xmin }] of this.rows) {
       if (this.bytes <= RECENT_BYTES) return;
       this.delete(oldest);
+      if (data === null) continue;
+      const evicted = { data: new WeakRef(data), xmin };
+      this.evicted.set(oldest, evicted);
+      this.collected.register(data, oldest, evicted);
     }
   }
 
   delete(name: string): void {
-    const row = this.rows.get(name);
+    const [row, evicted] = [this.rows.get(name), this.evicted.get(name)];
     if (row !== undefined) this.bytes -= ROW_BYTES + (row.data?.length ?? 0);
+    if (evicted !== undefined) this.collected.unregister(evicted);
     this.rows.delete(name);
+    this.evicted.delete(name);
   }
 }
 

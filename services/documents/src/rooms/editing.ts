@@ -31,7 +31,8 @@ const SHORT_BYTES = 8 << 20;
  * times as large as the document on disk.
  */
 const COPY_RATIO = 8;
-const TOO_LARGE = "the document would not fit into the memory of the server: split it, or give the nodes more memory";
+export const TOO_LARGE =
+  "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
@@ -190,10 +191,11 @@ export class Editing {
    * Rejects an edit that would take too much memory or time. Such an edit must not reach the log, because every node
    * would then have to apply it, and again after each restart.
    */
-  private faultOf({ name, update }: Edit): EditOutcome | undefined {
+  private faultOf({ name, update, load }: Edit): EditOutcome | undefined {
     try {
       if (!this.documents.hasRoomFor(name, update)) return { type: "invalid", reason: TOO_LARGE };
-      checkCost(this.read(name), update, PASSES);
+      // A row is not checked, because it comes from the application, and the check would decode it once more.
+      if (load?.kind !== "row") checkCost(this.read(name), update, PASSES);
       return undefined;
     } catch (error) {
       if (error instanceof DocumentError) return { type: "invalid", reason: error.message };

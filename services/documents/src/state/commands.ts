@@ -43,11 +43,6 @@ export interface Edit extends AnonymousEdit {
 const LOADS = [
   /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
   "row",
-  /**
-   * Like `row`, but the application has replaced the content, so the update also deletes what the document had before
-   * it was unloaded. The result goes to the `change` hook, because the application lacks those deletions.
-   */
-  "replacement",
   /** The application has no content for an unloaded document. */
   "nothing",
   /** What another instance of the application has stored. It is merged into the loaded document. */
@@ -109,9 +104,10 @@ export type DocumentCommand =
    * sync.
    */
   | { readonly type: "deleteDamaged"; readonly name: string }
-  /** Discards a document with its versions and undelivered changes, so that it is loaded again at its next use. */
-  | { readonly type: "unload"; readonly name: string }
-  /** Unloads a document, unless it has undelivered changes or a labelled version. */
+  /**
+   * Unloads a document, so that it is loaded again at its next use. It has no effect if the document has undelivered
+   * changes or a labelled version.
+   */
   | { readonly type: "drop"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
@@ -137,8 +133,8 @@ const earlierEdit = struct<EarlierEdit>({
 });
 
 /**
- * The tags are stored in logs, so never renumber them. Tag 4 is no longer supported: a member that finds it in the log
- * halts instead of applying the command.
+ * The tags are stored in logs, so never renumber them. Tags 4, 15 and 17 are no longer supported: a member that finds
+ * one in the log halts instead of applying the command.
  */
 const COMMANDS = {
   edit: [1, edit],
@@ -147,13 +143,12 @@ const COMMANDS = {
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
   earlierEdits: [7, { edits: list(earlierEdit) }],
-  edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
+  edits: [18, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   deleteDamaged: [10, { name: text }],
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
-  unload: [15, { name: text }],
   drop: [16, { name: text }],
 } as const;
 

@@ -21,7 +21,6 @@ import {
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
-import type { Remains } from "../storage/rows.ts";
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes } from "./changes.ts";
 import {
@@ -125,8 +124,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    */
   read(name: string): Doc {
     const document = this.documents.get(name);
-    // An unloaded document is stored with all of its content marked as deleted. A client must never receive that,
-    // because it would delete the content in the client's copy too.
     if (document === undefined || document.isUnloaded) return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
   }
@@ -139,16 +136,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   /** Returns how often a document has been unloaded. */
   unloadsOf(name: string): number {
     return this.documents.get(name)?.unloads ?? 0;
-  }
-
-  /**
-   * Returns what is left of a document, or undefined unless it is unloaded.
-   * @throws ValueLost if this node's disk has lost it.
-   */
-  remainsOf(name: string): Remains | undefined {
-    const document = this.documents.get(name);
-    if (document?.deletedUnits === undefined) return undefined;
-    return { doc: this.opened.open(document), deletedUnits: document.deletedUnits };
   }
 
   /** Whether a document can be unloaded without losing an undelivered change or a labelled version. */
@@ -332,8 +319,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
-    if (command.type === "drop" && !this.mayDrop(command.name)) return DONE;
-    if (command.type === "unload" || command.type === "drop") return this.unload(command.name, timeMs);
+    if (command.type === "drop") return this.drop(command.name, timeMs);
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -352,18 +338,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  /**
-   * Unloads a document. The unload is recorded even for a document that the cluster does not have yet. Its `load` hook
-   * may be running, and may return content that the application has just replaced, so that result must be ignored.
-   */
-  private unload(name: string, timeMs: number): EditResult {
-    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+  private drop(name: string, timeMs: number): EditResult {
+    if (!this.mayDrop(name)) return DONE;
+    const document = this.documents.get(name)!;
     this.capture(document);
     this.opened.open(document);
     document.unload(timeMs);
-    this.documents.set(name, document);
     this.opened.close(document);
-    this.changes.confirm({ name, version: Infinity });
     this.onUnload(name);
     return DONE;
   }
@@ -374,22 +355,19 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.capture(document);
     if (kind === "nothing") {
-      // The document is now like a deleted one, so that no client can bring its former content back.
-      document.deletedUnits = undefined;
+      document.isUnloaded = false;
       return DONE;
     }
-    if (kind === "refresh") this.opened.open(document);
+    if (this.documents.has(name)) this.opened.open(document);
     try {
-      if (kind === "refresh") document.apply(update, timeMs);
-      else document.reload(update, timeMs);
+      document.apply(update, timeMs);
     } catch (error) {
       return malformed(error);
     }
+    document.isUnloaded = false;
     this.documents.set(name, document);
     this.opened.open(document);
-    // Loaded content needs no call of the `change` hook, because it came from the application. A replacement is the
-    // exception, because it adds deletions that the application lacks.
-    if (kind === "replacement") this.changes.add(name, "", timeMs);
+    // Loaded content needs no call of the `change` hook, because it came from the application.
     this.onUpdate(name, update);
     return DONE;
   }

@@ -8,6 +8,7 @@
 
 import { type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
 import {
+  bool,
   bytes,
   list,
   MalformedInput,
@@ -30,8 +31,8 @@ import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /**
- * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 3 is
- * retired, and kind 4 marks the end of every snapshot.
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kinds 3 and
+ * 30 are retired, and kind 4 marks the end of every snapshot.
  */
 const CHANGED_DOCUMENT = 2;
 /** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
@@ -56,7 +57,7 @@ const REVOCATION = 24;
  * Marks a row that says how often the preceding document was unloaded, and whether it is unloaded now. A document that
  * was never unloaded has no such row.
  */
-const UNLOADS = 30;
+const UNLOADS = 31;
 /** Rows that are only read. Earlier builds wrote them, before changes had contexts and documents could be revoked. */
 const [EARLIER_CHANGE, EARLIER_REVOCATION] = [21, 23];
 
@@ -79,8 +80,8 @@ const earlierChangeCodec = struct<PendingChange>({
 });
 const earlierRevocationCodec = struct<Omit<Revocation, "scope">>({ name: text, epoch: uint, timeMs: uint });
 
-type Unloads = Pick<StoredDocument, "unloads" | "deletedUnits">;
-const unloadsCodec = struct<Unloads>({ unloads: uint, deletedUnits: option(uint) });
+type Unloads = Pick<StoredDocument, "unloads" | "isUnloaded">;
+const unloadsCodec = struct<Unloads>({ unloads: uint, isUnloaded: bool });
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
@@ -251,8 +252,8 @@ export class DocumentRows implements RowSource {
 
 function rowOf(document: StoredDocument): Row {
   const state = document.state();
-  const { versions, restores, authors, base, deletedUnits } = document;
-  const unloads = document.unloads > 0 ? { unloads: document.unloads, deletedUnits } : undefined;
+  const { versions, restores, authors, base, isUnloaded } = document;
+  const unloads = document.unloads > 0 ? { unloads: document.unloads, isUnloaded } : undefined;
   return { state, versions, restores, unloads, authors, base };
 }
 

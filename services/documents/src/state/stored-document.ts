@@ -8,17 +8,7 @@
  */
 
 import type { ValueRef } from "@quorate/consensus";
-import {
-  deletedUnits,
-  Doc,
-  docBefore,
-  erasureOf,
-  idsOf,
-  joinDeltas,
-  load,
-  reverseDelta,
-  save,
-} from "@quorate/crdt/document";
+import { Doc, docBefore, erasureOf, joinDeltas, load, reverseDelta, save } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
@@ -66,12 +56,8 @@ export class StoredDocument {
   restores = 0;
   /** How often the document has been unloaded. */
   unloads = 0;
-  /**
-   * How many units of content (characters, for example) had been deleted from the document before it was unloaded. It
-   * is undefined while the document is loaded. If the next load brings fewer deletions, the application has put an
-   * earlier state back.
-   */
-  deletedUnits: number | undefined;
+  /** Whether the document waits to be loaded again, because only the application has its content. */
+  isUnloaded = false;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
   /**
@@ -113,11 +99,6 @@ export class StoredDocument {
    */
   get exists(): boolean {
     return this.edits > 0;
-  }
-
-  /** Whether the document waits to be loaded again. Only the ids of its content are kept meanwhile. */
-  get isUnloaded(): boolean {
-    return this.deletedUnits !== undefined;
   }
 
   get isStored(): boolean {
@@ -176,28 +157,19 @@ export class StoredDocument {
     this.noteEdit(update, timeMs);
   }
 
-  /** Discards the document's content and all its versions. Only the content's Yjs ids are kept. */
+  /**
+   * Forgets the document's content and all its versions. A deleted document keeps its tombstones, because the
+   * application may have removed its row, and a client with an old copy could then bring the content back.
+   */
   unload(timeMs: number): void {
     this.unloads++;
-    if (this.isUnloaded) return;
-    const [ids, { schema }] = [idsOf(this.open()), this];
+    this.isUnloaded = true;
+    if (!this.exists) return;
+    const { schema } = this;
+    this.clear();
     this.delete(timeMs);
     this.schema = schema;
-    this.deletedUnits = deletedUnits(ids, ids);
-  }
-
-  /**
-   * Replaces what is left of an unloaded document by this content.
-   * @throws DocumentError if the update is invalid; the document is unchanged then.
-   */
-  reload(update: Uint8Array, timeMs: number): void {
-    const doc = new Doc(this.contents.options);
-    doc.apply(update);
-    this.doc = doc;
-    this.deletedUnits = undefined;
     this.checksum = 0;
-    this.resize(0);
-    this.noteEdit(update, timeMs);
   }
 
   /** Does the bookkeeping for an update that has been applied. */
@@ -234,7 +206,7 @@ export class StoredDocument {
     return update;
   }
 
-  /** Replaces the content by nothing without reading it, so that a damaged document can be deleted. */
+  /** Replaces the content by nothing without reading it, which also works if the document is damaged. */
   clear(): void {
     const { content } = this;
     this.content = undefined;

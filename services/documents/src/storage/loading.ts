@@ -4,6 +4,9 @@
  * A document is _loaded_ when it is first used, and again after it was unloaded. With `--documents-refresh-ms`, a
  * loaded document is also _refreshed_: its row is read again, and whatever another instance of the application has
  * stored there is merged in.
+ *
+ * A row is only ever merged. Nothing is concluded from what it lacks, because one state has many valid encodings, and a
+ * read may be outdated. To replace a document, the application calls `replace`, which makes an edit like any other.
  */
 
 import { ValueLost } from "@quorate/consensus";
@@ -11,7 +14,7 @@ import { covers, diffUpdate, idsOf } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
-import { contextField } from "../hooks/context.ts";
+import { contextField, withoutContext } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { DocumentChange, LoadRequest } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
@@ -20,7 +23,7 @@ import type { Load } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import type { DroppingOptions } from "./dropping.ts";
 import { idsIn, rememberIds } from "./known-ids.ts";
-import { continues, isUnrelated, merged, replacement, rowOf } from "./rows.ts";
+import { merged, rowOf } from "./rows.ts";
 
 export interface LoadingOptions
   extends Pick<HookCallsOptions, "clock" | "onHookFailure">, Pick<DroppingOptions, "unloadMs"> {
@@ -30,6 +33,8 @@ export interface LoadingOptions
   readonly refreshMs?: number;
   /** Called whenever someone opens, reads or writes a document through this node. */
   readonly onUse?: (name: string) => void;
+  /** Whether a client of this node has the document open. */
+  readonly isOpen: (name: string) => boolean;
   /** Returns a random integer below 2^32. */
   readonly randomId: () => number;
 }
@@ -53,10 +58,17 @@ interface Watch {
   context: string | undefined;
   /** When the row was last asked for. */
   askedMs: number;
-  /** The row as this node last read or wrote it, and how often the document had been unloaded by then. */
-  seen?: { readonly row: Uint8Array; readonly unloads: number };
-  /** When this node noticed that the application has replaced the row. */
-  replacedMs?: number | undefined;
+  /**
+   * The row as this node last read or wrote it. `postgresHooks` relies on this reference: it does not transfer an
+   * unchanged row again while somebody still holds its bytes.
+   */
+  seen?: {
+    readonly row: Uint8Array;
+    /** How often the document had been unloaded when it was known to include the row. Undefined if that is not known. */
+    readonly unloads: number | undefined;
+  };
+  /** Cancels the timer of the next refresh. */
+  cancel: () => void;
 }
 
 export const UNAVAILABLE: Hindrance = {
@@ -64,14 +76,10 @@ export const UNAVAILABLE: Hindrance = {
   reason: "this node cannot reach a majority of the members",
 };
 const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
-/** Maximum number of periodic refreshes that run at once, so that they leave room in the application's connection pool. */
-const REFRESHES = 4;
 /**
  * From this size on, a row's Yjs ids are cached when it is loaded, because decoding it again would take milliseconds.
  */
 const LARGE_BYTES = 64 << 10;
-/** After the application has replaced a row, it has this long to call `unload` before a change is stored there again. */
-const UNLOAD_WITHIN_MS = 2000;
 
 export class Loading {
   private readonly options: LoadingOptions;
@@ -82,9 +90,7 @@ export class Loading {
   /** For each document whose `load` hook is running, the callers that wait for it. */
   private readonly running = new Map<string, OnLoaded[]>();
   private readonly watches = new Map<string, Watch>();
-  /** The documents that wait for their periodic refresh. */
-  private readonly due = new Set<string>();
-  private refreshes = 0;
+  private isClosed = false;
 
   constructor(options: LoadingOptions, hooks: HookCalls, calls: StoreCalls, editing: Editing) {
     this.options = options;
@@ -94,10 +100,6 @@ export class Loading {
     this.refreshMs = options.refreshMs ?? 0;
   }
 
-  get hasHook(): boolean {
-    return this.options.load !== undefined;
-  }
-
   /**
    * Loads a document if the cluster does not have it, or refreshes it if that is due. Replies with undefined when the
    * document can be used. The node must have caught up with the log.
@@ -105,51 +107,43 @@ export class Loading {
   prepare(name: string, context: string | undefined, reply: OnLoaded): void {
     const { documents, load, clock } = this.options;
     if (load === undefined) return reply(undefined);
-    this.options.onUse?.(name);
-    if (this.refreshMs > 0) this.watchOf(name).context = context ?? this.watchOf(name).context;
+    const known = this.noteUse(name, context);
     const askedMs = this.watches.get(name)?.askedMs ?? Infinity;
     if (documents.isLoaded(name) && clock.now() - askedMs < this.refreshMs) return reply(undefined);
     // If only a refresh has failed, the document is still served, so that an outage of the database stops no editor.
-    this.read(name, context, (hindrance) => reply(documents.isLoaded(name) ? undefined : hindrance));
+    this.read(name, known, (hindrance) => reply(documents.isLoaded(name) ? undefined : hindrance));
   }
 
   /**
-   * Loads a document right after it was unloaded, if `--documents-refresh-ms` is set. Other instances of the
-   * application may still hold the former content. They learn that it is gone only from the change that this load
-   * writes to the database.
+   * Works like {@link prepare}, but reads the row even if the document is loaded, and reports it if that fails. The
+   * document then has everything that anybody had stored before the call.
    */
-  reload(name: string, reply: () => void): void {
-    if (this.refreshMs === 0) return reply();
-    this.prepare(name, this.watches.get(name)?.context, reply);
+  prepareLatest(name: string, context: string | undefined, reply: OnLoaded): void {
+    if (this.options.load === undefined) return reply(undefined);
+    const known = this.noteUse(name, context);
+    const read = (): void => this.read(name, known, reply);
+    // A call that is already running may have read the row before the latest edits were stored.
+    const waiting = this.running.get(name);
+    if (waiting === undefined) read();
+    else waiting.push(read);
   }
 
-  /** Starts to refresh the documents that clients have open. Returns a function that stops it. */
-  startRefreshing(isOpen: (name: string) => boolean): () => void {
-    const { documents, clock } = this.options;
-    if (this.refreshMs === 0) return () => {};
-    const stop = clock.every(this.refreshMs, () => {
-      for (const name of this.watches.keys()) {
-        const isInUse = this.running.has(name) || documents.documents.get(name)?.isOpen === true;
-        if (isOpen(name)) this.due.add(name);
-        else if (!isInUse) this.watches.delete(name);
-      }
-      this.startRefreshes();
-    });
-    return () => {
-      stop();
-      this.due.clear();
-    };
+  /** Stops refreshing. */
+  close(): void {
+    this.isClosed = true;
+    for (const { cancel } of this.watches.values()) cancel();
   }
 
   /**
    * Loads a missing document for an operator's command, but only if it may have been unloaded: either this cluster has
    * unloaded it before, or idle documents are unloaded automatically.
    */
-  recall(name: string, reply: OnLoaded): void {
+  recall(name: string, context: string | undefined, reply: OnLoaded): void {
     const { documents, unloadMs = 0 } = this.options;
     const isMissing = !documents.isLoaded(name) && (unloadMs > 0 || documents.unloadsOf(name) > 0);
-    if (isMissing) this.prepare(name, undefined, reply);
-    else reply(undefined);
+    if (isMissing) return this.prepare(name, context, reply);
+    this.noteUse(name, context);
+    reply(undefined);
   }
 
   /**
@@ -157,49 +151,54 @@ export class Loading {
    * that simply overwrites the row would otherwise remove what another instance has stored since the last refresh.
    */
   merging(hook: HookCall<DocumentChange, unknown>): HookCall<DocumentChange, unknown> {
-    const { documents, load, clock } = this.options;
+    const { documents, load } = this.options;
     if (this.refreshMs === 0 || load === undefined) return hook;
     return (change, reply, fail) => {
       const { document: name, users, version, isDeleted, context } = change;
       const request = { document: name, ...(context !== undefined && { context }) };
-      const unloads = documents.unloadsOf(name);
+      const [watch, unloads] = [this.watchOf(name), documents.unloadsOf(name)];
       const onRow = (row: unknown): void => {
-        // The change was discarded if the document has been unloaded meanwhile.
-        if (documents.unloadsOf(name) !== unloads) return reply(undefined);
-        const watch = this.watchOf(name);
         let { update } = change;
         try {
-          if (row instanceof Uint8Array && !this.isReplaced(name, row)) update = merged(update, row);
-          else if (row instanceof Uint8Array && clock.now() < watch.replacedMs! + UNLOAD_WITHIN_MS) {
-            return fail(new Error(`the row of ${name} was replaced, so its change waits for a call of unload`));
-          }
+          if (row instanceof Uint8Array) update = merged(update, row);
         } catch (error) {
           return fail(error);
         }
         const onStored = (answer: unknown): void => {
-          // Remember the row only after the write has succeeded. If we remembered a first write that failed, a row from
-          // another instance would look like a replacement of ours, and would be overwritten.
-          if (documents.unloadsOf(name) === unloads) watch.seen = { row: change.update, unloads };
+          // Remember the update without the merged row, because the next refresh has yet to bring the row's edits here.
+          watch.seen = { row: change.update, unloads };
           reply(answer);
         };
         hook(withContent({ ...request, users, version, isDeleted, update }), onStored, fail);
       };
-      load(request, onRow, fail);
+      // A change by an operator has no context, so the row is read with that of the last user, as in a refresh.
+      const borrowed = context === undefined ? watch.context : undefined;
+      load({ ...request, ...contextField(borrowed) }, onRow, (error) => fail(withoutContext(error, borrowed)));
     };
   }
 
-  private startRefreshes(): void {
-    for (const name of this.due) {
-      if (this.refreshes === REFRESHES) return;
-      this.due.delete(name);
-      const watch = this.watches.get(name);
-      if (watch === undefined) continue;
-      this.refreshes++;
-      this.read(name, watch.context, () => {
-        this.refreshes--;
-        this.options.clock.soon(() => this.startRefreshes());
-      });
-    }
+  /** Notes that somebody uses a document. Returns the context for `load`: the caller's, or else the last user's. */
+  private noteUse(name: string, context: string | undefined): string | undefined {
+    this.options.onUse?.(name);
+    if (this.refreshMs === 0) return context;
+    const watch = this.watchOf(name);
+    return (watch.context = context ?? watch.context);
+  }
+
+  /**
+   * Refreshes a document after `ms`, and from then on regularly while it is open. Each document has its own timer, and
+   * there is no shared limit on the calls, so that a call that hangs delays no other document.
+   */
+  private refreshAfter(ms: number, name: string, watch: Watch): void {
+    const { clock, documents, isOpen } = this.options;
+    if (this.isClosed) return;
+    watch.cancel = clock.after(ms, () => {
+      const isReading = this.running.has(name);
+      const isInUse = isReading || documents.changes.pending.has(name) || documents.documents.get(name)?.isOpen;
+      if (!isOpen(name) && isInUse !== true) return void this.watches.delete(name);
+      this.refreshAfter(this.refreshMs, name, watch);
+      if (isOpen(name) && !isReading) this.read(name, watch.context, () => {});
+    });
   }
 
   /** Calls the `load` hook and stores its result. Callers for the same document share one call. */
@@ -214,8 +213,8 @@ export class Loading {
     if (watch !== undefined) watch.askedMs = clock.now();
     const end: OnLoaded = (hindrance) => {
       this.running.delete(name);
-      // If the document was unloaded while the hook ran, the hook may have returned outdated content. The store has
-      // ignored that result, so call the hook again.
+      // If the document was unloaded while the hook ran, the hook may have returned a row without the latest edits. The
+      // store has ignored that result, so call the hook again.
       const isOutdated = hindrance === undefined && documents.documents.get(name)?.isUnloaded === true;
       for (const each of all.splice(0)) {
         if (isOutdated) this.read(name, context, each);
@@ -238,10 +237,10 @@ export class Loading {
       // The hook has returned nothing. Catch up with the log again, because another node may have loaded and edited the
       // document while the hook ran.
       if (step === undefined) return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
-      const { kind, update, row } = step;
+      const stored = step;
+      const { kind, update } = step;
       this.editing.store({ name, schema: 0, isFirst: false, update, load: { kind, unloads } }, (outcome) => {
-        if (outcome.type === "stored" && kind === "row") this.noteIds(name, row);
-        if (outcome.type === "stored" && watch !== undefined) watch.seen = { row, unloads };
+        if (outcome.type === "stored") this.noteStored(name, stored, unloads);
         if (outcome.type === "stored") end(undefined);
         else if (outcome.type === "unknown") end(UNAVAILABLE);
         else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
@@ -251,59 +250,44 @@ export class Loading {
     this.hooks.call("load", load!, request, { context, reply: onContent, onFailure: () => end(NOT_LOADED) });
   }
 
-  /**
-   * Caches a large row's Yjs ids by taking them from the document that was just loaded from it. The first change then
-   * need not decode the row again.
-   */
-  private noteIds(name: string, row: Uint8Array): void {
-    const document = this.options.documents.documents.get(name);
-    if (row.length < LARGE_BYTES || document?.isOpen !== true) return;
-    // Compare the checksum, because another node's load may have come first.
-    if (document.edits === 1 && document.checksum === crc32c(row)) rememberIds(row, document.open());
+  /** Remembers what is known of a row that was just merged into its document, so that it need not be decoded again. */
+  private noteStored(name: string, { kind, row }: Step, unloads: number): void {
+    const [document, watch] = [this.options.documents.documents.get(name), this.watches.get(name)];
+    // Compare the checksum, because another node's load may have come first, and this one then had no effect.
+    const isRow = kind === "row" && document?.edits === 1 && document.checksum === crc32c(row);
+    if (isRow && row.length >= LARGE_BYTES && document.isOpen) rememberIds(row, document.open());
+    if (watch !== undefined) watch.seen = { row, unloads: isRow || kind === "refresh" ? unloads : undefined };
   }
 
   /** Decides what to store for a document that the cluster does not have. */
   private loadStep(name: string, row: Uint8Array | undefined): Step | undefined {
-    const { documents, randomId } = this.options;
-    const remains = documents.remainsOf(name);
-    if (row === undefined) return remains && { kind: "nothing", update: NO_CONTENT, row: NO_CONTENT };
-    if (remains === undefined || continues(row, remains)) return { kind: "row", update: row, row };
-    return { kind: "replacement", update: replacement(row, remains, randomId()), row };
+    if (row !== undefined) return { kind: "row", update: row, row };
+    const isUnloaded = this.options.documents.documents.get(name)?.isUnloaded === true;
+    return isUnloaded ? { kind: "nothing", update: NO_CONTENT, row: NO_CONTENT } : undefined;
   }
 
   /** Decides what to merge into a loaded document. JSON is never merged, because it has no ids to merge by. */
   private refreshStep(name: string, row: unknown): Step | undefined {
     const { documents } = this.options;
     const watch = this.watches.get(name);
-    if (!(row instanceof Uint8Array) || watch === undefined || this.isReplaced(name, row)) return undefined;
+    if (!(row instanceof Uint8Array)) return undefined;
     const unloads = documents.unloadsOf(name);
-    if (watch.seen?.unloads === unloads && isSame(watch.seen.row, row)) return undefined;
-    const doc = documents.read(name);
-    if (!covers(idsOf(doc), idsIn(row))) return { kind: "refresh", update: diffUpdate(row, doc.stateVector()), row };
-    watch.seen = { row, unloads };
+    if (watch?.seen?.unloads !== unloads || !isSame(watch.seen.row, row)) {
+      const doc = documents.read(name);
+      if (!covers(idsOf(doc), idsIn(row))) return { kind: "refresh", update: diffUpdate(row, doc.stateVector()), row };
+    }
+    if (watch !== undefined) watch.seen = { row, unloads };
     return undefined;
   }
 
-  /** Whether the application has replaced a row by other content. Merging that would show both contents together. */
-  private isReplaced(name: string, row: Uint8Array): boolean {
-    const { documents, clock, onHookFailure } = this.options;
-    const watch = this.watches.get(name)!;
-    const { seen } = watch;
-    if (seen?.unloads !== documents.unloadsOf(name) || isSame(seen.row, row) || !isUnrelated(row, seen.row)) {
-      watch.replacedMs = undefined;
-      return false;
-    }
-    if (watch.replacedMs === undefined) {
-      const remedy = "call unload after replacing a row, and return a template as JSON";
-      onHookFailure("load", new Error(`it has returned unrelated content for ${name}: ${remedy}`));
-    }
-    watch.replacedMs ??= clock.now();
-    return true;
-  }
-
   private watchOf(name: string): Watch {
-    let watch = this.watches.get(name);
-    if (watch === undefined) this.watches.set(name, (watch = { context: undefined, askedMs: -Infinity }));
+    const known = this.watches.get(name);
+    if (known !== undefined) return known;
+    const watch = { context: undefined, askedMs: -Infinity, cancel: () => {} };
+    this.watches.set(name, watch);
+    // Start at a random point of the interval, so that documents which were opened together, as after a deployment, do
+    // not fill the application's connection pool together.
+    this.refreshAfter(1 + (this.options.randomId() % this.refreshMs), name, watch);
     return watch;
   }
 }

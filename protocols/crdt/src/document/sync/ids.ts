@@ -39,11 +39,6 @@ export function covers(whole: Ids, part: Ids): boolean {
   return unitsOf(part.structs, whole.structs) + unitsOf(part.deletes, whole.deletes) === 0;
 }
 
-/** Counts the units (characters or values) that were inserted in `among` and are deleted in `state`. */
-export function deletedUnits(state: Ids, among: Ids): number {
-  return unitsOf(among.structs, new Map()) - unitsOf(among.structs, state.deletes);
-}
-
 /** Counts the units that lie in `ranges`, but not in `except`. */
 function unitsOf(ranges: Ranges, except: Ranges): number {
   let units = 0;

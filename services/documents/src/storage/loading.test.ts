@@ -1,0 +1,175 @@
+/** Instances that share only the application's rows. */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { textOf } from "@quorate/crdt/document";
+import { until } from "@quorate/testkit/wait";
+import * as Y from "yjs";
+
+import { DocumentContent } from "../client/content.ts";
+import type { Hooks } from "../hooks/hooks.ts";
+import { withContent } from "../hooks/readable.ts";
+import { openWithYWebsocket, type ServiceOptions, startDocuments } from "../service.fixture.ts";
+
+/** Rows with the hooks of the guide, which merge updates without applying them. */
+class Table {
+  readonly rows = new Map<string, Uint8Array>();
+  changes = 0;
+  readonly hooks = {
+    load: ({ document }) => this.rows.get(document),
+    change: ({ document, update }) => {
+      const row = this.rows.get(document);
+      this.changes++;
+      this.rows.set(document, row ? Y.mergeUpdates([row, update]) : update);
+    },
+  } satisfies Hooks;
+
+  text(name: string): string | null {
+    return withContent({ update: this.rows.get(name)! }).text;
+  }
+}
+
+async function start(t: TestContext, hooks: Hooks, options: ServiceOptions = {}) {
+  const settings = { documentsChangeMs: 1, documentsRefreshMs: 20, ...options };
+  const { url, documents, server } = await startDocuments(t, { hooks, ...settings });
+  const content = new DocumentContent(server.trusted(undefined));
+  const dropped = () => until(() => !documents.isLoaded("page"));
+  const stored = () => until(() => documents.changes.pending.size === 0);
+  return { url, documents, administration: server.administration, content, dropped, stored };
+}
+
+function docOf(update: Uint8Array): Y.Doc {
+  const doc = new Y.Doc();
+  Y.applyUpdate(doc, update);
+  return doc;
+}
+
+function paragraphOf(doc: Y.Doc, at: number): Y.XmlText {
+  return (doc.getXmlFragment("default").get(at) as Y.XmlElement).get(0) as Y.XmlText;
+}
+
+function pageOf(...lines: string[]): Uint8Array {
+  const doc = new Y.Doc();
+  for (const line of lines) {
+    const paragraph = new Y.XmlElement("paragraph");
+    doc.getXmlFragment("default").push([paragraph]);
+    paragraph.push([new Y.XmlText(line)]);
+  }
+  return Y.encodeStateAsUpdate(doc);
+}
+
+/** Returns a row whose delete set does not name all that is deleted: somebody typed in a paragraph that another removed. */
+function mergedRow(): Uint8Array {
+  const page = pageOf("one", "two", "three");
+  const [deleter, typist] = [docOf(page), docOf(page)];
+  deleter.getXmlFragment("default").delete(2);
+  paragraphOf(typist, 2).insert(0, "typed ");
+  return Y.mergeUpdates([deleter, typist].map((doc) => Y.encodeStateAsUpdate(doc)));
+}
+
+test("an offline edit survives when its document is dropped and loaded from a merged row", async (t) => {
+  const table = new Table();
+  table.rows.set("page", mergedRow());
+  const { content, dropped } = await start(t, table.hooks, { documentsUnloadMs: 1 });
+  const offline = docOf((await content.read("page"))!);
+  paragraphOf(offline, 0).insert(3, " offline");
+  await dropped();
+  await content.apply("page", Y.encodeStateAsUpdate(offline));
+  await until(() => table.changes > 0);
+  assert.equal(table.text("page"), "one offline\ntwo");
+});
+
+test("instances that read, drop and read a merged row again do not change it", async (t) => {
+  const table = new Table();
+  table.rows.set("page", mergedRow());
+  const reading = [1, 2].map(async () => {
+    const { content, dropped, stored } = await start(t, table.hooks, { documentsUnloadMs: 1 });
+    await content.text("page");
+    await dropped();
+    assert.equal(await content.text("page"), "one\ntwo");
+    await stored();
+  });
+  await Promise.all(reading);
+  assert.equal(table.changes, 0);
+});
+
+for (const isRowWritten of [false, true]) {
+  const also = isRowWritten ? ", even if the application has also written it into the row" : "";
+  test(`a backup that two instances put back at once appears once${also}`, async (t) => {
+    const [table, backup] = [new Table(), pageOf("one", "two")];
+    const edited = docOf(backup);
+    edited.getXmlFragment("default").delete(0);
+    table.rows.set("page", Y.encodeStateAsUpdate(edited));
+    let resolve!: () => void;
+    const bothHaveReplaced = new Promise<void>((done) => (resolve = done));
+    const change: Hooks["change"] = (given) => bothHaveReplaced.then(() => table.hooks.change(given));
+    const instances = await Promise.all([1, 2].map(() => start(t, { ...table.hooks, change })));
+    for (const [at, { content }] of instances.entries()) await content.apply("page", pageOf(`only on ${at}`));
+    if (isRowWritten) table.rows.set("page", backup);
+    for (const { administration } of instances) {
+      assert.equal((await administration.replace("page", backup)).type, "done");
+    }
+    resolve();
+    for (const { stored } of instances) await stored();
+    assert.equal(table.text("page"), "one\ntwo");
+  });
+}
+
+test("a replacement also deletes what was stored since the instance last read the row", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  const { content, administration, stored } = await start(t, table.hooks, { documentsRefreshMs: 0 });
+  await content.text("page");
+  table.rows.set("page", pageOf("stored elsewhere"));
+  await administration.replace("page", pageOf("new"));
+  await stored();
+  assert.equal(table.text("page"), "new");
+});
+
+test("a deleted document stays empty although its row is removed and it is dropped", async (t) => {
+  const [table, page] = [new Table(), pageOf("secret")];
+  table.rows.set("page", page);
+  const change: Hooks["change"] = ({ document }) => table.rows.delete(document);
+  const { content, administration, dropped } = await start(t, { ...table.hooks, change }, { documentsUnloadMs: 1 });
+  await administration.delete("page");
+  await dropped();
+  await content.apply("page", page);
+  assert.equal(await content.text("page"), undefined);
+});
+
+test("a document is refreshed while the loads of many others hang", async (t) => {
+  const table = new Table();
+  const hanging = new Set<string>();
+  let isDown = false;
+  const load: Hooks["load"] = (request) => {
+    if (!isDown || request.document === "page") return table.hooks.load(request);
+    hanging.add(request.document);
+    return new Promise(() => {});
+  };
+  const { url, documents } = await start(t, { ...table.hooks, load }, { documentsHookMs: 600_000 });
+  const names = ["page", ...Array.from({ length: 6 }, (_, at) => `hangs-${at}`)];
+  const editors = names.map((name) => openWithYWebsocket(t, url, name));
+  await until(() => editors.every(({ provider }) => provider.synced));
+  isDown = true;
+  await until(() => hanging.size === names.length - 1);
+  table.rows.set("page", pageOf("stored elsewhere"));
+  await until(() => textOf(documents.read("page")) === "stored elsewhere");
+});
+
+test("the read before an operator's change gets the context of the last admitted user", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  const contexts = new Set<unknown>();
+  const { url, administration, stored } = await start(t, {
+    ...table.hooks,
+    authenticate: () => ({ user: "ann", access: "write", context: "tenant" }),
+    load: (request) => (contexts.add(request.context), table.hooks.load(request)),
+  });
+  const { provider } = openWithYWebsocket(t, url, "page");
+  await until(() => provider.synced);
+  await administration.replace("page", pageOf("new"));
+  await administration.delete("page");
+  await stored();
+  assert.deepEqual([table.text("page"), [...contexts]], ["", ["tenant"]]);
+});
