@@ -26,5 +26,6 @@ export {
   type StoredCopy,
   type TextOptions,
   type VersionOptions,
+  type WriteOptions,
   yjsReplica,
 } from "@quorate/documents/client";

@@ -19,6 +19,14 @@ export interface ApplyOptions extends CallOptions {
   readonly schema?: number | undefined;
 }
 
+export interface WriteOptions extends ApplyOptions {
+  /**
+   * The JSON that you read before you made your changes. Only the changes from `base` to the new content are then
+   * applied, and what others have edited since your read stays. Default: the document's current content.
+   */
+  readonly base?: Readonly<Record<string, Json>> | undefined;
+}
+
 export interface DocumentVersion {
   /** Time of the version's last edit, in milliseconds since 1970. It also identifies the version. */
   readonly timeMs: number;
@@ -44,11 +52,12 @@ export interface Reply {
 export type SendWithin = (options: CallOptions, ...request: Parameters<Send>) => Promise<Reply>;
 
 /** The options of any call, and the form in which it asks for the document. */
-type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions" };
+type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions"; readonly base?: true };
 
 const VERSION_OPTIONS: OptionNames<VersionOptions> = { signal: true, timeoutMs: true, version: true };
 const TEXT_OPTIONS: OptionNames<TextOptions> = { signal: true, timeoutMs: true, version: true, root: true };
 const APPLY_OPTIONS: OptionNames<ApplyOptions> = { signal: true, timeoutMs: true, schema: true };
+const WRITE_OPTIONS: OptionNames<WriteOptions> = { signal: true, timeoutMs: true, schema: true, base: true };
 
 /**
  * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It resolves
@@ -142,18 +151,29 @@ export class DocumentContent {
   /**
    * Gives the document this content, which has the form that {@link json} returns, and creates the document if necessary.
    * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
+   * If `content` comes from an earlier read, pass that read as `base`, or else what others have typed since is removed.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
    *   been stored, or may still be stored later, so read the document before you write again.
    * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a limit.
    * @example
-   * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
+   * const base = (await content.json("notes")) ?? {};
+   * await content.write("notes", { ...base, title: "Menu" }, { base });
    */
-  async write(name: string, content: Readonly<Record<string, Json>>, options: ApplyOptions = {}): Promise<void> {
-    if (typeof content !== "object" || (content as object | null) === null || ArrayBuffer.isView(content)) {
+  async write(name: string, content: Readonly<Record<string, Json>>, options: WriteOptions = {}): Promise<void> {
+    if (!isRoots(content)) {
       throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
-    checkCall(options, APPLY_OPTIONS);
-    await this.call(name, options, JSON.stringify(jsonCopy(content, ["content"])));
+    checkCall(options, WRITE_OPTIONS);
+    const { base, ...rest } = options;
+    const json = jsonCopy(content, ["content"]);
+    if (base === undefined) return void (await this.call(name, rest, JSON.stringify(json)));
+    if (!isRoots(base)) throw new TypeError("base must be an object with the roots by name, as json returns it");
+    if (base === content) {
+      throw new TypeError(
+        "base and content are the same object, so nothing would change: edit a structuredClone of base",
+      );
+    }
+    await this.call(name, { ...rest, base: true }, JSON.stringify({ base: jsonCopy(base, ["base"]), content: json }));
   }
 
   private async parsed<T>(name: string, options: Request, update?: Uint8Array): Promise<T | undefined> {
@@ -194,6 +214,10 @@ export function refusalIn({ status, body }: Reply): { code: string; error: strin
   } catch {
     return other;
   }
+}
+
+function isRoots(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !ArrayBuffer.isView(value);
 }
 
 function stringOf(body: Reply["body"]): string {

@@ -6,7 +6,7 @@
 import { randomInt } from "node:crypto";
 
 import { ValueLost } from "@quorate/consensus";
-import { contentOf, type Doc, type Json, textOf, writeContent } from "@quorate/crdt/document";
+import { changeFrom, contentOf, type Doc, type Json, textOf, writeContent } from "@quorate/crdt/document";
 import { type HttpResponse, json } from "@quorate/http";
 
 import type { Send } from "../client/content.ts";
@@ -18,7 +18,7 @@ import type { DocumentGateway } from "../gateway/gateway.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { differenceOf } from "../state/restoring.ts";
+import { differenceOf, editableCopy } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import type { Hindrance } from "../storage/loading.ts";
 
@@ -136,11 +136,19 @@ export class ContentRequests {
     } catch (error) {
       return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
     }
+    // The cast is safe, because any JSON value but null can be asked for properties, and the writer checks their form.
+    const change = request.query.has("base") ? ((content ?? {}) as { base?: Json; content?: Json }) : undefined;
+    if (change !== undefined && (change.base === undefined || change.content === undefined)) {
+      return refusal("badRequest", 'with base=true, the body must be an object with "base" and "content"');
+    }
     const run = async (): Promise<Answer> => {
       if (this.documents.documents.get(name)?.isUnloaded === true)
         return refusal("unavailable", "the document was unloaded");
-      const client = randomInt(1, 2 ** 32);
-      const update = differenceOf(this.documents.read(name), client, (copy) => writeContent(copy, content));
+      const [doc, client] = [this.documents.read(name), randomInt(1, 2 ** 32)];
+      const update =
+        change === undefined
+          ? differenceOf(doc, client, (copy) => writeContent(copy, content))
+          : changeFrom(editableCopy(doc, client), change.base!, change.content!);
       return await this.apply(request, update);
     };
     const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
@@ -195,6 +203,7 @@ export function faultOf(name: string, query: URLSearchParams): string {
     return '"as" must be update, json, text or versions';
   }
   if (query.has("root") && form !== "text") return '"root" needs as=text';
+  if ((query.get("base") ?? "true") !== "true") return '"base" must be true, or be left out';
   const wrong = ["version", "schema"].find((key) => !/^\d{1,15}$/.test(query.get(key) ?? "0"));
   return wrong === undefined ? nameFault(name) : `"${wrong}" must be a whole number`;
 }

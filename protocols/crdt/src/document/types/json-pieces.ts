@@ -5,50 +5,79 @@
 
 import { DocumentError } from "../core/errors.ts";
 import { commonSubsequence } from "../history/common-subsequence.ts";
+import { similarPairs } from "./similar-pairs.ts";
 import type { Json, JsonObject, TreeNode } from "./export.ts";
 
 /** A word, a value or a child node in a list. */
 export interface Piece {
   /**
-   * Four descriptions of the piece, from its exact content down to only its kind. Two pieces correspond if they agree
+   * Descriptions of the piece, from its exact content down to only its kind. Two pieces correspond if they agree
    * in one of them, and an earlier description takes precedence.
    */
   readonly keys: readonly string[];
+  /** The text of a paragraph or another piece that has no id. After an edit, it is recognised by the words that remain. */
+  readonly text?: string;
 }
 
 /** An old piece with the new one that it becomes. A deletion has no new piece, and an insertion no old one. */
 export type Pair<Old, New> = readonly [old: Old | undefined, wanted: New | undefined];
 
-/** An edited paragraph is recognised by this many characters at its start or its end. */
-const HINT_UNITS = 12;
 const NODE_FIELDS = new Set(["type", "attrs", "marks", "content", "text"]);
+
+type Matches = readonly (readonly [old: number, wanted: number])[];
+/** A way to find corresponding pieces. It returns their indexes, which ascend in both lists. */
+type Pass = (old: readonly Piece[], wanted: readonly Piece[]) => Matches;
+
+const KEY_PASSES = [0, 1, 2, 3].map((at): Pass => {
+  const keysIn = (pieces: readonly Piece[]) => pieces.map(({ keys }) => keys[at] ?? keys.at(-1)!);
+  return (old, wanted) => matchesOf(keysIn(old), keysIn(wanted));
+});
+const TEXT_PASSES: readonly Pass[] = [unchangedPairs, similarPairs, ...KEY_PASSES];
 
 /**
  * Pairs old pieces with new ones, keeping their order. The first pass matches pieces with exactly the same content.
- * Each later pass uses a looser description, and looks only at the pieces between the earlier matches.
+ * Each later pass is looser, and looks only at the pieces between the earlier matches.
  */
 export function align<Old extends Piece, New extends Piece>(
   old: readonly Old[],
   wanted: readonly New[],
-  pass: number = 0,
+  passes: readonly Pass[] = [...old, ...wanted].every(({ text }) => text !== undefined) ? TEXT_PASSES : KEY_PASSES,
 ): readonly Pair<Old, New>[] {
-  if (old[0]?.keys[pass] === undefined || wanted.length === 0) {
+  const [pass, ...later] = passes;
+  if (pass === undefined || old.length === 0 || wanted.length === 0) {
     return [...wanted.map((each) => [undefined, each] as const), ...old.map((each) => [each, undefined] as const)];
   }
   const parts: (readonly Pair<Old, New>[])[] = [];
   let [nextOld, nextNew] = [0, 0];
-  const keysIn = (pieces: readonly Piece[]) => pieces.map(({ keys }) => keys[pass]!);
-  for (const [i, j] of matchesOf(keysIn(old), keysIn(wanted))) {
-    parts.push(align(old.slice(nextOld, i), wanted.slice(nextNew, j), pass + 1));
+  for (const [i, j] of pass(old, wanted)) {
+    parts.push(align(old.slice(nextOld, i), wanted.slice(nextNew, j), later));
     parts.push([[old[i], wanted[j]]]);
     [nextOld, nextNew] = [i + 1, j + 1];
   }
-  parts.push(align(old.slice(nextOld), wanted.slice(nextNew), pass + 1));
+  parts.push(align(old.slice(nextOld), wanted.slice(nextNew), later));
   return parts.flat();
 }
 
+/**
+ * Matches the pieces that are certainly unchanged. An empty or a repeated paragraph is not among them, because matching
+ * the wrong occurrence would separate the edited paragraphs around it from their counterparts.
+ */
+function unchangedPairs(old: readonly Piece[], wanted: readonly Piece[]): Matches {
+  const [from, to] = [old.map(({ keys }) => keys[0]!), wanted.map(({ keys }) => keys[0]!)];
+  const [start, end] = commonEnds(from, to);
+  const distinctive = (keys: string[], pieces: readonly Piece[], side: string): string[] => {
+    const counts = new Map<string, number>();
+    for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
+    return keys.map((key, at) => {
+      const isAtEnds = at < start || at >= keys.length - end;
+      return isAtEnds || (counts.get(key) === 1 && pieces[at]!.text !== "") ? key : side;
+    });
+  };
+  return matchesOf(distinctive(from, old, "old"), distinctive(to, wanted, "wanted"));
+}
+
 /** Returns the indexes of equal keys. The common start and end are matched first, because most writes change little. */
-function matchesOf(old: string[], wanted: string[]): readonly (readonly [number, number])[] {
+function matchesOf(old: string[], wanted: string[]): Matches {
   const [start, end] = commonEnds(old, wanted);
   const numbers = new Map<string, number>();
   const middleOf = (keys: string[]): number[] =>
@@ -82,17 +111,17 @@ export function wordsOf(text: string): readonly (Piece & { readonly word: string
 }
 
 /** Describes a node for {@link align}. */
-export function nodeKeys(node: TreeNode): readonly string[] {
-  const [kind, text] = [`n${node.type}\n`, plainText(node)];
-  const start = text.slice(0, HINT_UNITS);
-  return [canonical(node), kind + start, kind + text.slice(-HINT_UNITS), kind];
+export function nodePiece(node: TreeNode): Piece {
+  return { keys: [canonical(node), `n${node.type}`], text: plainText(node) };
 }
 
 /** Describes an element of an array for {@link align}. Objects are recognised by their `id`, if they have one. */
-export function valueKeys(value: Json): readonly string[] {
+export function valuePiece(value: Json): Piece {
   const exact = canonical(value);
-  const id = isObject(value) && value["id"] !== undefined ? `#${canonical(value["id"])}` : exact;
-  return [exact, id, exact.slice(0, 2 * HINT_UNITS), exact.charAt(0)];
+  const kind = exact.charAt(0);
+  if (isObject(value) && value["id"] !== undefined) return { keys: [exact, `#${canonical(value["id"])}`, kind] };
+  const hasText = typeof value === "string" || (typeof value === "object" && value !== null);
+  return { keys: [exact, kind], ...(hasText && { text: leafText(value) }) };
 }
 
 /** Returns JSON text with sorted keys, so that equal values have equal texts. */
@@ -135,5 +164,15 @@ function isTyped(value: Json): value is JsonObject {
 }
 
 function plainText({ text, content = [] }: TreeNode): string {
-  return text ?? content.map(plainText).join("");
+  return (
+    text ??
+    content
+      .map((child) => child.text ?? ` ${plainText(child)} `)
+      .join("")
+      .trim()
+  );
+}
+
+function leafText(value: Json): string {
+  return typeof value === "object" && value !== null ? Object.values(value).map(leafText).join(" ") : String(value);
 }

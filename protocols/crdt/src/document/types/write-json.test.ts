@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import * as Y from "yjs";
 
-import { contentOf, Doc, type Json, writeContent } from "../index.ts";
+import { changeFrom, contentOf, Doc, type Json, writeContent } from "../index.ts";
 
 /** Writes JSON the way a server does, and applies the difference to an editor's document. Returns its size in bytes. */
 function write(editor: Y.Doc, json: Json): number {
@@ -134,4 +134,68 @@ test("a document of Yjs 14 is read with all of its values, and written in its ow
   const editor = new Y.Doc();
   Y.applyUpdate(editor, doc.encode());
   assert.deepEqual((editor.getXmlFragment("default").get(1) as Y.XmlElement).toArray(), ["B", "y", "e"]);
+});
+
+const lines = (...all: string[]) =>
+  page(...all.map((line) => (line === "" ? { type: "paragraph" } : paragraph(text(line)))));
+
+function lineAt(editor: Y.Doc, at: number): Y.XmlText {
+  return (editor.getXmlFragment("default").get(at) as Y.XmlElement).get(0) as Y.XmlText;
+}
+
+test("an edited paragraph is recognised by its words, whatever is removed or added around it", () => {
+  const [ann, rent] = ["Action item: call Ann", "Action item: pay the rent"];
+  const cases: [before: string[], from: number, after: string[], to: number][] = [
+    [[ann, rent], 1, [`${rent} today`], 0],
+    [[rent], 0, [ann, `Now: ${rent} today`], 1],
+    [[ann, "", rent, "", "The end"], 2, [`${rent} today`, "", "The very end"], 0],
+    [["今日は銀行に行く", "今日は家賃を払う"], 1, ["今日は家賃を必ず払う"], 0],
+    [["Title", "helo"], 1, ["The title", "hello"], 1],
+  ];
+  for (const [before, from, after, to] of cases) {
+    const editor = new Y.Doc();
+    write(editor, lines(...before));
+    const line = lineAt(editor, from);
+    write(editor, lines(...after));
+    assert.deepEqual(read(editor), lines(...after));
+    assert.ok(lineAt(editor, to) === line, after[to]);
+  }
+});
+
+test("a map without an id is recognised in its array by its values", () => {
+  const editor = new Y.Doc();
+  const task = (title: string) => ({ area: "the house and the garden", title });
+  const maps = ["call Ann", "pay the rent"].map((title) => new Y.Map(Object.entries(task(title))));
+  editor.getArray("tasks").push(maps);
+  write(editor, { tasks: [task("pay the rent today")] });
+  assert.ok(editor.getArray("tasks").get(0) === maps[1]);
+});
+
+function writeFrom(editor: Y.Doc, base: Json, json: Json): void {
+  const copy = new Doc({ client: 2000 + editor.store.clients.size, cleansUp: false });
+  copy.apply(Y.encodeStateAsUpdate(editor));
+  Y.applyUpdate(editor, changeFrom(copy, base, json));
+  assert.equal(editor.store.pendingStructs, null);
+}
+
+test("a write from a base keeps what others have typed, deleted and formatted since", () => {
+  const [editor, base] = [new Y.Doc(), lines("one two three", "removed by them", "removed by us", "last")];
+  write(editor, base);
+  lineAt(editor, 0).delete(4, 4);
+  lineAt(editor, 0).insert(0, "zero ");
+  lineAt(editor, 3).format(0, 4, { bold: {} });
+  editor.getXmlFragment("default").delete(1);
+  editor.getText("title").insert(0, "theirs");
+  writeFrom(editor, base, lines("one two more three", "removed by them, and edited by us", "last", "new"));
+  const blocks = [[text("zero one more three")], [text("last", { type: "bold" })], [text("new")]];
+  assert.deepEqual(read(editor), { ...page(...blocks.map((each) => paragraph(...each))), title: "theirs" });
+});
+
+test("a write from a base sets only the keys that it has changed", () => {
+  const editor = new Y.Doc();
+  const base = { map: { theirs: 1, ours: 1, both: 1, gone: 1, dropped: 1, revived: 1 } };
+  write(editor, base);
+  write(editor, { map: { theirs: 2, ours: 1, both: 2, dropped: 2, added: 2 } });
+  writeFrom(editor, base, { map: { theirs: 1, ours: 3, both: 3, gone: 1, revived: 3 } });
+  assert.deepEqual(read(editor), { map: { theirs: 2, ours: 3, both: 3, added: 2, revived: 3 } });
 });

@@ -31,12 +31,12 @@ export interface OldPiece extends Piece {
 
 /**
  * Splits a list into pieces, and returns them with the formatting of each unit.
- * @param keysOf - Describes one unit of an item that is not text.
+ * @param describe - Describes one unit of an item that is not text.
  */
 export function piecesOf(
   store: Store,
   branch: Branch,
-  keysOf: (item: number, offset: number) => readonly string[],
+  describe: (item: number, offset: number) => Piece,
 ): { readonly pieces: readonly OldPiece[]; readonly formats: readonly Formats[] } {
   const parts: (readonly OldPiece[])[] = [];
   const formats: Formats[] = [];
@@ -54,7 +54,7 @@ export function piecesOf(
     for (let offset = 0; offset < store.visible(item); offset++) {
       formats.push(record);
       if (kind === STRING) continue;
-      parts.push(wordsOf(text), [{ item, keys: keysOf(item, offset) }]);
+      parts.push(wordsOf(text), [{ item, ...describe(item, offset) }]);
       text = "";
     }
   }
