@@ -1,13 +1,23 @@
 /** Bugs around hooks that the simulation must find. */
 
+import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";
+
 import type { DocumentGateway } from "../../gateway/gateway.ts";
+import { copyOf } from "../../hooks/readable.ts";
 import type { Edit } from "../../state/commands.ts";
 import type { DocumentStore } from "../../state/document-store.ts";
+import { restoring } from "../../state/restoring.ts";
 import type { PlantedBug } from "../bugs.ts";
+import type { Instance } from "./instance.ts";
+
+export interface HooksBug extends PlantedBug {
+  /** Plants the bug in an instance that shares a table with others. */
+  readonly inInstance?: (instance: Instance) => void;
+}
 
 const SEARCH = { scenarios: ["swarm"], settings: { pauseMs: 100 } };
 
-export const BUGS: readonly PlantedBug[] = [
+export const BUGS: readonly HooksBug[] = [
   {
     name: "load-is-unconditional",
     sentence: "the state machine applies only the first load of a document",
@@ -98,6 +108,59 @@ export const BUGS: readonly PlantedBug[] = [
     inStore(store) {
       const context = undefined;
       alterEdits(store, (edit) => ({ ...edit, author: edit.author && { ...edit.author, context } }));
+    },
+  },
+  {
+    name: "replaces-under-random-ids",
+    sentence: "instances that replace a document by the same content insert it under the same ids",
+    breaks: ["row-once"],
+    ...SEARCH,
+    inInstance({ gateway, store }) {
+      gateway.administration["replaceBy"] = (name, wanted, reply) =>
+        gateway.administration["loading"].prepareLatest(name, undefined, (hindrance) => {
+          if (hindrance !== undefined) return reply({ type: "unavailable" });
+          const update = restoring(store.read(name), wanted, gateway["options"].randomId());
+          const edit = { type: "edit", name, schema: 0, isFirst: false, update } as const;
+          gateway.calls.execute(edit, () => reply({ type: "unknown" }));
+        });
+    },
+  },
+  {
+    name: "replaces-without-reading",
+    sentence: "an instance reads the row before it replaces a document",
+    breaks: ["row-replaced"],
+    ...SEARCH,
+    inInstance({ gateway, store }) {
+      const loading = gateway.administration["loading"];
+      const prepareLatest = loading.prepareLatest.bind(loading);
+      loading.prepareLatest = (name, context, reply) =>
+        store.isLoaded(name) ? reply(undefined) : prepareLatest(name, context, reply);
+    },
+  },
+  {
+    name: "merged-row-counts-as-replaced",
+    sentence: "loading a row does not change it, whichever encoding it has",
+    breaks: ["row-keeps", "row-once"],
+    ...SEARCH,
+    inInstance({ gateway, store }) {
+      alterEdits(store, (edit) => {
+        if (edit.load?.kind !== "row") return edit;
+        const doc = new Doc({ client: 0 });
+        doc.apply(edit.update);
+        if (doc.encode().length === edit.update.length) return edit;
+        doc.apply(erasureOf(doc));
+        const again = restoring(doc, copyOf(edit.update), gateway["options"].randomId());
+        return { ...edit, update: mergeUpdates([doc.encode(), again]) };
+      });
+    },
+  },
+  {
+    name: "instance-drops-unstored-edits",
+    sentence: "an instance keeps a document until its edits are in the shared row",
+    breaks: ["row-keeps", "row-replaced"],
+    ...SEARCH,
+    inInstance({ store }) {
+      store.mayDrop = (name) => store.isLoaded(name);
     },
   },
 ];

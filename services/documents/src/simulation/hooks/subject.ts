@@ -4,11 +4,12 @@ import { serviceSubject, type Subject } from "@quorate/simulation";
 
 import { GUARANTEES, type Run } from "./application.ts";
 import { BUGS } from "./bugs.ts";
+import { TABLE_GUARANTEES } from "./shared-table.ts";
 import { HooksWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "document-hooks",
-  version: 2,
+  version: 3,
   summary: "hooks of documents: first content, delivery of changes, revocations",
   engine: "raft",
   parameters: {
@@ -20,10 +21,11 @@ export const subject: Subject = serviceSubject({
       swarm: [200, 400, 800],
     },
   },
-  guarantees: GUARANTEES,
+  guarantees: [...GUARANTEES, ...TABLE_GUARANTEES],
   marks: [
     { name: "delivered-again", text: "a change is delivered twice" },
     { name: "reloaded", text: "a dropped document is loaded again" },
+    { name: "replaced", text: "a document that instances share is replaced" },
     { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,

@@ -1,0 +1,170 @@
+/**
+ * Several instances without disks that share one table. They load, store, drop and replace the same pages at once, while
+ * browsers edit offline and return to any of them. The rows are stored in merged and in re-encoded form.
+ *
+ * Each page has a model, which gets every acknowledged edit directly. In the end the row must equal the model. Browsers
+ * do not return for that check, because they would repair a loss.
+ */
+
+import { covers, Doc, idsOf, mergeUpdates, SharedArray, SharedText } from "@quorate/crdt/document";
+import type { Random } from "@quorate/kernel";
+import type { Guarantee } from "@quorate/simulation";
+
+import type { HookCall } from "../../hooks/hook-calls.ts";
+import { copyOf } from "../../hooks/readable.ts";
+import { emptyNotes, letterOf, lettersOf, paragraphsOf, ROOT } from "../notes.ts";
+import type { Run } from "./application.ts";
+import { Instance } from "./instance.ts";
+
+export const TABLE_GUARANTEES: readonly Guarantee[] = [
+  { name: "row-keeps", sentence: "a row that instances share gets every acknowledged edit, and no other change" },
+  { name: "row-once", sentence: "nothing appears twice in a row, however many instances have replaced it" },
+  { name: "row-replaced", sentence: "a replacement removes all that the row had before" },
+];
+
+interface Page {
+  readonly name: string;
+  row: Uint8Array;
+  readonly model: Doc;
+  readonly browsers: readonly Doc[];
+  /** The content of all replacements of this page: the row at some earlier time. */
+  backup: Uint8Array | undefined;
+  /** The letters that a finished replacement must have removed. */
+  readonly removed: Set<string>;
+}
+
+const INSTANCES = 3;
+const BROWSERS = 3;
+const HOOK_MS = 500;
+/** The browsers' client ids begin here, above that of the first content. */
+const FIRST_BROWSER = 10;
+
+export class SharedTable {
+  private readonly run: Run;
+  private readonly random: Random;
+  private readonly instances: readonly Instance[];
+  private readonly pages = new Map<string, Page>();
+  private letters = 0;
+  /** Number of edits and replacements that have no answer yet. */
+  private running = 0;
+  private isReliable = false;
+
+  constructor(run: Run, random: Random, plant: (instance: Instance) => void) {
+    this.run = run;
+    this.random = random;
+    this.instances = Array.from({ length: INSTANCES }, () => {
+      return new Instance(run, {
+        random,
+        hookMs: HOOK_MS,
+        load: this.unreliable(({ document }) => this.pages.get(document)!.row),
+        change: this.unreliable(({ document, update }) => this.store(this.pages.get(document)!, update)),
+        onEdit: (name, update) => this.pages.get(name)!.model.apply(update),
+      });
+    });
+    this.instances.forEach(plant);
+    this.addPage();
+  }
+
+  operate(): void {
+    const { random } = this;
+    const page = this.pages.get(`shared ${this.pages.size - 1}`)!;
+    const [instance, browser] = [this.instances[random.below(INSTANCES)]!, page.browsers[random.below(BROWSERS)]!];
+    const choice = random.below(20);
+    if (choice === 0) this.addPage();
+    else if (choice === 1) page.backup ??= page.row;
+    else if (choice < 4) this.replace(page);
+    else if (choice < 6 && !instance.open.delete(page.name)) instance.open.add(page.name);
+    else {
+      this.edit(browser);
+      if (choice < 17) this.sync(page, browser, instance);
+    }
+  }
+
+  /** Ends the failures of the hooks. Returns what has not happened yet, or checks the rows and returns undefined. */
+  missing(): string | undefined {
+    this.isReliable = true;
+    if (this.running > 0 || this.instances.some(({ store }) => store.changes.pending.size > 0)) {
+      return "an instance has changes that are not in the shared table";
+    }
+    for (const { name, row, model, removed } of this.pages.values()) {
+      const doc = copyOf(row);
+      const [stored, wanted] = [lettersOf(doc), lettersOf(model)];
+      if (stored !== wanted || !covers(idsOf(model), idsOf(doc))) {
+        this.run.violated("row-keeps", `the row of ${name} has "${stored}", and the edits make "${wanted}"`);
+      }
+      for (const letter of stored) if (removed.has(letter)) this.run.violated("row-replaced", `${name} has ${letter}`);
+    }
+    return undefined;
+  }
+
+  private addPage(): void {
+    const [name, row] = [`shared ${this.pages.size}`, emptyNotes()];
+    const browsers = Array.from({ length: BROWSERS }, (_, at) => new Doc({ client: FIRST_BROWSER + at }));
+    for (const browser of browsers) browser.apply(row);
+    for (const { open } of this.instances) open.clear();
+    this.pages.set(name, { name, row, model: copyOf(row), browsers, backup: undefined, removed: new Set() });
+  }
+
+  private edit(browser: Doc): void {
+    const { random } = this;
+    const [list, paragraphs] = [browser.root(ROOT, SharedArray), paragraphsOf(browser)];
+    const at = random.below(paragraphs.length + 1);
+    if (at === paragraphs.length) list.push(SharedText.draft());
+    else if (random.chance(1, 5)) return list.delete(at);
+    paragraphsOf(browser)[at]!.insert(0, letterOf(this.letters++));
+  }
+
+  /** Exchanges a browser's and an instance's edits, as when the browser connects. */
+  private sync({ name }: Page, browser: Doc, { gateway, store }: Instance): void {
+    this.running++;
+    gateway.admission.load(name, (hindrance) => {
+      if (hindrance !== undefined) return void this.running--;
+      const update = browser.encode(store.read(name).stateVector());
+      browser.apply(store.read(name).encode());
+      gateway.editing.store({ name, schema: 0, isFirst: false, update }, () => this.running--);
+    });
+  }
+
+  /** Puts the page's backup back through some of the instances, at about the same time. */
+  private replace(page: Page): void {
+    const { random, run } = this;
+    const backup = (page.backup ??= page.row);
+    const kept = lettersOf(copyOf(backup));
+    for (const { gateway } of this.instances) {
+      if (random.chance(1, 3)) continue;
+      this.running++;
+      run.after(random.below(300), () => {
+        const before = lettersOf(copyOf(page.row));
+        gateway.administration.beginReplace(page.name, backup, ({ type }) => {
+          this.running--;
+          if (type !== "done") return;
+          run.mark("replaced");
+          for (const letter of before) if (!kept.includes(letter)) page.removed.add(letter);
+        });
+      });
+    }
+  }
+
+  /** Merges an update into its row in one step, as a hook does that locks the row. */
+  private store(page: Page, update: Uint8Array): void {
+    const merged = mergeUpdates([page.row, update]);
+    const doc = new Doc({ client: 0 });
+    doc.apply(merged);
+    page.row = this.random.chance(1, 2) ? merged : doc.encode();
+    const letters = lettersOf(doc);
+    if (new Set(letters).size < letters.length) this.run.violated("row-once", `${page.name} has "${letters}"`);
+  }
+
+  /** Makes a hook unreliable. A call may fail, and may take effect or be answered long after it has timed out. */
+  private unreliable<Asked, Answer>(hook: (request: Asked) => Answer): HookCall<Asked, Answer> {
+    const { random, run } = this;
+    const isFaulty = (): boolean => !this.isReliable && random.chance(1, 15);
+    const later = (task: () => void): void => void run.after(random.below(isFaulty() ? 2 * HOOK_MS : 30), task);
+    return (request, reply, fail) =>
+      later(() => {
+        if (isFaulty()) return fail("down");
+        const answer = hook(request);
+        later(() => (isFaulty() ? fail("lost") : reply(answer)));
+      });
+  }
+}
