@@ -5,7 +5,7 @@
  *     npm run peers -- debian hocuspocus node-22
  *     npm run bench -w bench -- document-storage
  *
- * It types six bursts of five letters into an open document of 2.5 MB, and waits after each burst until the row has
+ * It opens a document of 2.5 MB, types six bursts of five letters into it, and waits after each burst until the row has
  * changed. Then it opens 300 stored documents of 3,000 edits for the first time.
  *
  * `QUORATE_BENCH_SCALE` (1) shrinks both for a trial run. `QUORATE_BENCH_PROFILE` names a directory for CPU profiles.
@@ -76,8 +76,10 @@ const settingsOf = (content: Content): LoadSettings => {
   return { documents: 1, peoplePerDocument: 1, lettersPerSecond: 0, content, provider: "hocuspocus" };
 };
 
-/** Returns the CPU seconds of one server for opening, and for storing. */
-async function measure(source: string, ...flags: string[]): Promise<readonly [opening: number, storing: number]> {
+const STEPS = ["opening the large one", "storing its edits", "opening the small ones"];
+
+/** Returns the CPU seconds of one server for each of the {@link STEPS}. */
+async function measure(source: string, ...flags: string[]): Promise<readonly number[]> {
   const port = nextPortBase();
   const url = `ws://${HOST}:${port}`;
   const profiling = PROFILE === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${PROFILE}`];
@@ -99,7 +101,8 @@ async function measure(source: string, ...flags: string[]): Promise<readonly [op
       DOCUMENTS,
     ]);
     await db.query("INSERT INTO documents VALUES ('bench-0', $1)", [large.update]);
-    const load = await DocumentLoad.open([url], settingsOf(large));
+    let load!: DocumentLoad;
+    const openingLarge = await timed(async () => void (load = await DocumentLoad.open([url], settingsOf(large))));
     const storing = await timed(async () => {
       for (let burst = 0; burst < BURSTS; burst++) {
         const before = await rowVersion();
@@ -111,7 +114,7 @@ async function measure(source: string, ...flags: string[]): Promise<readonly [op
       for (let document = 1; document <= DOCUMENTS; document++) await timeToOpen(url, document, settingsOf(small));
     });
     load.close();
-    return [opening, storing];
+    return [openingLarge, storing, opening];
   } finally {
     await server.terminate();
     await db.query("DROP TABLE IF EXISTS documents");
@@ -133,14 +136,15 @@ try {
     "without a disk": await measure(QUORATE, entry, ""),
   };
   report(
-    `opening ${DOCUMENTS} documents of ${small.update.length} bytes; storing ${BURSTS} edits of one with ${large.update.length} bytes`,
-    Object.entries(results).map(([server, [opening, storing]]) => ({
-      server,
-      "opening, CPU s": opening.toFixed(2),
-      "opening ratio": (opening / peer[0]).toFixed(2),
-      "storing, CPU s": storing.toFixed(2),
-      "storing ratio": (storing / peer[1]).toFixed(2),
-    })),
+    `CPU seconds, and their ratio to Hocuspocus: one document of ${large.update.length} bytes with ${BURSTS} stores, and ${DOCUMENTS} of ${small.update.length} bytes`,
+    Object.entries(results).flatMap(([server, seconds]) =>
+      STEPS.map((step, at) => ({
+        server,
+        step,
+        "CPU s": seconds[at]!.toFixed(2),
+        ratio: (seconds[at]! / peer[at]!).toFixed(2),
+      })),
+    ),
   );
 } finally {
   await db.end();

@@ -1,4 +1,7 @@
-/** Deploys `examples/editor` twice behind a load balancer, without disks, while two people type in real browsers. */
+/**
+ * Deploys `examples/editor` twenty times behind a load balancer, without disks, while two people type in real browsers and
+ * a crowd types in other notes.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -11,9 +14,11 @@ import { until } from "@quorate/testkit/wait";
 import type { Page } from "playwright-core";
 
 import type { Application } from "./applications.fixture.ts";
+import { Crowd } from "./crowd.fixture.ts";
 import { buildExample, launchBrowser, logIn, TEXT } from "./example-editor.fixture.ts";
 
 const BALANCER_PORT = 3000;
+const DEPLOYMENTS = 20;
 
 export async function deployWhileTyping(t: TestContext, application: Application): Promise<void> {
   await buildExample(application);
@@ -49,14 +54,21 @@ export async function deployWhileTyping(t: TestContext, application: Application
   /** Waits until each of them sees a letter that the other has not typed yet. */
   const seeEachOther = (): Promise<unknown> => Promise.all([ann.reaches(second), bob.reaches(first)]);
 
+  const crowd = await Crowd.start(t, `${host}:${BALANCER_PORT}`);
+
   // Ann is at the old instance and Bob at the new one, so their letters travel through the table.
   await seeEachOther();
   await retire(1);
   await seeEachOther();
-  await deploy();
-  await retire(2);
+  while (release <= DEPLOYMENTS) {
+    // This visitor's edit is acknowledged just before its instance stops, and no browser can bring it back.
+    await crowd.visit();
+    await deploy();
+    await crowd.visit();
+    await retire(release - 1);
+  }
   await seeEachOther();
-  await Promise.all([ann.stop(), bob.stop()]);
+  await Promise.all([ann.stop(), bob.stop(), crowd.leave()]);
   const whole = `Untitled${ann.typed}|${bob.typed}`;
   const shows = (page: Page): Promise<boolean> =>
     until(`a page shows ${whole}`, async () => (assert.equal(await page.evaluate(TEXT), whole), true));
@@ -64,10 +76,11 @@ export async function deployWhileTyping(t: TestContext, application: Application
 
   // Close both browsers, so that only the table can bring the letters to a further instance.
   await Promise.all([first.close(), second.close()]);
-  await retire(3);
+  await retire(release);
   await deploy();
   await shows(await open("guest"));
-  await retire(4);
+  await crowd.check();
+  await retire(release);
   assert.ok(!fs.existsSync(path.join(application.directory, "data")));
 }
 

@@ -116,10 +116,15 @@ export class Store {
     this.block = wider(this.block);
   }
 
-  /** Reserves room for `count` more items, and for a few that follow. */
-  reserve(count: number): void {
+  /**
+   * Reserves room for `count` more items, and for a few that follow.
+   * @param isLoading - Whether the store was empty, so that it is trimmed or discarded afterwards.
+   *   The columns then double, because an update with thousands of
+   *   clients would otherwise copy them hundreds of times.
+   */
+  reserve(count: number, isLoading: boolean = false): void {
     const needed = this.used + count;
-    if (needed > this.capacity()) this.resize(needed + (needed >> 4));
+    if (needed > this.capacity()) this.resize(needed + (isLoading ? this.used : needed >> 4));
   }
 
   /** Shrinks the columns to the items in use. This pays off after loading, because applications load many documents. */

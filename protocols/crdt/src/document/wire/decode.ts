@@ -43,7 +43,7 @@ export function stage(store: Store, bytes: Uint8Array, keys: string[] = [], mark
   try {
     const reader = new Reader(bytes);
     const staged: Staged = { sections: [], keys, deletes: [] };
-    for (let left = takeCount(reader); left > 0; left--) takeSection(store, reader, staged);
+    for (let left = takeCount(reader); left > 0; left--) takeSection(store, reader, staged, mark.used === 0);
     takeDeletes(store, reader, staged.deletes);
     if (reader.left > 0) throw new DocumentError("malformed", "bytes after the update");
     return staged;
@@ -81,13 +81,13 @@ export function withdraw(store: Store, { used, clients, roots, sequences }: Mark
   for (const name of [...store.roots.keys()].slice(roots)) store.roots.delete(name);
 }
 
-function takeSection(store: Store, reader: Reader, staged: Staged): void {
+function takeSection(store: Store, reader: Reader, staged: Staged, isLoading: boolean): void {
   const count = takeCount(reader);
   const log = store.logFor(takeUint(reader));
   let clock = takeSmall(reader);
   const first = store.used;
   // `count` is untrusted, so let the length of the remaining input limit how much memory is reserved.
-  if (count > 16) store.reserve(Math.min(count, reader.left >> 2));
+  if (count > 16) store.reserve(Math.min(count, reader.left >> 2), isLoading);
   for (let left = count; left > 0; left--) {
     clock += takeStruct(store, reader, log, clock, staged.keys);
     if (clock > MAX_CLOCK) throw new DocumentError("too-large", "a clock of more than 2^31");
