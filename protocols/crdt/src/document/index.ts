@@ -29,4 +29,5 @@ export { includes, isIncomplete } from "./sync/includes.ts";
 export { fitsInto, memoryOf } from "./sync/memory.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";
 export { load } from "./wire/load.ts";
-export { save } from "./wire/save.ts";
+export { encodeCached } from "./wire/sections.ts";
+export { save, saveUncompressed } from "./wire/save.ts";

@@ -484,3 +484,20 @@ test("a document of which no good copy exists is deleted without reading it, wit
   apply(command);
   assert.deepEqual([own.size, textIn(own), own.digest()], [0, "", other.digest()]);
 });
+
+test("a large document's first version can be read, before and after the document is written again", () => {
+  const { store, editor, text, send, pass } = edited();
+  editor.transact(() => {
+    for (let left = 12_000; left > 0; left--) text.insert(0, "twenty-five letters here ");
+  });
+  const first = text.toJSON();
+  send();
+  pass(MINUTE_MS);
+  text.delete(0, 30);
+  send(true);
+  const document = store.documents.get("a")!;
+  const versionText = (): string => store.readVersion("a", document.versions[0]!).root("text", SharedText).toString();
+  assert.ok(versionText() === first);
+  store.close(document);
+  assert.ok(versionText() === first && textIn(store) === first.slice(30));
+});

@@ -8,7 +8,16 @@
  */
 
 import type { ValueRef } from "@quorate/consensus";
-import { Doc, docBefore, erasureOf, joinDeltas, load, reverseDelta, save } from "@quorate/crdt/document";
+import {
+  Doc,
+  docBefore,
+  erasureOf,
+  joinDeltas,
+  load,
+  reverseDelta,
+  save,
+  saveUncompressed,
+} from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
@@ -22,6 +31,8 @@ import { surplusOf, type Version } from "./versions.ts";
 const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
 const VERSION_MS = 600_000;
+/** From this size on, compressing a document takes tens of milliseconds. */
+const LARGE_BYTES = 256 << 10;
 /** Approximate memory of a version, besides its label. */
 const VERSION_BYTES = 200;
 
@@ -224,7 +235,13 @@ export class StoredDocument {
     if (!this.exists) return;
     const last = this.versions.at(-1)?.timeMs ?? 0;
     if (this.changedMs <= last) return;
-    if (timeMs - last >= (isFirst ? FIRST_EDIT_MS : VERSION_MS)) this.keep("");
+    if (timeMs - last < (isFirst ? FIRST_EDIT_MS : VERSION_MS)) return;
+    // Compressing a large document would hold up its first edit after each load. It is not worth that, because the edit
+    // makes this copy the `base`, which lasts only until the document is written again.
+    if (this.versions.length === 0 && this.size >= LARGE_BYTES) {
+      this.content ??= this.contents.add(saveUncompressed(this.open()));
+    }
+    this.keep("");
   }
 
   /** Keeps the current state as a version. @throws ValueLost */

@@ -4,20 +4,20 @@
  * large document, decoding would take longer than storing it.
  */
 
-import { covers, type Doc, type Ids, idsOf, idsOfUpdate } from "@quorate/crdt/document";
+import { covers, type Doc, encodeCached, type Ids, idsOfUpdate } from "@quorate/crdt/document";
 
 const known = new WeakMap<Uint8Array, Ids>();
 
 /** Encodes a whole document, and remembers the ids in the result. */
 export function encodeWhole(doc: Doc): Uint8Array {
-  const update = doc.encode();
-  rememberIds(update, doc);
+  const { update, ids } = encodeCached(doc);
+  known.set(update, ids);
   return update;
 }
 
 /** Remembers the ids in an update, by taking them from a document that consists of exactly that update. */
 export function rememberIds(update: Uint8Array, doc: Doc): void {
-  known.set(update, idsOf(doc));
+  known.set(update, encodeCached(doc).ids);
 }
 
 /**

@@ -43,6 +43,7 @@ export function covers(whole: Ids, part: Ids): boolean {
 function unitsOf(ranges: Ranges, except: Ranges): number {
   let units = 0;
   for (const [client, own] of ranges) {
+    if (own === except.get(client)) continue;
     const rest = without(own, except.get(client)?.slice());
     for (let at = 1; at < rest.length; at += 2) units += rest[at]!;
   }

@@ -159,20 +159,26 @@ export type DeleteSet = ReadonlyMap<number, readonly number[]>;
 export function deletedRanges(store: Store): DeleteSet {
   const all = new Map<number, number[]>();
   for (const log of store.logs) {
-    const ranges: number[] = [];
-    let end = NONE;
-    for (let i = 0; i < log.count; i++) {
-      const item = log.items[i]!;
-      if (!store.isDeleted(item)) continue;
-      const clock = store.clock[item]!;
-      const length = store.length[item]!;
-      if (clock === end) ranges[ranges.length - 1]! += length;
-      else ranges.push(clock, length);
-      end = clock + length;
-    }
+    const ranges = deletedRangesOf(store, log);
     if (ranges.length > 0) all.set(log.id, ranges);
   }
   return all;
+}
+
+/** The deletions of one client's content, as pairs of clock and length. */
+export function deletedRangesOf(store: Store, log: ClientLog): number[] {
+  const ranges: number[] = [];
+  let end = NONE;
+  for (let i = 0; i < log.count; i++) {
+    const item = log.items[i]!;
+    if (!store.isDeleted(item)) continue;
+    const clock = store.clock[item]!;
+    const length = store.length[item]!;
+    if (clock === end) ranges[ranges.length - 1]! += length;
+    else ranges.push(clock, length);
+    end = clock + length;
+  }
+  return ranges;
 }
 
 export function writeDeleteSet(writer: Writer, deletes: DeleteSet): void {
@@ -181,7 +187,7 @@ export function writeDeleteSet(writer: Writer, deletes: DeleteSet): void {
   for (const client of clients) writeRanges(writer, client, deletes.get(client)!);
 }
 
-function writeRanges(writer: Writer, client: number, ranges: readonly number[]): void {
+export function writeRanges(writer: Writer, client: number, ranges: readonly number[]): void {
   writer.reserve(20 + ranges.length * 5);
   putUint(writer, client);
   putUint(writer, ranges.length >> 1);

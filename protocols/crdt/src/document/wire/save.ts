@@ -11,6 +11,7 @@ import { GC, STRING, TOMBSTONE, TYPE, writeContent, isDivisible } from "../core/
 import { type Doc } from "../core/doc.ts";
 import { encodeState } from "./encode.ts";
 import { BitWriter, type Model } from "./range-coder.ts";
+import { encodeCached } from "./sections.ts";
 import { type Store } from "../core/store.ts";
 import {
   AS_COLUMNS,
@@ -37,18 +38,35 @@ import { writeBytes, writeText, writeUint } from "./wire.ts";
  */
 export function save(doc: Doc): Uint8Array {
   const { store } = doc;
+  const texts = [...store.roots.values()].filter((root) => isPlainText(store, root));
+  const columns = new ColumnWriter(store, new Set(texts)).write();
+  return columns === null
+    ? framed(doc, texts, AS_UPDATE, encodeState(store, null))
+    : framed(doc, texts, AS_COLUMNS, columns);
+}
+
+/**
+ * Encodes a document for {@link load} like {@link save}, but without compressing it. That takes almost no time after
+ * `encodeCached`, whose restriction applies here too.
+ * @example
+ * const copy = load(saveUncompressed(doc), { client: 2 });
+ */
+export function saveUncompressed(doc: Doc): Uint8Array {
+  return framed(doc, [], AS_UPDATE, doc.isWaiting ? encodeState(doc.store, null) : encodeCached(doc).update);
+}
+
+function framed(doc: Doc, texts: readonly Branch[], format: number, structure: Uint8Array): Uint8Array {
+  const { store } = doc;
   const writer = new Writer();
   for (const byte of MAGIC) writer.byte(byte);
   writeUint(writer, FORMAT_VERSION);
-  const texts = [...store.roots.values()].filter((root) => isPlainText(store, root));
   writeUint(writer, texts.length);
   for (const root of texts) {
     writeText(writer, root.name);
     writeText(writer, textOf(store, root));
   }
-  const columns = new ColumnWriter(store, new Set(texts)).write();
-  writer.byte(columns === null ? AS_UPDATE : AS_COLUMNS);
-  writeBytes(writer, columns ?? encodeState(store, null));
+  writer.byte(format);
+  writeBytes(writer, structure);
   const waiting = doc.waiting();
   writeUint(writer, waiting.length);
   for (const update of waiting) writeBytes(writer, update);

@@ -20,7 +20,7 @@ export const FORMAT_VERSION = 1;
 export const AS_COLUMNS = 0;
 /**
  * Format tag: the structure is stored as a Yjs v1 update. This is the fallback for documents that the columns cannot
- * represent.
+ * represent, and the form that `saveUncompressed` writes.
  */
 export const AS_UPDATE = 1;
 

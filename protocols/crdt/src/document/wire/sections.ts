@@ -1,0 +1,76 @@
+/**
+ * Encodes a whole document again and again, at a cost that depends on what has changed. An update has a section for each
+ * client, and an edit touches few clients of a document with a long history. So the sections are kept, and only joined.
+ */
+
+import type { ClientLog } from "../core/client-log.ts";
+import type { Doc } from "../core/doc.ts";
+import type { Store } from "../core/store.ts";
+import { type Ids, idsOf } from "../sync/ids.ts";
+import { byIdDescending, deletedRangesOf, writeLog, writeRanges, written } from "./encode.ts";
+import { writeUint } from "./wire.ts";
+
+/** A client's part of an update, with the state of its log at that time. Each insertion or deletion changes that state. */
+interface Section extends Pick<ClientLog, "next" | "count" | "deleteStamp"> {
+  /** The client's structs up to `structBytes`, and then its part of the delete set. */
+  readonly bytes: Uint8Array;
+  readonly structBytes: number;
+  readonly deleted: readonly number[];
+}
+
+/** A document with fewer items is encoded in about a millisecond, which is not worth a second copy in memory. */
+const LEAST_ITEMS = 10_000;
+
+const sections = new WeakMap<ClientLog, Section>();
+
+/**
+ * Returns the whole document as an update, with its ids. A large document then holds a copy of the update for as long as
+ * it lives. Use this only for a document that changes through `apply` alone, because local edits take shortcuts that
+ * leave no trace in a log.
+ *
+ * The update has the same effect as `doc.encode()`, but not always the same bytes. A tombstone keeps its neighbours here
+ * after its parent was deleted, and whoever applies the update discards them.
+ * @example
+ * const { update, ids } = encodeCached(doc);
+ */
+export function encodeCached(doc: Doc): { readonly update: Uint8Array; readonly ids: Ids } {
+  const { store } = doc;
+  if (store.used < LEAST_ITEMS || doc.isWaiting) return { update: doc.encode(), ids: idsOf(doc) };
+  const logs = store.logs.filter(({ next }) => next > 0).toSorted(byIdDescending);
+  const all = logs.map((log) => sectionOf(store, log));
+  const [structs, deletes] = [new Map<number, readonly number[]>(), new Map<number, readonly number[]>()];
+  for (const [at, { id, next }] of logs.entries()) {
+    structs.set(id, [0, next]);
+    if (all[at]!.deleted.length > 0) deletes.set(id, all[at]!.deleted);
+  }
+  const counts = [structs, deletes].map(({ size }) => written((writer) => writeUint(writer, size)));
+  const pieces = [
+    counts[0]!,
+    ...all.map(({ bytes, structBytes }) => bytes.subarray(0, structBytes)),
+    counts[1]!,
+    ...all.map(({ bytes, structBytes }) => bytes.subarray(structBytes)),
+  ];
+  const update = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let filled = 0;
+  for (const piece of pieces) {
+    update.set(piece, filled);
+    filled += piece.length;
+  }
+  return { update, ids: { structs, deletes } };
+}
+
+function sectionOf(store: Store, log: ClientLog): Section {
+  const { next, count, deleteStamp } = log;
+  const known = sections.get(log);
+  if (known?.next === next && known.count === count && known.deleteStamp === deleteStamp) return known;
+  const deleted = deletedRangesOf(store, log);
+  let structBytes = 0;
+  const bytes = written((writer) => {
+    writeLog(store, writer, log, 0, next);
+    structBytes = writer.length;
+    if (deleted.length > 0) writeRanges(writer, log.id, deleted);
+  });
+  const section = { next, count, deleteStamp, bytes, structBytes, deleted };
+  sections.set(log, section);
+  return section;
+}
