@@ -43,6 +43,8 @@ export interface Edit extends AnonymousEdit {
 const LOADS = [
   /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
   "row",
+  /** The positions in this list are stored in logs. This one is only read, and also stands for a whole document. */
+  "row",
   /** The application has no content for an unloaded document. */
   "nothing",
   /** What another instance of the application has stored. It is merged into the loaded document. */
@@ -133,7 +135,7 @@ const earlierEdit = struct<EarlierEdit>({
 });
 
 /**
- * The tags are stored in logs, so never renumber them. Tags 4, 15 and 17 are no longer supported: a member that finds
+ * The tags are stored in logs, so never renumber them. Tags 4 and 15 are no longer supported: a member that finds
  * one in the log halts instead of applying the command.
  */
 const COMMANDS = {
@@ -143,7 +145,7 @@ const COMMANDS = {
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
   earlierEdits: [7, { edits: list(earlierEdit) }],
-  edits: [18, { edits: list(struct<Edit>({ ...edit, author, load })) }],
+  edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
   deleteDamaged: [10, { name: text }],
