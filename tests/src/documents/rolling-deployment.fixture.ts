@@ -60,7 +60,7 @@ export async function deployWhileTyping(t: TestContext, application: Application
   await seeEachOther();
   await retire(1);
   await seeEachOther();
-  while (release <= DEPLOYMENTS) {
+  for (let done = 1; done < DEPLOYMENTS; done++) {
     // This visitor's edit is acknowledged just before its instance stops, and no browser can bring it back.
     await crowd.visit();
     await deploy();
