@@ -12,7 +12,7 @@ import { Isolation, type IsolationParts, PATIENCE } from "./isolation.ts";
 
 const TIMEOUT_MS = 7000;
 
-/** Returns a member without a leader, and functions that act as its clients. */
+/** Builds an `Isolation` for a fake member that has no leader. The returned functions connect, write and advance a fake clock. */
 function leaderless(t: TestContext) {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const events: string[] = [];
@@ -37,9 +37,11 @@ function leaderless(t: TestContext) {
     const socket = Object.assign(new EventEmitter(), { destroy: () => events.push("closed") }) as unknown as Socket;
     isolation.admit(socket, (idleMs) => events.push(idleMs === undefined ? "ready" : "ready for a moment"));
   };
-  const write = (remainingMs: number): void => {
+  const write = (remainingMs: number, hasleader?: string): void => {
     const call = {
-      metadata: () => undefined,
+      socket: {},
+      metadata: () => hasleader,
+      finish: () => events.push("failed"),
       postpone: () => ({ remainingMs, resume: () => events.push("resumed") }),
       turnAway: () => events.push("turned away") > 0,
     } as unknown as ServerCall;
@@ -49,14 +51,14 @@ function leaderless(t: TestContext) {
   return { isolation, group, after, notice, connect, write, regainQuorum: () => Promise.resolve(endRead!()) };
 }
 
-test("a handshake is answered late, and fails only at a member that has not caught up", (t) => {
+test("a handshake is answered late, and not at all by a member that has not caught up", (t) => {
   const { group, after, notice, connect } = leaderless(t);
   notice();
   connect();
-  assert.deepEqual([after(449), after(451)], [[], ["ready for a moment"]]);
+  assert.deepEqual([after(599), after(301)], [[], ["ready for a moment"]]);
   group.hasCaughtUp = false;
   connect();
-  assert.deepEqual([after(TIMEOUT_MS - 1), after(1)], [[], ["closed"]]);
+  assert.deepEqual([after(29_999), after(1)], [[], ["closed"]]);
 });
 
 test("a write waits for a part of its time, unless the member has been cut off for long", (t) => {
@@ -64,8 +66,8 @@ test("a write waits for a part of its time, unless the member has been cut off f
   notice();
   write(3000);
   write(Infinity);
-  assert.deepEqual([after(999), after(1), after(2499), after(1)], [[], ["turned away"], [], ["turned away"]]);
-  after(1.5 * TIMEOUT_MS);
+  assert.deepEqual([after(749), after(1), after(2699), after(1)], [[], ["turned away"], [], ["turned away"]]);
+  after(2 * TIMEOUT_MS);
   write(Infinity);
   assert.deepEqual(after(0), ["turned away"]);
 });
@@ -87,4 +89,11 @@ test("a member with a fault holds a handshake back until the fault is over", (t)
   group.fault = "";
   isolation.review();
   assert.deepEqual(after(0), ["ready"]);
+});
+
+test("a write that requires a leader fails at once", (t) => {
+  const { after, notice, write } = leaderless(t);
+  notice();
+  write(Infinity, "true");
+  assert.deepEqual(after(0), ["failed"]);
 });
