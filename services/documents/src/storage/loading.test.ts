@@ -173,3 +173,37 @@ test("the read before an operator's change gets the context of the last admitted
   await stored();
   assert.deepEqual([table.text("page"), [...contexts]], ["", ["tenant"]]);
 });
+
+test("the last user's context is masked when the read before an operator's change fails", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  let isDown = false;
+  const hooks: Hooks = {
+    ...table.hooks,
+    authenticate: () => ({ user: "ann", access: "write", context: "secret-token" }),
+    load: (request) => {
+      if (isDown) throw new Error(`401 for ${String(request.context)}`);
+      return table.hooks.load(request);
+    },
+  };
+  const failures = new Map<string, unknown>();
+  const { url, administration } = await start(t, hooks, { onHookFailure: (hook, error) => failures.set(hook, error) });
+  const { provider } = openWithYWebsocket(t, url, "page");
+  await until(() => provider.synced);
+  isDown = true;
+  await administration.delete("page");
+  await until(() => failures.has("change"));
+  isDown = false;
+  assert.equal(String(failures.get("change")), "Error: 401 for [context]");
+});
+
+test("an update that depends on missing edits cannot replace a document", async (t) => {
+  const [table, page] = [new Table(), pageOf("old")];
+  table.rows.set("page", page);
+  const { content, administration } = await start(t, table.hooks);
+  const edited = docOf(page);
+  paragraphOf(edited, 0).insert(3, " and new");
+  const difference = Y.encodeStateAsUpdate(edited, Y.encodeStateVectorFromUpdate(page));
+  assert.equal((await administration.replace("page", difference)).type, "refused");
+  assert.equal(await content.text("page"), "old");
+});
