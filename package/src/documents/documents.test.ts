@@ -105,13 +105,13 @@ test("a call that was cancelled while it waited for the load hook writes nothing
   assert.deepEqual(labels.filter(Boolean), ["later"]);
 });
 
-test("the calls that may load a document pass their context to the load hook", async () => {
-  const contexts = new Set<string>();
+test("the calls that may load a document pass their context to the hooks", async () => {
+  const [contexts, changed] = [new Set<string>(), [] as unknown[]];
   const load = ({ document, context }: { document: string; context?: unknown }) => {
     contexts.add(`${document} ${String(context)}`);
     return { text: "Dear" };
   };
-  const documents = await Documents.start({ load, change() {} });
+  const documents = await Documents.start({ load, change: ({ context }) => changed.push(context) });
   try {
     await documents.keep("kept", "label", { context: "a" });
     await documents.replace("replaced", { text: "Hello" }, { context: "b" });
@@ -120,4 +120,16 @@ test("the calls that may load a document pass their context to the load hook", a
     await documents.close();
   }
   assert.deepEqual([...contexts], ["kept a", "replaced b", "deleted c"]);
+  assert.deepEqual(changed, ["b", "c"]);
+});
+
+test("a replacement that the change hook has not stored has an unknown outcome, and is stored later", async () => {
+  const stored: unknown[] = [];
+  let calls = 0;
+  const change = ({ text }: DocumentChange) => (++calls === 1 ? Promise.reject(new Error("down")) : stored.push(text));
+  await using documents = await Documents.start({ load: () => undefined, change, flags: { logLevel: "silent" } });
+  const expected = { code: "unavailable", outcome: "unknown", message: /has yet to store that: down/ };
+  await assert.rejects(documents.replace("page", { text: "new" }), expected);
+  await documents.close();
+  assert.deepEqual(stored, ["new"]);
 });

@@ -39,7 +39,10 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
 /** The options of a call that may have to load its document. */
 type LoadingCallOptions = CallOptions & {
-  /** What the `load` hook gets as its `context`. Default: that of the last user of a document that is being refreshed. */
+  /**
+   * What the `load` hook gets as its `context`, and the `change` hook after `replace` and `delete`. By default, `load` gets
+   * that of the last user of a document that is being refreshed.
+   */
   readonly context?: unknown;
 };
 
@@ -99,7 +102,7 @@ export class Documents {
     this.calls = new Calls(
       this.node.timeoutMs,
       () => {},
-      "check that a majority of the members is running and connected",
+      "check that a majority of the members is running and connected, and that your hooks answer",
     );
   }
 
@@ -208,9 +211,11 @@ export class Documents {
   }
 
   /**
-   * Empties a document, including the replicas that clients hold, and removes its versions.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
-   *   document may have been deleted, or may still be deleted later. `refused` if there is no such document.
+   * Empties a document, including the replicas that clients hold, and removes its versions. It first asks the `load` hook
+   * for what other instances have stored, and resolves when the `change` hook has stored the deletion.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
+   *   `refused` if there is no such document, or if the `load` hook fails.
    * @example
    * await documents.delete("notes");
    */
@@ -221,13 +226,14 @@ export class Documents {
 
   /**
    * Replaces a document's whole content, for example by a backup or an import, and creates the document if necessary.
-   * Open editors receive the change as an edit, and the `change` hook stores it, so do not write the row yourself. A
-   * client that returns later cannot merge the old content back. If several instances replace a document by the same
-   * content, it appears once.
-   * @param content - A whole document as a Yjs update, or JSON with the roots by name, as the `load` hook returns them.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
-   *   document may have been replaced, or may still be replaced later. It is safe to call again. `refused` if the content
-   *   is invalid or too large, or if the `load` hook fails.
+   * Open editors receive the change as an edit. The call resolves when the `change` hook has stored it, so do not write the
+   * row yourself. A client that returns later cannot merge the old content back. If several instances replace a document
+   * by the same content, it appears once.
+   * @param content - A whole document as a Yjs update, or JSON with the roots by name. Only an update is a backup, because
+   *   JSON does not say which nested values were shared types.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   *   `outcome` is `unknown`, the document may have been replaced, or may still be replaced later. It is safe to call again.
+   *   `refused` if the content is invalid or too large, or if the `load` hook fails.
    * @example
    * await documents.replace("notes", await readFile("backups/notes.yjs"));
    */
@@ -368,6 +374,7 @@ export class Documents {
         const answer = await work(this.server.administration.guardedBy(mayWrite, options.context));
         if (answer.type === "done") return call.resolve(answer.value);
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
+        if (answer.type === "undelivered") throw new QuorateError("unavailable", answer.reason, "unknown");
         const outcome = answer.type === "unknown" ? "unknown" : "never";
         if (this.node.isClosed) throw this.node.closedError(outcome);
         throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);

@@ -183,6 +183,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       "DocumentContent.text": (content, options) => content.text("a", options),
       "DocumentContent.versions": (content, options) => content.versions("a", options),
       "DocumentContent.apply": (content, options) => content.apply("a", Uint8Array.of(0, 0), options),
+      "DocumentContent.edit": (content, options) => content.edit("a", (json) => json, options),
       "DocumentContent.write": (content, options) => content.write("a", { text: "a" }, options),
     },
   }),

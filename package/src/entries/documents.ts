@@ -26,6 +26,5 @@ export {
   type StoredCopy,
   type TextOptions,
   type VersionOptions,
-  type WriteOptions,
   yjsReplica,
 } from "@quorate/documents/client";

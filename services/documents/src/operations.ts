@@ -58,6 +58,8 @@ function outcomeOf<T>(answer: Answer<T>, valueOf: (value: T) => object): Operati
       return refused(409, "refused", answer.reason);
     case "unavailable":
       return refused(503, "unavailable", "this node cannot reach a majority of the members");
+    case "undelivered":
+      return refused(504, "unknown", answer.reason);
     case "unknown":
       return refused(504, "unknown", "it is unknown whether the change was made: check the document before you retry");
   }

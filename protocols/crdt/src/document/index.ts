@@ -6,7 +6,7 @@ export { DocumentError, type DocumentErrorCode } from "./core/errors.ts";
 export { type ChangeEvent, type Delta, type DeltaItem, type DeltaStep, type KeyChange } from "./core/events.ts";
 export { Draft, type Input } from "./types/draft.ts";
 export { contentOf, type Json, textOf } from "./types/export.ts";
-export { changeFrom, writeContent } from "./types/write-json.ts";
+export { writeContent } from "./types/write-json.ts";
 export { type Attributes } from "./types/formatting.ts";
 export { SharedArray } from "./types/list.ts";
 export { SharedMap } from "./types/map.ts";

@@ -19,12 +19,14 @@ export interface ApplyOptions extends CallOptions {
   readonly schema?: number | undefined;
 }
 
-export interface WriteOptions extends ApplyOptions {
-  /**
-   * The JSON that you read before you made your changes. Only the changes from `base` to the new content are then
-   * applied, and what others have edited since your read stays. Default: the document's current content.
-   */
-  readonly base?: Readonly<Record<string, Json>> | undefined;
+/** A document's content: a property for each root. */
+type Roots = Record<string, Json>;
+
+/** The form `as=editable`, which is read and then written back with another `content`. */
+export interface Editable {
+  /** The whole document as a Yjs update in Base64. Changes are computed on this state, so they name its very items. */
+  readonly base: string;
+  readonly content: Roots;
 }
 
 export interface DocumentVersion {
@@ -52,12 +54,11 @@ export interface Reply {
 export type SendWithin = (options: CallOptions, ...request: Parameters<Send>) => Promise<Reply>;
 
 /** The options of any call, and the form in which it asks for the document. */
-type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions"; readonly base?: true };
+type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions" | "editable" };
 
 const VERSION_OPTIONS: OptionNames<VersionOptions> = { signal: true, timeoutMs: true, version: true };
 const TEXT_OPTIONS: OptionNames<TextOptions> = { signal: true, timeoutMs: true, version: true, root: true };
 const APPLY_OPTIONS: OptionNames<ApplyOptions> = { signal: true, timeoutMs: true, schema: true };
-const WRITE_OPTIONS: OptionNames<WriteOptions> = { signal: true, timeoutMs: true, schema: true, base: true };
 
 /**
  * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It resolves
@@ -151,29 +152,46 @@ export class DocumentContent {
   /**
    * Gives the document this content, which has the form that {@link json} returns, and creates the document if necessary.
    * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
-   * If `content` comes from an earlier read, pass that read as `base`, or else what others have typed since is removed.
+   * To change what you have read, use {@link edit}, because `write` would remove what others have typed since.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
    *   been stored, or may still be stored later, so read the document before you write again.
    * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a limit.
    * @example
-   * const base = (await content.json("notes")) ?? {};
-   * await content.write("notes", { ...base, title: "Menu" }, { base });
+   * await content.write("menu", { title: "Lunch", dishes: ["Soup"] });
    */
-  async write(name: string, content: Readonly<Record<string, Json>>, options: WriteOptions = {}): Promise<void> {
+  async write(name: string, content: Readonly<Roots>, options: ApplyOptions = {}): Promise<void> {
     if (!isRoots(content)) {
       throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
-    checkCall(options, WRITE_OPTIONS);
-    const { base, ...rest } = options;
-    const json = jsonCopy(content, ["content"]);
-    if (base === undefined) return void (await this.call(name, rest, JSON.stringify(json)));
-    if (!isRoots(base)) throw new TypeError("base must be an object with the roots by name, as json returns it");
-    if (base === content) {
-      throw new TypeError(
-        "base and content are the same object, so nothing would change: edit a structuredClone of base",
-      );
+    checkCall(options, APPLY_OPTIONS);
+    await this.call(name, options, JSON.stringify(jsonCopy(content, ["content"])));
+  }
+
+  /**
+   * Reads the document as {@link json} does, passes that to `change`, and applies the difference to what `change` returns.
+   * The difference merges like the edit of a browser that was offline since the read, so what others have typed meanwhile
+   * stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
+   * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return it.
+   * @throws QuorateError like {@link write}. If `change` throws, nothing is written, and its error reaches you unchanged.
+   * @example
+   * await content.edit("notes", (json) => ({ ...json, title: "Menu" }));
+   */
+  async edit(
+    name: string,
+    change: (json: Roots) => Readonly<Roots> | Promise<Readonly<Roots>>,
+    options: ApplyOptions = {},
+  ): Promise<void> {
+    if (typeof change !== "function") throw new TypeError("edit needs a function that returns the new content");
+    checkCall(options, APPLY_OPTIONS);
+    const request = { ...options, as: "editable" } as const;
+    const { base, content } = (await this.parsed<Editable>(name, request))!;
+    const changed = await change(content);
+    if (!isRoots(changed)) {
+      throw new TypeError("the function must return the new content: an object with the roots by name");
     }
-    await this.call(name, { ...rest, base: true }, JSON.stringify({ base: jsonCopy(base, ["base"]), content: json }));
+    // The signal may have aborted while the function ran.
+    checkCall(options, APPLY_OPTIONS);
+    await this.call(name, request, JSON.stringify({ base, content: jsonCopy(changed, ["content"]) }));
   }
 
   private async parsed<T>(name: string, options: Request, update?: Uint8Array): Promise<T | undefined> {

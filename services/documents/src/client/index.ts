@@ -9,6 +9,5 @@ export {
   type DocumentVersion,
   type TextOptions,
   type VersionOptions,
-  type WriteOptions,
 } from "./content.ts";
 export { DocumentClient, type DocumentClientOptions } from "./document-client.ts";

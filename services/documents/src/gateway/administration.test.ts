@@ -40,7 +40,8 @@ async function withVersion(t: TestContext) {
   t.after(() => calls.close());
   const recall = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
   const loading = { recall, prepareLatest: recall };
-  const administration = new Administration(store, calls, loading, randomId);
+  const options = { documents: store, calls, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
+  const administration = new Administration(options);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");
   submit({ type: "keep", name: "a", label: "first" });
@@ -51,7 +52,7 @@ async function withVersion(t: TestContext) {
   return {
     administration,
     /** The administration of a second node that shares the same log. */
-    other: new Administration(store, calls, loading, randomId),
+    other: new Administration(options),
     store,
     text,
     submit,

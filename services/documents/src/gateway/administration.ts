@@ -5,16 +5,17 @@ import { type Doc, DocumentError, replacementOf } from "@quorate/crdt/document";
 import type { Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
+import type { ChangeFeed } from "../hooks/change-feed.ts";
 import { contextText } from "../hooks/context.ts";
 import { copyOf } from "../hooks/readable.ts";
 import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
-import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
+import type { DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
-import type { Loading } from "../storage/loading.ts";
+import type { Hindrance, Loading } from "../storage/loading.ts";
 import { rowOf } from "../storage/rows.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
@@ -33,7 +34,11 @@ export type Answer<T> =
   /** This node cannot answer; nothing was changed. */
   | { readonly type: "unavailable" }
   /** The outcome is unknown: the change may have happened, or may still happen. */
-  | { readonly type: "unknown" };
+  | { readonly type: "unknown" }
+  /** The document has changed, but the application has not stored that yet. The `change` hook is retried until it has. */
+  | { readonly type: "undelivered"; readonly reason: string };
+
+type Reply = (answer: Answer<undefined>) => void;
 
 /**
  * Maximum number of attempts to restore a version. An attempt fails if another restore commits first. Keep the number
@@ -41,44 +46,40 @@ export type Answer<T> =
  */
 const RESTORE_ATTEMPTS = 3;
 
-type AdministrationLoading = Pick<Loading, "prepareLatest" | "recall">;
-type AdministrationCalls = Pick<StoreCalls, "catchUp" | "execute">;
+export interface AdministrationOptions {
+  readonly documents: DocumentStore;
+  readonly calls: Pick<StoreCalls, "catchUp" | "execute">;
+  readonly loading: Pick<Loading, "prepareLatest" | "recall">;
+  readonly feed: Pick<ChangeFeed, "hasHook" | "whenDelivered">;
+  readonly randomId: () => number;
+  /** The context for the `load` and `change` hooks, as JSON. */
+  readonly context?: string | undefined;
+}
 
 export class Administration {
+  private readonly options: AdministrationOptions;
   private readonly documents: DocumentStore;
-  private readonly calls: AdministrationCalls;
-  private readonly loading: AdministrationLoading;
-  private readonly randomId: () => number;
-  /** The context for the `load` hook, as JSON. */
-  private readonly context: string | undefined;
+  private readonly calls: AdministrationOptions["calls"];
 
-  constructor(
-    documents: DocumentStore,
-    calls: AdministrationCalls,
-    loading: AdministrationLoading,
-    randomId: () => number,
-    context?: string,
-  ) {
-    this.context = context;
-    this.documents = documents;
-    this.calls = calls;
-    this.loading = loading;
-    this.randomId = randomId;
+  constructor(options: AdministrationOptions) {
+    this.options = options;
+    this.documents = options.documents;
+    this.calls = options.calls;
   }
 
   /**
    * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
    * first have to wait for the `load` hook.
-   * @param context - What that hook gets as its context.
+   * @param context - What the hooks get as their context.
    * @throws TypeError if the context is not a JSON value, or is too long.
    */
   guardedBy(mayWrite: () => boolean, context?: unknown): Administration {
-    const calls: AdministrationCalls = {
+    const calls: AdministrationOptions["calls"] = {
       catchUp: (reply) => this.calls.catchUp(reply),
       execute: (command, reply) =>
         mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
     };
-    return new Administration(this.documents, calls, this.loading, this.randomId, contextText(context));
+    return new Administration({ ...this.options, calls, context: contextText(context) });
   }
 
   /** Resolves to whether this node has reached a majority. */
@@ -118,12 +119,13 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   async keep(name: string, label: string): Promise<Answer<undefined>> {
-    if (!(await this.recall(name))) return { type: "unavailable" };
-    return this.execute({ type: "keep", name, label });
+    const { loading, context } = this.options;
+    const hindrance = await new Promise<Hindrance | undefined>((resolve) => loading.recall(name, context, resolve));
+    return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
   }
 
   /**
-   * Replaces a document's content by making an ordinary edit, which reaches the application through the `change` hook.
+   * Replaces a document's content by making an ordinary edit, and waits until the `change` hook has stored it.
    * @param content - A Yjs update, or JSON with the roots by name.
    */
   replace(name: string, content: object): Promise<Answer<undefined>> {
@@ -131,7 +133,7 @@ export class Administration {
   }
 
   /** Works like {@link replace}, but passes the answer to a callback. */
-  beginReplace(name: string, content: object, reply: (answer: Answer<undefined>) => void): void {
+  beginReplace(name: string, content: object, reply: Reply): void {
     let wanted: Doc;
     try {
       wanted = copyOf(rowOf(content)!);
@@ -139,18 +141,20 @@ export class Administration {
     } catch (error) {
       return reply({ type: "refused", reason: `the content cannot replace ${name}: ${(error as Error).message}` });
     }
-    this.calls.catchUp((isCurrent) =>
-      isCurrent ? this.replaceBy(name, wanted, reply) : reply({ type: "unavailable" }),
-    );
+    this.replaceBy(name, wanted, reply);
   }
 
-  async delete(name: string): Promise<Answer<undefined>> {
-    if (!(await this.recall(name))) return { type: "unavailable" };
-    return new Promise((resolve) => {
-      this.calls.execute({ type: "delete", name }, (outcome) => {
-        const isDamaged = outcome.type === "refused" && outcome.reason === "valueLost";
-        resolve(isDamaged ? this.execute({ type: "deleteDamaged", name }) : answerOf(outcome));
-      });
+  /** Deletes a document, including what its row has, and waits until the `change` hook has stored that. */
+  delete(name: string): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginDelete(name, resolve));
+  }
+
+  /** Works like {@link delete}, but passes the answer to a callback. */
+  beginDelete(name: string, reply: Reply): void {
+    const { loading, context } = this.options;
+    loading.prepareLatest(name, context, (hindrance) => {
+      if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
+      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply));
     });
   }
 
@@ -175,7 +179,7 @@ export class Administration {
   }
 
   /** Works like {@link restore}, but passes the answer to a callback. */
-  beginRestore(name: string, versionMs: number, reply: (answer: Answer<undefined>) => void): void {
+  beginRestore(name: string, versionMs: number, reply: Reply): void {
     const attempt = (left: number): void => {
       const document = this.documents.documents.get(name);
       const version = document?.versionAt(versionMs);
@@ -197,25 +201,44 @@ export class Administration {
     });
   }
 
-  private replaceBy(name: string, wanted: Doc, reply: (answer: Answer<undefined>) => void): void {
-    const { documents } = this;
-    this.loading.prepareLatest(name, this.context, (hindrance) => {
-      if (hindrance?.type === "unavailable") return reply({ type: "unavailable" });
-      if (hindrance !== undefined) return reply({ type: "refused", reason: hindrance.reason });
-      let update: Uint8Array | undefined;
+  private replaceBy(name: string, wanted: Doc, reply: Reply): void {
+    const { documents, loading, context } = this.options;
+    loading.prepareLatest(name, context, (hindrance) => {
+      if (hindrance !== undefined) return reply(hindered(hindrance));
+      let update: Uint8Array;
       try {
         update = replacementOf(documents.read(name), wanted);
-        if (update === undefined) return reply({ type: "done", value: undefined });
         if (!documents.hasRoomFor(name, update)) return reply({ type: "refused", reason: TOO_LARGE });
       } catch (error) {
         if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
         if (error instanceof ValueLost) return reply({ type: "unavailable" });
         throw error;
       }
-      const schema = documents.documents.get(name)?.schema ?? 0;
-      this.calls.execute({ type: "edit", name, schema, isFirst: true, update }, (outcome) => {
-        if (isRefused(outcome, "unloaded")) this.replaceBy(name, wanted, reply);
-        else reply(answerOf(outcome));
+      const restores = documents.documents.get(name)?.restores ?? 0;
+      this.overwrite({ type: "replace", name, restores, update }, reply, () => this.replaceBy(name, wanted, reply));
+    });
+  }
+
+  /**
+   * Executes a command and waits until the application has stored its effect. A later command on another instance then finds
+   * it in the row, so the last one wins.
+   * @param again - Starts over, if the command was based on a state that the document no longer has.
+   */
+  private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
+    const { feed, context } = this.options;
+    const { name } = command;
+    // A context goes into the replicated log only if a `change` hook needs it there.
+    this.calls.execute(feed.hasHook ? { type: "awaited", command, context } : command, (outcome) => {
+      if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
+      if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
+        return this.overwrite({ type: "deleteDamaged", name }, reply, again);
+      }
+      const answer = answerOf(outcome);
+      if (answer.type !== "done" || !feed.hasHook) return reply(answer);
+      feed.whenDelivered(name, (failure) => {
+        if (failure === undefined) return reply(answer);
+        const done = `${name} is ${command.type === "replace" ? "replaced" : "deleted"} here`;
+        reply({ type: "undelivered", reason: `${done}, but the change hook has yet to store that: ${failure}` });
       });
     });
   }
@@ -227,18 +250,11 @@ export class Administration {
   private difference(name: string, version: Version): Uint8Array | undefined {
     const { documents } = this;
     try {
-      return restoring(documents.read(name), documents.readVersion(name, version), this.randomId());
+      return restoring(documents.read(name), documents.readVersion(name, version), this.options.randomId());
     } catch (error) {
       if (error instanceof ValueLost) return undefined;
       throw error;
     }
-  }
-
-  /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
-  private recall(name: string): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.loading.recall(name, this.context, (hindrance) => resolve(hindrance === undefined)),
-    );
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
@@ -263,6 +279,11 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
     authors: authorsOf(document, timeMs),
     bytes: content.length,
   }));
+}
+
+function hindered({ type, reason, cause }: Hindrance): Answer<undefined> {
+  if (type === "unavailable") return { type };
+  return { type: "refused", reason: cause === undefined ? reason : `${reason}: ${cause}` };
 }
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {

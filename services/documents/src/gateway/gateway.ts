@@ -105,13 +105,15 @@ export class DocumentGateway {
       this.editing,
     );
     this.admission = new Admission(options, this.hooks, this.calls, loading);
-    this.administration = new Administration(documents, this.calls, loading, options.randomId);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(
       { ...options, change: options.change && loading.merging(options.change) },
       this.hooks,
       this.calls,
     );
+    this.administration = new Administration({ ...options, calls: this.calls, loading, feed: this.feed });
+    documents.onAwaited = (name) => this.feed.onAwaited(name);
+    documents.onDelivered = (receipt) => this.feed.onDelivered(receipt);
     documents.onUpdate = (name, update) => {
       this.rooms.onUpdate(name, update);
       this.feed.onChange(name);
@@ -185,7 +187,7 @@ export class DocumentGateway {
     this.dismissClients();
     for (const stop of this.stops) stop();
     this.cancelClosing?.();
-    this.feed.lead(false);
+    this.feed.close();
     this.hooks.close();
     this.calls.close();
     this.rooms.close();

@@ -77,9 +77,9 @@ export class Inquiries {
     if (!(await this.catchUp())) return { type: "unavailable" };
     const failures = await this.askAll("failures", "");
     const failed = new Map(failures.map((each) => [each.document, each]));
-    const all = Array.from(documents.changes.pending.values(), ({ name, users }) => ({
+    const all = Array.from(documents.changes.pending.keys(), (name) => ({
       document: name,
-      users: users.map(({ user }) => user),
+      users: documents.changes.usersOf(name),
       failures: 0,
       ...failed.get(name),
     }));

@@ -16,7 +16,7 @@ import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from ".
 import type { DocumentChange } from "./hooks.ts";
 import { withContent } from "./readable.ts";
 
-export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onError"> {
+export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "hookMs" | "onError"> {
   readonly documents: DocumentStore;
   readonly change?: HookCall<DocumentChange, unknown> | undefined;
   /** Time without an edit after which a change is delivered. */
@@ -49,6 +49,12 @@ interface Delivery {
   cancel: (() => void) | undefined;
 }
 
+/** An operator's call that waits until the hook has confirmed a version of a document. */
+interface Waiter {
+  readonly version: number;
+  readonly end: (failure: string | undefined) => void;
+}
+
 /** A document that keeps changing is delivered anyway after this many times `changeMs`. */
 const MOST_DELAY = 5;
 /** Maximum length of the error message that is kept for a failing document. */
@@ -77,6 +83,7 @@ export class ChangeFeed {
    */
   private readonly dueAgain = new Set<Delivery>();
   private readonly receipts: Receipt[] = [];
+  private readonly waiters = new Map<string, Set<Waiter>>();
   /** Number of running calls, and how many of them are retries. */
   private running = 0;
   private retrying = 0;
@@ -131,6 +138,48 @@ export class ChangeFeed {
     this.wait(delivery, this.delayOf(delivery));
   }
 
+  /** Delivers a change that an operator waits for, without a pause for further edits or after a failure. */
+  onAwaited(name: string): void {
+    const delivery = this.deliveries.get(name);
+    if (delivery?.cancel === undefined) return;
+    delivery.cancel();
+    this.wait(delivery, 0);
+  }
+
+  onDelivered({ name, version }: Receipt): void {
+    for (const waiter of this.waiters.get(name) ?? []) if (waiter.version <= version) waiter.end(undefined);
+  }
+
+  /**
+   * Waits, on any node, until the hook has confirmed the `awaited` commands that a document has had so far. Replies with
+   * undefined then, or with the reason why it has stopped waiting. The change is still delivered in that case.
+   */
+  whenDelivered(name: string, reply: (failure: string | undefined) => void): void {
+    const { documents, clock, hookMs } = this.options;
+    this.calls.catchUp((isCurrent) => {
+      if (!isCurrent) return reply("this node cannot reach a majority of the members");
+      const version = documents.changes.awaited(name)?.version;
+      if (version === undefined) return reply(undefined);
+      const waiters = this.waiters.get(name) ?? new Set();
+      const end: Waiter["end"] = (failure) => {
+        cancel();
+        waiters.delete(waiter);
+        if (waiters.size === 0) this.waiters.delete(name);
+        reply(failure);
+      };
+      const waiter = { version, end };
+      // Only the leader learns of a failure, so the wait needs a limit. It allows for an earlier call that is still running.
+      const cancel = clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
+      this.waiters.set(name, waiters.add(waiter));
+    });
+  }
+
+  /** Stops calling the hook, and ends all waits for it. */
+  close(): void {
+    this.lead(false);
+    for (const waiters of this.waiters.values()) for (const { end } of waiters) end("this node is stopping");
+  }
+
   /** From now on, delivers changes without waiting for a pause in the edits. It is called when the node shuts down. */
   flush(): void {
     this.isFlushing = true;
@@ -147,9 +196,9 @@ export class ChangeFeed {
     this.startCalls();
   }
 
-  private delayOf({ firstMs, lastMs }: Delivery): number {
-    const { clock, changeMs } = this.options;
-    if (firstMs === undefined || this.isFlushing) return 0;
+  private delayOf({ name, firstMs, lastMs }: Delivery): number {
+    const { documents, clock, changeMs } = this.options;
+    if (firstMs === undefined || this.isFlushing || documents.changes.awaited(name) !== undefined) return 0;
     return Math.max(0, Math.min(lastMs + changeMs, firstMs + MOST_DELAY * changeMs) - clock.now());
   }
 
@@ -187,7 +236,8 @@ export class ChangeFeed {
   }
 
   private deliver(delivery: Delivery): void {
-    const { clock, change: hook, onError } = this.options;
+    const { documents, clock, change: hook, onError } = this.options;
+    const { version } = documents.changes.pending.get(delivery.name)!;
     const retries = Number(delivery.failures > 0);
     const endCall = (): void => {
       this.running--;
@@ -200,6 +250,9 @@ export class ChangeFeed {
       // Do not back off during a shutdown, because the pause could outlast the grace period.
       this.wait(delivery, retryMs(this.isFlushing ? 1 : delivery.failures));
       clock.after(FAILED_MS, endCall);
+      for (const waiter of this.waiters.get(delivery.name) ?? []) {
+        if (waiter.version <= version) waiter.end(delivery.error);
+      }
     };
     this.running++;
     this.retrying += retries;
@@ -211,13 +264,14 @@ export class ChangeFeed {
       onFailure(error);
       return onError(error);
     }
-    const receipt = { name: delivery.name, version: change.version };
     const reply = (): void => {
       delivery.failures = 0;
-      if (this.receipts.push(receipt) === 1) clock.after(RECEIPT_MS, () => this.confirm());
+      const isFirst = this.receipts.push({ name: delivery.name, version }) === 1;
+      if (documents.changes.awaited(delivery.name) !== undefined) this.confirm();
+      else if (isFirst) clock.after(RECEIPT_MS, () => this.confirm());
       endCall();
     };
-    const context = this.options.documents.changes.contextOf(delivery.name);
+    const context = documents.changes.contextOf(delivery.name);
     this.hooks.call("change", hook!, change, { context, reply, onFailure });
   }
 
@@ -227,10 +281,10 @@ export class ChangeFeed {
    */
   private changeOf(name: string): DocumentChange {
     const { documents } = this.options;
-    const { version, users } = documents.changes.pending.get(name)!;
+    const { version } = documents.changes.pending.get(name)!;
     return withContent({
       document: name,
-      users: users.map(({ user }) => user),
+      users: documents.changes.usersOf(name),
       ...contextField(documents.changes.contextOf(name)),
       version,
       update: encodeWhole(documents.read(name)),
@@ -240,6 +294,7 @@ export class ChangeFeed {
 
   private confirm(): void {
     const receipts = this.receipts.splice(0);
+    if (receipts.length === 0) return;
     this.calls.execute({ type: "delivered", receipts }, ({ type }) => {
       for (const { name } of receipts) {
         const delivery = this.deliveries.get(name)!;

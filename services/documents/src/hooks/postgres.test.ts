@@ -8,11 +8,12 @@ import * as Y from "yjs";
 import { postgresHooks } from "./postgres.ts";
 import { withContent } from "./readable.ts";
 
-/** A table that answers the three statements of the hooks. */
+/** A table that answers the statements of the hooks. */
 class Table {
   readonly rows = new Map<string, { readonly data: Uint8Array; readonly xmin: string }>();
   /** How many rows were sent with their content. */
   transfers = 0;
+  queries = 0;
   private writes = 0;
 
   set(name: string, data: Uint8Array): void {
@@ -21,6 +22,11 @@ class Table {
 
   async query(sql: string, [name, second, xmin]: unknown[]): Promise<{ rows: unknown[] }> {
     await Promise.resolve();
+    this.queries++;
+    if (Array.isArray(name)) {
+      const all = (name as string[]).map((each, at) => ({ xmin: this.rows.get(each)?.xmin, places: [at + 1] }));
+      return { rows: all.filter((row) => row.xmin !== undefined) };
+    }
     const isSelect = sql.startsWith("SELECT");
     if (!isSelect && xmin !== this.rows.get(name as string)?.xmin) return { rows: [] };
     if (!isSelect) this.set(name as string, second as Uint8Array);
@@ -64,4 +70,18 @@ test("rows that are in use are transferred only when they change, even if they e
   table.set(names[0]!, Uint8Array.of(0, 0));
   assert.equal((await loadAll())[0]!.length, 2);
   assert.equal(table.transfers, names.length + 1);
+});
+
+test("documents that are loaded again together share one query, and only a changed row takes another", async () => {
+  const table = new Table();
+  const { load } = postgresHooks(table);
+  const names = ["same", "changed", "removed", "missing", "created"];
+  const loadAll = () => Promise.all(names.map(async (name) => (await load({ document: name }))?.[0]));
+  for (const name of names.slice(0, 3)) table.set(name, Uint8Array.of(1));
+  await loadAll();
+  table.queries = 0;
+  assert.deepEqual([await loadAll(), table.queries], [[1, 1, 1, undefined, undefined], 1]);
+  for (const name of ["changed", "created"]) table.set(name, Uint8Array.of(2));
+  table.rows.delete("removed");
+  assert.deepEqual([await loadAll(), table.queries], [[1, 2, undefined, undefined, 2], 1 + 1 + 3]);
 });

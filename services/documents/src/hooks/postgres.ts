@@ -3,6 +3,8 @@
  * extension.
  */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
+
 import { checkOptionNames } from "@quorate/kernel";
 
 import { merged } from "../storage/rows.ts";
@@ -42,6 +44,8 @@ const ATTEMPTS = 10;
 /** Memory limit for the rows that only the cache holds, and the memory that a row takes besides its content. */
 const RECENT_BYTES = 64 << 20;
 const ROW_BYTES = 1000;
+/** The version of a row that does not exist. */
+const NO_ROW = "";
 
 /**
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
@@ -69,6 +73,10 @@ export function postgresHooks(
   // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
   const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data
     FROM ${table} WHERE ${name} = $1`;
+  const versions = new Versions(
+    database,
+    `SELECT xmin::text, array_positions($1, ${name}) AS places FROM ${table} WHERE ${name} = ANY ($1)`,
+  );
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
@@ -76,10 +84,10 @@ export function postgresHooks(
   const recent = new RecentRows();
   const rowOf = async (document: string): Promise<Row | undefined> => {
     const known = recent.get(document);
-    const { rows } = await database.query(select, [document, known?.xmin ?? ""]);
+    const { rows } = await database.query(select, [document, known?.xmin ?? NO_ROW]);
     const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
     if (found === undefined) {
-      recent.delete(document);
+      recent.set(document, { data: null, xmin: NO_ROW });
       return undefined;
     }
     const row =
@@ -88,7 +96,12 @@ export function postgresHooks(
     return row;
   };
   return {
-    load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
+    load: async ({ document }) => {
+      // Only a name that has been read before shares a query, because one that does not fit its column would fail them all.
+      const known = recent.get(document);
+      const isCurrent = known !== undefined && known.xmin === (await versions.of(document));
+      return (isCurrent ? known : await rowOf(document))?.data ?? undefined;
+    },
     change: async ({ document, update }) => {
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
@@ -119,6 +132,42 @@ function checked(database: Partial<Database> | undefined, options: PostgresHooks
 interface Row {
   readonly data: Uint8Array | null;
   readonly xmin: string;
+}
+
+/**
+ * Reads the versions of rows. All that are asked for in one turn of the event loop share a query, so the refreshes of idle
+ * documents, which the node starts together, take a single connection from the application's pool.
+ */
+class Versions {
+  private readonly database: Database;
+  private readonly sql: string;
+  /** The query that is about to be sent. */
+  private next: { readonly names: string[]; readonly xmins: Promise<readonly string[]> } | undefined;
+
+  constructor(database: Database, sql: string) {
+    this.database = database;
+    this.sql = sql;
+  }
+
+  async of(name: string): Promise<string> {
+    if (this.next === undefined) {
+      const names: string[] = [];
+      this.next = { names, xmins: nextTurn().then(() => this.query(names)) };
+    }
+    const at = this.next.names.push(name) - 1;
+    return (await this.next.xmins)[at]!;
+  }
+
+  private async query(names: readonly string[]): Promise<readonly string[]> {
+    this.next = undefined;
+    const { rows } = await this.database.query(this.sql, [names]);
+    const xmins = names.map(() => NO_ROW);
+    // Rows are matched by their places among the names, because a column such as `uuid` may spell a name differently.
+    for (const { xmin, places } of rows as { readonly xmin: string; readonly places: readonly number[] }[]) {
+      for (const place of places) xmins[place - 1] = xmin;
+    }
+    return xmins;
+  }
 }
 
 /**

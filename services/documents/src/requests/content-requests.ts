@@ -6,19 +6,20 @@
 import { randomInt } from "node:crypto";
 
 import { ValueLost } from "@quorate/consensus";
-import { changeFrom, contentOf, type Doc, type Json, textOf, writeContent } from "@quorate/crdt/document";
+import { contentOf, diffUpdate, type Doc, type Json, mergeUpdates, textOf, writeContent } from "@quorate/crdt/document";
 import { type HttpResponse, json } from "@quorate/http";
 
-import type { Send } from "../client/content.ts";
+import type { Editable, Send } from "../client/content.ts";
 import type { Credentials } from "../gateway/access.ts";
 import type { Admitted } from "../gateway/admission.ts";
 import { versionsOf } from "../gateway/administration.ts";
 import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
+import { copyOf } from "../hooks/readable.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { differenceOf, editableCopy } from "../state/restoring.ts";
+import { differenceOf } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import type { Hindrance } from "../storage/loading.ts";
 
@@ -49,6 +50,7 @@ const STOPPING: Hindrance = { type: "unavailable", reason: "this node is stoppin
 const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Answer>> = {
   update: (doc) => ({ status: 200, type: "application/octet-stream", body: doc.encode() }),
   json: (doc) => jsonAnswer(200, contentOf(doc)),
+  editable: (doc) => jsonAnswer(200, { base: Buffer.from(doc.encode()).toString("base64"), content: contentOf(doc) }),
   text: (doc, root) => ({ status: 200, type: "text/plain; charset=utf-8", body: textOf(doc, root) }),
 };
 
@@ -136,20 +138,10 @@ export class ContentRequests {
     } catch (error) {
       return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
     }
-    // The cast is safe, because any JSON value but null can be asked for properties, and the writer checks their form.
-    const change = request.query.has("base") ? ((content ?? {}) as { base?: Json; content?: Json }) : undefined;
-    if (change !== undefined && (change.base === undefined || change.content === undefined)) {
-      return refusal("badRequest", 'with base=true, the body must be an object with "base" and "content"');
-    }
+    if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
     const run = async (): Promise<Answer> => {
-      if (this.documents.documents.get(name)?.isUnloaded === true)
-        return refusal("unavailable", "the document was unloaded");
-      const [doc, client] = [this.documents.read(name), randomInt(1, 2 ** 32)];
-      const update =
-        change === undefined
-          ? differenceOf(doc, client, (copy) => writeContent(copy, content))
-          : changeFrom(editableCopy(doc, client), change.base!, change.content!);
-      return await this.apply(request, update);
+      if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
+      return await this.apply(request, changeTo(content, this.documents.read(name)));
     };
     const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
@@ -160,11 +152,31 @@ export class ContentRequests {
     }
   }
 
+  /** Stores the difference between the state that the client has read and its JSON, as an edit made on that state. */
+  private async writeFromBase(request: ContentRequest, body: Json): Promise<Answer> {
+    // The cast is safe, because any JSON value but null can be asked for properties, and both of them are checked.
+    const { base, content } = (body ?? {}) as Partial<Editable>;
+    if (typeof base !== "string" || content === undefined) {
+      return refusal("badRequest", 'with as=editable, the body must have the "base" that you read, and a "content"');
+    }
+    const state = Buffer.from(base, "base64");
+    const fault = this.gateway.editing.faultOfCopy(state);
+    if (fault !== undefined) return answerOf(fault);
+    // The base may have been read on another instance, whose edits have not arrived here yet. They are stored along with
+    // the difference, which would otherwise stay invisible until they do.
+    const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
+    return this.apply(request, mergeUpdates([missing, changeTo(content, copyOf(state))]));
+  }
+
   private read({ name, query }: ContentRequest): Answer {
     const { documents } = this;
     const document = documents.documents.get(name);
-    if (document?.exists !== true) return refusal("notFound", `there is no document ${name}`);
     const form = query.get("as") ?? "update";
+    // A missing document can be edited too. If it was deleted, new values must follow its tombstones to be visible.
+    if (form === "editable" && !query.has("version")) {
+      return document?.isUnloaded === true ? unloaded() : FORMS[form]!(documents.read(name), undefined);
+    }
+    if (document?.exists !== true) return refusal("notFound", `there is no document ${name}`);
     if (form === "versions") return jsonAnswer(200, versionsOf(document));
     const root = query.get("root") ?? undefined;
     if (!query.has("version")) return FORMS[form]!(documents.read(name), root);
@@ -179,18 +191,30 @@ export class ContentRequests {
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
     const edit = { name, schema: Number(query.get("schema")), isFirst: true, update, author };
-    const outcome = await new Promise<EditOutcome>((reply) => editing.store(edit, reply));
-    switch (outcome.type) {
-      case "stored":
-        return jsonAnswer(200, { isWaiting: outcome.isWaiting });
-      case "full":
-        return refusal("full", "the storage is full");
-      case "invalid":
-        return refusal("badRequest", outcome.reason);
-      default:
-        return refusal(outcome.type, outcome.reason);
-    }
+    return answerOf(await new Promise<EditOutcome>((reply) => editing.store(edit, reply)));
   }
+}
+
+/** Returns the update that gives a document this content. */
+function changeTo(content: Json, doc: Doc): Uint8Array {
+  return differenceOf(doc, randomInt(1, 2 ** 32), (copy) => writeContent(copy, content));
+}
+
+function answerOf(outcome: EditOutcome): Answer {
+  switch (outcome.type) {
+    case "stored":
+      return jsonAnswer(200, { isWaiting: outcome.isWaiting });
+    case "full":
+      return refusal("full", "the storage is full");
+    case "invalid":
+      return refusal("badRequest", outcome.reason);
+    default:
+      return refusal(outcome.type, outcome.reason);
+  }
+}
+
+function unloaded(): Answer {
+  return refusal("unavailable", "the document was unloaded");
 }
 
 /**
@@ -200,10 +224,9 @@ export class ContentRequests {
 export function faultOf(name: string, query: URLSearchParams): string {
   const form = query.get("as") ?? "update";
   if (form !== "versions" && !Object.hasOwn(FORMS, form)) {
-    return '"as" must be update, json, text or versions';
+    return '"as" must be update, json, editable, text or versions';
   }
   if (query.has("root") && form !== "text") return '"root" needs as=text';
-  if ((query.get("base") ?? "true") !== "true") return '"base" must be true, or be left out';
   const wrong = ["version", "schema"].find((key) => !/^\d{1,15}$/.test(query.get(key) ?? "0"));
   return wrong === undefined ? nameFault(name) : `"${wrong}" must be a whole number`;
 }

@@ -119,16 +119,3 @@ test("a request that waits for a hook ends when the node stops", async (t) => {
   await until(() => isCalled);
   await Promise.all([stop(), rejected]);
 });
-
-test("a write from a base keeps an edit that was acknowledged after the read", async (t) => {
-  const { server } = await startDocuments(t);
-  const content = new DocumentContent(server.trusted(undefined));
-  await content.write("notes", { title: "Draft", body: "one" });
-  const base = (await content.json("notes"))!;
-  await content.write("notes", { title: "Draft", body: "one two" });
-  await content.write("notes", { ...base, title: "Menu" }, { base });
-  assert.deepEqual(await content.json("notes"), { title: "Menu", body: "one two" });
-  await assert.rejects(content.write("notes", base, { base }), /same object/);
-  const incomplete = await server.trusted(undefined)("notes", new URLSearchParams("base=true"), "null");
-  assert.equal(incomplete.status, 400);
-});

@@ -3,7 +3,7 @@
  * and submitted to the log, and count as stored once a majority has them.
  */
 
-import { checkCost, type Doc, DocumentError, type Effect, effectOf, includes } from "@quorate/crdt/document";
+import { checkCost, Doc, DocumentError, type Effect, effectOf, fitsInto, includes } from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
@@ -114,6 +114,18 @@ export class Editing {
     return { type: "invalid", reason: "the edit is too large to be stored: see --documents-bytes" };
   }
 
+  /**
+   * Checks a client's copy of a whole document before this node decodes it, with the same limits as for an edit.
+   * @throws DocumentError if the update is invalid, or would take too long to decode.
+   */
+  faultOfCopy(update: Uint8Array): Unrefused | undefined {
+    const [refusal, empty] = [this.refusalOf(update.length), new Doc({ client: 0 })];
+    if (refusal !== undefined) return refusal;
+    if (!fitsInto(empty, update, this.documents.openLimit)) return { type: "invalid", reason: TOO_LARGE };
+    checkCost(empty, update, PASSES);
+    return undefined;
+  }
+
   store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
     this.storeAll([{ edit, onOutcome }]);
   }
@@ -195,7 +207,7 @@ export class Editing {
     try {
       if (!this.documents.hasRoomFor(name, update)) return { type: "invalid", reason: TOO_LARGE };
       // A row is not checked, because it comes from the application, and the check would decode it once more.
-      if (load?.kind !== "row") checkCost(this.read(name), update, PASSES);
+      if (load?.type !== "row") checkCost(this.read(name), update, PASSES);
       return undefined;
     } catch (error) {
       if (error instanceof DocumentError) return { type: "invalid", reason: error.message };

@@ -52,11 +52,11 @@ test("a receipt confirms only the changes and users up to its version", () => {
 
 test("first content has no effect on a document that exists or was deleted", () => {
   const { store, apply, edit } = newStore();
-  edit("", { load: { kind: "row", unloads: 0 } });
-  edit("", { load: { kind: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
   assert.deepEqual([store.documents.get("a")!.edits, store.changes.pending.size], [1, 0]);
   apply({ type: "delete", name: "a" });
-  edit("", { load: { kind: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
   assert.equal(store.size, 0);
 });
 

@@ -14,6 +14,7 @@ export interface PendingChange {
 }
 
 export interface PendingUser {
+  /** The user's name, or "" for an operator who waits until the change is confirmed. */
   readonly user: string;
   readonly version: number;
   /** The user's context as JSON, for the `change` hook. It leaves the state once the user's edits are confirmed. */
@@ -42,12 +43,29 @@ export class Changes {
     // Base the version number on the time in microseconds. The application's `change` hook then sees the numbers grow
     // even if the cluster is restored from a backup or set up anew.
     const version = (this.version = Math.max(this.version + 1, timeMs * 1000));
-    const users = this.pending.get(name)?.users.filter((each) => each.user !== user) ?? [];
-    if (user !== "") users.push({ user, version, context });
-    this.set({ name, version, users });
+    const users = this.pending.get(name)?.users ?? [];
+    this.set({ name, version, users: user === "" ? users : withLast(users, { user, version, context }) });
   }
 
-  /** Returns the context that the `change` hook gets for a document: that of the last editor who has one. */
+  /** Notes that an operator waits until a document's changes so far are confirmed. */
+  markAwaited(name: string, context: string | undefined): void {
+    const change = this.pending.get(name);
+    if (change === undefined) return;
+    const operator = { user: "", version: change.version, context: context ?? this.awaited(name)?.context };
+    this.set({ ...change, users: withLast(change.users, operator) });
+  }
+
+  /** Returns the last unconfirmed change of a document that an operator has waited for. */
+  awaited(name: string): PendingUser | undefined {
+    return this.pending.get(name)?.users.find(({ user }) => user === "");
+  }
+
+  /** Returns the names of the users whose edits of a document are unconfirmed. */
+  usersOf(name: string): readonly string[] {
+    return this.pending.get(name)?.users.flatMap(({ user }) => (user === "" ? [] : [user])) ?? [];
+  }
+
+  /** Returns the context that the `change` hook gets for a document: that of the last editor or operator who has one. */
   contextOf(name: string): string | undefined {
     return this.pending.get(name)?.users.findLast(({ context }) => context !== undefined)?.context;
   }
@@ -80,6 +98,10 @@ export class Changes {
     this.bytes += bytesOf(change) - bytesOf(this.pending.get(change.name));
     this.pending.set(change.name, change);
   }
+}
+
+function withLast(users: readonly PendingUser[], last: PendingUser): readonly PendingUser[] {
+  return [...users.filter(({ user }) => user !== last.user), last];
 }
 
 function bytesOf(change: PendingChange | undefined): number {

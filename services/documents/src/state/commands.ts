@@ -40,19 +40,15 @@ export interface Edit extends AnonymousEdit {
   readonly load?: Load | undefined;
 }
 
-const LOADS = [
+export type Load =
   /** The content of a document that the cluster does not have. It has no effect if another node's load came first. */
-  "row",
-  /** The positions in this list are stored in logs. This one is only read, and also stands for a whole document. */
-  "row",
+  | ({ readonly type: "row" } & Unloads)
   /** The application has no content for an unloaded document. */
-  "nothing",
+  | ({ readonly type: "nothing" } & Unloads)
   /** What another instance of the application has stored. It is merged into the loaded document. */
-  "refresh",
-] as const;
+  | ({ readonly type: "refresh" } & Unloads);
 
-export interface Load {
-  readonly kind: (typeof LOADS)[number];
+interface Unloads {
   /**
    * How often the document had been unloaded when the `load` hook was called. If it has been unloaded again since, the
    * hook's result is outdated and is ignored.
@@ -60,22 +56,38 @@ export interface Load {
   readonly unloads: number;
 }
 
-/** Gives a document the content of a version. */
-export interface Restore {
+/** Gives a document other content. */
+export interface Replace {
   readonly name: string;
-  /** The time that identifies the version to restore. */
-  readonly versionMs: number;
   /**
-   * How often the document had been restored when `update` was computed. The command is refused if another restore has
-   * happened since.
+   * How often the document had been restored or replaced when `update` was computed. The command is refused if that has
+   * happened again since.
    */
   readonly restores: number;
   /**
-   * A Yjs v1 update that changes the document to the version's content. It was computed from the document as it was
+   * A Yjs v1 update that changes the document to the new content. It was computed from the document as it was
    * before this command was submitted.
    */
   readonly update: Uint8Array;
 }
+
+/** Gives a document the content of a version. */
+export interface Restore extends Replace {
+  /** The time that identifies the version to restore. */
+  readonly versionMs: number;
+}
+
+/** The commands that discard all that a document has. */
+export type Overwrite =
+  /** Merges the update, unless another replacement or a restore came first. Creates the document if necessary. */
+  | ({ readonly type: "replace" } & Replace)
+  /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
+  | { readonly type: "delete"; readonly name: string }
+  /**
+   * Deletes a document that is damaged on all members. Clients that still have a copy bring the content back when they
+   * sync.
+   */
+  | { readonly type: "deleteDamaged"; readonly name: string };
 
 /** One part of a command that is too long for a single log entry. */
 export interface Part {
@@ -99,13 +111,9 @@ export type DocumentCommand =
   | { readonly type: "renewContext"; readonly document: string; readonly user: string; readonly context: string }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
-  /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
-  | { readonly type: "delete"; readonly name: string }
-  /**
-   * Deletes a document that is damaged on all members. Clients that still have a copy bring the content back when they
-   * sync.
-   */
-  | { readonly type: "deleteDamaged"; readonly name: string }
+  | Overwrite
+  /** Executes a command whose caller waits for the `change` hook. That hook is called at once, with this context. */
+  | { readonly type: "awaited"; readonly command: Overwrite; readonly context?: string | undefined }
   /**
    * Unloads a document, so that it is loaded again at its next use. It has no effect if the document has undelivered
    * changes or a labelled version.
@@ -120,7 +128,8 @@ export type DocumentCommand =
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint, context: option(text) }));
-const load = option(struct<Load>({ kind: oneOf(LOADS), unloads: uint }));
+const unloads = { unloads: uint } as const;
+const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads], refresh: [3, unloads] }));
 
 /** An edit as earlier builds wrote it, before authors had contexts and documents could be unloaded. It is only read. */
 interface EarlierEdit extends AnonymousEdit {
@@ -134,13 +143,19 @@ const earlierEdit = struct<EarlierEdit>({
   isLoad: option(bool),
 });
 
+const OVERWRITES = {
+  delete: [2, { name: text }],
+  deleteDamaged: [10, { name: text }],
+  replace: [18, { name: text, restores: uint, update: bytes }],
+} as const;
+
 /**
  * The tags are stored in logs, so never renumber them. Tags 4 and 15 are no longer supported: a member that finds
  * one in the log halts instead of applying the command.
  */
 const COMMANDS = {
+  ...OVERWRITES,
   edit: [1, edit],
-  delete: [2, { name: text }],
   keep: [3, { name: text, label: text }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
@@ -148,14 +163,14 @@ const COMMANDS = {
   edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
-  deleteDamaged: [10, { name: text }],
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
   drop: [16, { name: text }],
+  awaited: [19, { command: union<Overwrite>(OVERWRITES), context: option(text) }],
 } as const;
 
 function upgraded({ isLoad, ...rest }: EarlierEdit): Edit {
-  return { ...rest, load: isLoad === true ? { kind: "row", unloads: 0 } : undefined };
+  return { ...rest, load: isLoad === true ? { type: "row", unloads: 0 } : undefined };
 }
 
 const storedCodec = union<StoredCommand>(COMMANDS);
@@ -187,7 +202,7 @@ const REFUSALS = [
   "schema",
   /** There is no document of that name, or no such version. */
   "notFound",
-  /** Another restore was applied after this restore's update had been computed. */
+  /** Another restore or replacement was applied after this command's update had been computed. */
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",

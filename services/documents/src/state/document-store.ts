@@ -22,7 +22,7 @@ import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/c
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
-import { Changes } from "./changes.ts";
+import { Changes, type Receipt } from "./changes.ts";
 import {
   commandCodec,
   type DocumentCommand,
@@ -31,6 +31,8 @@ import {
   type EditResult,
   isKnown,
   type Load,
+  type Overwrite,
+  type Replace,
   type Restore,
   resultCodec,
 } from "./commands.ts";
@@ -48,6 +50,7 @@ type Change = Extract<DocumentCommand, { name: string }>;
 
 const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
+const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
 
@@ -65,6 +68,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Called whenever this node unloads a document. It is not part of the replicated state. */
   onUnload: (name: string) => void = () => {};
+  /** Called whenever an operator begins to wait for the `change` hook. It is not part of the replicated state. */
+  onAwaited: (name: string) => void = () => {};
+  /** Called whenever this node applies a confirmation of the `change` hook. It is not part of the replicated state. */
+  onDelivered: (receipt: Receipt) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
   /**
@@ -164,6 +171,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.opened.bytes;
   }
 
+  /** Memory limit for all open documents together, in bytes. */
+  get openLimit(): number {
+    return this.opened.limit;
+  }
+
   /** Whether this node could still open the document after the update. @throws DocumentError if the update is invalid */
   hasRoomFor(name: string, update: Uint8Array): boolean {
     const doc = this.read(name);
@@ -198,6 +210,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       if (error instanceof MalformedInput) return;
       throw error;
     }
+    if (command.type === "awaited") command = command.command;
     if (command.type === "deleteDamaged") return;
     if (command.type === "part" && command.isLast) this.checkCommand(this.partial.joinedWith(command));
     const changes = "edits" in command ? command.edits : "name" in command ? [command] : [];
@@ -288,6 +301,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       if (!this.partial.add({ ...command, timeMs })) return refused("incomplete", "parts are missing");
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
+    if (command.type === "awaited") return this.awaited(command.command, command.context, timeMs);
     if (command.type === "revoke") {
       this.revocations.add("user", command.user, timeMs);
       this.onRevoked();
@@ -297,8 +311,23 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     } else if (command.type === "renewContext") {
       this.changes.renewContext(command.document, command.user, command.context);
     } else if (command.type === "delivered") {
-      for (const receipt of command.receipts) this.changes.confirm(receipt);
+      for (const receipt of command.receipts) {
+        this.changes.confirm(receipt);
+        this.onDelivered(receipt);
+      }
     } else return this.change(command, timeMs);
+    return DONE;
+  }
+
+  private awaited(command: Overwrite, context: string | undefined, timeMs: number): EditResult {
+    const { name } = command;
+    if (this.documents.get(name)?.isUnloaded === true) return UNLOADED;
+    const result = this.change(command, timeMs);
+    // A deletion that the application has not stored yet may be repeated, to wait for it again or to renew its context.
+    const isRepeated = result.type === "refused" && result.reason === "notFound" && this.changes.pending.has(name);
+    if (result.type === "refused" && !isRepeated) return result;
+    this.changes.markAwaited(name, context);
+    this.onAwaited(name);
     return DONE;
   }
 
@@ -320,6 +349,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     if (command.type === "drop") return this.drop(command.name, timeMs);
+    if (command.type === "replace") return this.replace(command, timeMs);
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -350,11 +380,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /** Stores content from the `load` hook, unless another node's load or a further unload came first. */
-  private load({ name, update }: Edit, { kind, unloads }: Load, timeMs: number): EditResult {
-    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (kind === "refresh")) return DONE;
+  private load({ name, update }: Edit, { type, unloads }: Load, timeMs: number): EditResult {
+    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (type === "refresh")) return DONE;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.capture(document);
-    if (kind === "nothing") {
+    if (type === "nothing") {
       document.isUnloaded = false;
       return DONE;
     }
@@ -394,12 +424,25 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.edit({ name, schema: document.schema, isFirst: false, update }, timeMs);
   }
 
+  /**
+   * Applies a replacement, unless another one or a restore has been applied since its update was computed. The update
+   * would not delete what that one has inserted, so the document would get both contents.
+   */
+  private replace({ name, restores, update }: Replace, timeMs: number): EditResult {
+    const { restores: present = 0, schema = 0 } = this.documents.get(name) ?? {};
+    if (restores !== present) return refused("conflict", `${name} was replaced by another request meanwhile`);
+    const result = this.edit({ name, schema, isFirst: true, update }, timeMs);
+    const document = this.documents.get(name);
+    if (result.type === "done" && document !== undefined) document.restores++;
+    return result;
+  }
+
   private edit(edit: Edit, timeMs: number): EditResult {
     const { name, schema, isFirst, update, author, load } = edit;
     if (load !== undefined) return this.load(edit, load, timeMs);
     if (this.revocations.isRevoked(author, name)) return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
-    if (document.isUnloaded) return refused("unloaded", "the document is being loaded again");
+    if (document.isUnloaded) return UNLOADED;
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
       return refused("schema", text);

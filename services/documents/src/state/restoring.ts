@@ -13,16 +13,11 @@ export function restoring(doc: Doc, version: Doc, client: number): Uint8Array {
 
 /** Runs one transaction on a copy of a document, and returns its update. The document itself stays unchanged. */
 export function differenceOf(doc: Doc, client: number, edit: (copy: Doc) => void): Uint8Array {
-  const copy = editableCopy(doc, client);
+  const options = { client, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER };
+  const copy = new Doc(options);
+  copy.apply(doc.encode());
   let difference = mergeUpdates([]);
   copy.onUpdate((update) => (difference = update));
   edit(copy);
   return difference;
-}
-
-/** Returns a copy of a document, in which `client` makes the edits. */
-export function editableCopy(doc: Doc, client: number): Doc {
-  const copy = new Doc({ client, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER });
-  copy.apply(doc.encode());
-  return copy;
 }

@@ -12,6 +12,8 @@ import type { Hooks } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
 import { openWithYWebsocket, type ServiceOptions, startDocuments } from "../service.fixture.ts";
 
+const NEVER = 3_600_000;
+
 /** Rows with the hooks of the guide, which merge updates without applying them. */
 class Table {
   readonly rows = new Map<string, Uint8Array>();
@@ -107,11 +109,10 @@ for (const isRowWritten of [false, true]) {
     const instances = await Promise.all([1, 2].map(() => start(t, { ...table.hooks, change })));
     for (const [at, { content }] of instances.entries()) await content.apply("page", pageOf(`only on ${at}`));
     if (isRowWritten) table.rows.set("page", backup);
-    for (const { administration } of instances) {
-      assert.equal((await administration.replace("page", backup)).type, "done");
-    }
+    const answers = Promise.all(instances.map(({ administration }) => administration.replace("page", backup)));
+    await until(() => instances.every(({ documents }) => documents.changes.awaited("page")));
     resolve();
-    for (const { stored } of instances) await stored();
+    for (const { type } of await answers) assert.equal(type, "done");
     assert.equal(table.text("page"), "one\ntwo");
   });
 }
@@ -177,22 +178,25 @@ test("the read before an operator's change gets the context of the last admitted
 test("the last user's context is masked when the read before an operator's change fails", async (t) => {
   const table = new Table();
   table.rows.set("page", pageOf("old"));
-  let isDown = false;
+  let [isDown, reads] = [false, 0];
   const hooks: Hooks = {
     ...table.hooks,
     authenticate: () => ({ user: "ann", access: "write", context: "secret-token" }),
     load: (request) => {
-      if (isDown) throw new Error(`401 for ${String(request.context)}`);
+      if (isDown && ++reads > 1) throw new Error(`401 for ${String(request.context)}`);
       return table.hooks.load(request);
     },
   };
   const failures = new Map<string, unknown>();
-  const { url, administration } = await start(t, hooks, { onHookFailure: (hook, error) => failures.set(hook, error) });
+  const { url, administration } = await start(t, hooks, {
+    documentsRefreshMs: NEVER,
+    onHookFailure: (hook, error) => failures.set(hook, error),
+  });
   const { provider } = openWithYWebsocket(t, url, "page");
   await until(() => provider.synced);
+  // The deletion's own read succeeds, and the one before its change fails.
   isDown = true;
   await administration.delete("page");
-  await until(() => failures.has("change"));
   isDown = false;
   assert.equal(String(failures.get("change")), "Error: 401 for [context]");
 });
@@ -206,4 +210,115 @@ test("an update that depends on missing edits cannot replace a document", async 
   const difference = Y.encodeStateAsUpdate(edited, Y.encodeStateVectorFromUpdate(page));
   assert.equal((await administration.replace("page", difference)).type, "refused");
   assert.equal(await content.text("page"), "old");
+});
+
+test("of replacements and deletions in a row, the last one wins on whichever instance it is made", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  const options = { documentsChangeMs: NEVER, documentsRefreshMs: NEVER };
+  const instances = await Promise.all([1, 2].map(() => start(t, table.hooks, options)));
+  const [a, b] = instances.map(({ administration }) => administration);
+  const calls = [
+    [a, "X"],
+    [a, ""],
+    [b, "X"],
+    [a, "X"],
+    [a, "Y"],
+    [b, "X"],
+    [a, ""],
+    [b, "Y"],
+    [a, ""],
+  ] as const;
+  for (const [instance, text] of calls) {
+    const { type } = await (text === "" ? instance!.delete("page") : instance!.replace("page", pageOf(text)));
+    assert.deepEqual([type, table.text("page")], ["done", text]);
+  }
+});
+
+test("of different replacements at once in one cluster, exactly one stays", async (t) => {
+  const { administration, content } = await start(t, {}, { documentsRefreshMs: 0 });
+  await Promise.all(["X", "Y", "Z"].map((text) => administration.replace("page", pageOf(text))));
+  assert.match((await content.text("page"))!, /^[XYZ]$/);
+});
+
+test("a replacement is confirmed although the document keeps changing", async (t) => {
+  const table = new Table();
+  let isTyping = true;
+  const change: Hooks["change"] = async (given) => {
+    if (isTyping) await content.apply("page", pageOf("typed"));
+    table.hooks.change(given);
+  };
+  const { administration, content } = await start(t, { ...table.hooks, change });
+  assert.equal((await administration.replace("page", pageOf("new"))).type, "done");
+  isTyping = false;
+});
+
+test("a deletion that the hook cannot store says why, and can be repeated with another context", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("secret"));
+  const change: Hooks["change"] = (given) => {
+    if (given.context !== "valid") throw new Error(`401 for ${String(given.context)}`);
+    assert.deepEqual(given.users, []);
+    table.hooks.change(given);
+  };
+  const { administration } = await start(t, { ...table.hooks, change }, { onHookFailure() {} });
+  const remove = (context: string) => administration.guardedBy(() => true, context).delete("page");
+  assert.deepEqual(await remove("expired"), {
+    type: "undelivered",
+    reason: "page is deleted here, but the change hook has yet to store that: 401 for [context]",
+  });
+  assert.deepEqual([(await remove("valid")).type, table.text("page")], ["done", ""]);
+});
+
+test("the calls on a damaged row name the damage, and work again once the row is cleared", async (t) => {
+  const table = new Table();
+  table.rows.set("page", Uint8Array.of(1, 2, 3, 4));
+  const { administration } = await start(t, table.hooks, { documentsUnloadMs: NEVER, onHookFailure() {} });
+  const replace = () => administration.replace("page", pageOf("good"));
+  for (const answer of [await replace(), await administration.delete("page"), await administration.keep("page", "a")]) {
+    assert.match(JSON.stringify(answer), /"refused".*what the load hook has returned for page cannot be stored/);
+  }
+  table.rows.delete("page");
+  assert.deepEqual([(await replace()).type, table.text("page")], ["done", "good"]);
+});
+
+test("a replacement does not rely on a read that began before it", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  let answer: (() => void) | undefined;
+  const load: Hooks["load"] = (request) => {
+    const row = table.hooks.load(request);
+    return answer === undefined ? new Promise((resolve) => (answer = () => resolve(row))) : row;
+  };
+  const { administration, content } = await start(t, { ...table.hooks, load }, { documentsRefreshMs: 0 });
+  const reading = content.text("page");
+  await until(() => answer);
+  table.rows.set("page", pageOf("stored elsewhere"));
+  const replacing = administration.replace("page", pageOf("new"));
+  await administration.catchUp();
+  answer!();
+  await Promise.all([reading, replacing]);
+  assert.equal(table.text("page"), "new");
+});
+
+test("a row that another instance has changed is merged, whether this one has last read or written it", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("a"));
+  const change: Hooks["change"] = ({ update }) => table.rows.set("page", update);
+  const { administration, content, stored } = await start(t, { ...table.hooks, change }, { documentsRefreshMs: NEVER });
+  const loading = administration["options"].loading;
+  const refreshed = async (): Promise<string> => {
+    await new Promise((resolve) => loading.prepareLatest("page", undefined, resolve));
+    return (await content.text("page"))!.split("\n").toSorted().join("");
+  };
+  const storeElsewhere = (line: string) =>
+    table.rows.set("page", Y.mergeUpdates([table.rows.get("page")!, pageOf(line)]));
+  assert.equal(await refreshed(), "a");
+  storeElsewhere("b");
+  assert.equal(await refreshed(), "ab");
+  // The store below merges this edit into the row. The node must not conclude that it has that row's edits itself.
+  storeElsewhere("c");
+  await content.apply("page", pageOf("d"));
+  await stored();
+  assert.equal(await refreshed(), "abcd");
 });

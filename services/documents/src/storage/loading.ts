@@ -14,7 +14,7 @@ import { covers, diffUpdate, idsOf } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
-import { contextField, withoutContext } from "../hooks/context.ts";
+import { contextField, messageOf, withoutContext } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { DocumentChange, LoadRequest } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
@@ -23,10 +23,11 @@ import type { Load } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import type { DroppingOptions } from "./dropping.ts";
 import { idsIn, rememberIds } from "./known-ids.ts";
+import { Refreshes } from "./refreshes.ts";
 import { merged, rowOf } from "./rows.ts";
 
 export interface LoadingOptions
-  extends Pick<HookCallsOptions, "clock" | "onHookFailure">, Pick<DroppingOptions, "unloadMs"> {
+  extends Pick<HookCallsOptions, "clock" | "hookMs" | "onHookFailure">, Pick<DroppingOptions, "unloadMs"> {
   readonly documents: DocumentStore;
   readonly load?: HookCall<LoadRequest, unknown> | undefined;
   /** Interval at which the rows of documents in use are read again. Default: 0, which means never. */
@@ -35,8 +36,6 @@ export interface LoadingOptions
   readonly onUse?: (name: string) => void;
   /** Whether a client of this node has the document open. */
   readonly isOpen: (name: string) => boolean;
-  /** Returns a random integer below 2^32. */
-  readonly randomId: () => number;
 }
 
 /**
@@ -48,6 +47,8 @@ export interface LoadingOptions
 export interface Hindrance {
   readonly type: "failed" | "unavailable" | "damaged";
   readonly reason: string;
+  /** The hook's error. Operators get it and clients do not, because it may reveal how the application works. */
+  readonly cause?: string;
 }
 
 export type OnLoaded = (hindrance: Hindrance | undefined) => void;
@@ -67,8 +68,8 @@ interface Watch {
     /** How often the document had been unloaded when it was known to include the row. Undefined if that is not known. */
     readonly unloads: number | undefined;
   };
-  /** Cancels the timer of the next refresh. */
-  cancel: () => void;
+  /** How many calls of the hook have begun since it last returned or threw. A call that has timed out may still be running. */
+  unanswered: number;
 }
 
 export const UNAVAILABLE: Hindrance = {
@@ -76,6 +77,7 @@ export const UNAVAILABLE: Hindrance = {
   reason: "this node cannot reach a majority of the members",
 };
 const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
+const NO_HOOK: Hindrance = { ...NOT_LOADED, cause: "it was unloaded, and this node has no load hook" };
 /**
  * From this size on, a row's Yjs ids are cached when it is loaded, because decoding it again would take milliseconds.
  */
@@ -90,7 +92,8 @@ export class Loading {
   /** For each document whose `load` hook is running, the callers that wait for it. */
   private readonly running = new Map<string, OnLoaded[]>();
   private readonly watches = new Map<string, Watch>();
-  private isClosed = false;
+  private readonly refreshes: Refreshes;
+  private readonly stopSweeping: (() => void) | undefined;
 
   constructor(options: LoadingOptions, hooks: HookCalls, calls: StoreCalls, editing: Editing) {
     this.options = options;
@@ -98,6 +101,8 @@ export class Loading {
     this.calls = calls;
     this.editing = editing;
     this.refreshMs = options.refreshMs ?? 0;
+    this.refreshes = new Refreshes(options.clock, (name, end) => this.refresh(name, end));
+    this.stopSweeping = this.refreshMs > 0 ? options.clock.every(this.refreshMs, () => this.sweep()) : undefined;
   }
 
   /**
@@ -115,23 +120,27 @@ export class Loading {
   }
 
   /**
-   * Works like {@link prepare}, but reads the row even if the document is loaded, and reports it if that fails. The
-   * document then has everything that anybody had stored before the call.
+   * Catches up with the log and reads the row, even if the document is loaded. Unlike {@link prepare}, it reports it if
+   * that fails. The document then has everything that anybody had stored before the call.
    */
   prepareLatest(name: string, context: string | undefined, reply: OnLoaded): void {
-    if (this.options.load === undefined) return reply(undefined);
-    const known = this.noteUse(name, context);
-    const read = (): void => this.read(name, known, reply);
-    // A call that is already running may have read the row before the latest edits were stored.
-    const waiting = this.running.get(name);
-    if (waiting === undefined) read();
-    else waiting.push(read);
+    this.calls.catchUp((isCurrent) => {
+      if (!isCurrent) return reply(UNAVAILABLE);
+      const { documents, load } = this.options;
+      if (load === undefined) return reply(documents.documents.get(name)?.isUnloaded === true ? NO_HOOK : undefined);
+      const known = this.noteUse(name, context);
+      const read = (): void => this.read(name, known, reply);
+      // A call that is already running may have read the row before the latest edits were stored.
+      const waiting = this.running.get(name);
+      if (waiting === undefined) read();
+      else waiting.push(read);
+    });
   }
 
   /** Stops refreshing. */
   close(): void {
-    this.isClosed = true;
-    for (const { cancel } of this.watches.values()) cancel();
+    this.stopSweeping?.();
+    this.refreshes.close();
   }
 
   /**
@@ -171,7 +180,7 @@ export class Loading {
         };
         hook(withContent({ ...request, users, version, isDeleted, update }), onStored, fail);
       };
-      // A change by an operator has no context, so the row is read with that of the last user, as in a refresh.
+      // A change by an operator may have no context. The row is then read with that of the last user, as in a refresh.
       const borrowed = context === undefined ? watch.context : undefined;
       load({ ...request, ...contextField(borrowed) }, onRow, (error) => fail(withoutContext(error, borrowed)));
     };
@@ -185,32 +194,38 @@ export class Loading {
     return (watch.context = context ?? watch.context);
   }
 
-  /**
-   * Refreshes a document after `ms`, and from then on regularly while it is open. Each document has its own timer, and
-   * there is no shared limit on the calls, so that a call that hangs delays no other document.
-   */
-  private refreshAfter(ms: number, name: string, watch: Watch): void {
-    const { clock, documents, isOpen } = this.options;
-    if (this.isClosed) return;
-    watch.cancel = clock.after(ms, () => {
-      const isReading = this.running.has(name);
-      const isInUse = isReading || documents.changes.pending.has(name) || documents.documents.get(name)?.isOpen;
-      if (!isOpen(name) && isInUse !== true) return void this.watches.delete(name);
-      this.refreshAfter(this.refreshMs, name, watch);
-      if (isOpen(name) && !isReading) this.read(name, watch.context, () => {});
-    });
+  /** Refreshes the open documents, and forgets those that are no longer in use. */
+  private sweep(): void {
+    const { documents, isOpen } = this.options;
+    for (const name of this.watches.keys()) {
+      if (isOpen(name)) this.refreshes.add(name);
+      else if (!this.running.has(name) && !documents.changes.pending.has(name)) {
+        if (documents.documents.get(name)?.isOpen === true) continue;
+        this.watches.delete(name);
+        this.refreshes.forget(name);
+      }
+    }
+  }
+
+  private refresh(name: string, end: () => void): boolean {
+    const { clock, hookMs, isOpen } = this.options;
+    const watch = this.watches.get(name);
+    if (watch === undefined || !isOpen(name) || this.running.has(name)) return false;
+    // A call that has timed out may still wait in the application's pool, so more of them would only pile up there. It may
+    // also never end, so the hook is still called again, after a pause that doubles each time.
+    if (watch.unanswered > 0 && clock.now() - watch.askedMs < hookMs * 2 ** watch.unanswered) return false;
+    this.read(name, watch.context, end);
+    return true;
   }
 
   /** Calls the `load` hook and stores its result. Callers for the same document share one call. */
   private read(name: string, context: string | undefined, reply: OnLoaded): void {
-    const { documents, load, clock, onHookFailure } = this.options;
+    const { documents, onHookFailure } = this.options;
     const waiting = this.running.get(name);
     if (waiting !== undefined) return void waiting.push(reply);
     const all = [reply];
     this.running.set(name, all);
     const [unloads, wasLoaded] = [documents.unloadsOf(name), documents.isLoaded(name)];
-    const watch = this.watches.get(name);
-    if (watch !== undefined) watch.askedMs = clock.now();
     const end: OnLoaded = (hindrance) => {
       this.running.delete(name);
       // If the document was unloaded while the hook ran, the hook may have returned a row without the latest edits. The
@@ -222,8 +237,9 @@ export class Loading {
       }
     };
     const fail = (reason: string): void => {
-      onHookFailure("load", new Error(`the content of ${name} cannot be stored: ${reason}`));
-      end(NOT_LOADED);
+      const cause = `what the load hook has returned for ${name} cannot be stored: ${reason}`;
+      onHookFailure("load", new Error(cause));
+      end({ ...NOT_LOADED, cause });
     };
     const onContent = (content: unknown): void => {
       if (documents.unloadsOf(name) !== unloads || documents.isLoaded(name) !== wasLoaded) return end(undefined);
@@ -231,39 +247,61 @@ export class Loading {
       try {
         step = wasLoaded ? this.refreshStep(name, content) : this.loadStep(name, rowOf(content));
       } catch (error) {
-        return error instanceof ValueLost ? end(UNAVAILABLE) : fail((error as Error).message);
+        if (!(error instanceof ValueLost)) return fail((error as Error).message);
+        if (error.whenFetched === undefined)
+          return end(error.isFinal ? { type: "damaged", reason: error.message } : UNAVAILABLE);
+        return error.whenFetched(() =>
+          this.calls.catchUp((isCurrent) => (isCurrent ? onContent(content) : end(UNAVAILABLE))),
+        );
       }
       if (step === undefined && wasLoaded) return end(undefined);
       // The hook has returned nothing. Catch up with the log again, because another node may have loaded and edited the
       // document while the hook ran.
       if (step === undefined) return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
       const stored = step;
-      const { kind, update } = step;
-      this.editing.store({ name, schema: 0, isFirst: false, update, load: { kind, unloads } }, (outcome) => {
+      const { type, update } = step;
+      this.editing.store({ name, schema: 0, isFirst: false, update, load: { type, unloads } }, (outcome) => {
         if (outcome.type === "stored") this.noteStored(name, stored, unloads);
         if (outcome.type === "stored") end(undefined);
         else if (outcome.type === "unknown") end(UNAVAILABLE);
         else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
       });
     };
+    const onFailure = (error: unknown): void =>
+      end(error === undefined ? NOT_LOADED : { ...NOT_LOADED, cause: `the load hook has failed: ${messageOf(error)}` });
     const request = { document: name, ...contextField(context) };
-    this.hooks.call("load", load!, request, { context, reply: onContent, onFailure: () => end(NOT_LOADED) });
+    this.hooks.call("load", this.watchedLoad(name), request, { context, reply: onContent, onFailure });
+  }
+
+  /** Returns the `load` hook in a form that notes when it is called and when it answers, even after its timeout. */
+  private watchedLoad(name: string): HookCall<LoadRequest, unknown> {
+    const [{ load, clock }, watch] = [this.options, this.watches.get(name)];
+    if (watch === undefined) return load!;
+    const noting = (answer: (value: unknown) => void) => (value: unknown) => {
+      watch.unanswered = 0;
+      answer(value);
+    };
+    return (request, reply, fail) => {
+      watch.askedMs = clock.now();
+      watch.unanswered++;
+      load!(request, noting(reply), noting(fail));
+    };
   }
 
   /** Remembers what is known of a row that was just merged into its document, so that it need not be decoded again. */
-  private noteStored(name: string, { kind, row }: Step, unloads: number): void {
+  private noteStored(name: string, { type, row }: Step, unloads: number): void {
     const [document, watch] = [this.options.documents.documents.get(name), this.watches.get(name)];
     // Compare the checksum, because another node's load may have come first, and this one then had no effect.
-    const isRow = kind === "row" && document?.edits === 1 && document.checksum === crc32c(row);
+    const isRow = type === "row" && document?.edits === 1 && document.checksum === crc32c(row);
     if (isRow && row.length >= LARGE_BYTES && document.isOpen) rememberIds(row, document.open());
-    if (watch !== undefined) watch.seen = { row, unloads: isRow || kind === "refresh" ? unloads : undefined };
+    if (watch !== undefined) watch.seen = { row, unloads: isRow || type === "refresh" ? unloads : undefined };
   }
 
   /** Decides what to store for a document that the cluster does not have. */
   private loadStep(name: string, row: Uint8Array | undefined): Step | undefined {
-    if (row !== undefined) return { kind: "row", update: row, row };
+    if (row !== undefined) return { type: "row", update: row, row };
     const isUnloaded = this.options.documents.documents.get(name)?.isUnloaded === true;
-    return isUnloaded ? { kind: "nothing", update: NO_CONTENT, row: NO_CONTENT } : undefined;
+    return isUnloaded ? { type: "nothing", update: NO_CONTENT, row: NO_CONTENT } : undefined;
   }
 
   /** Decides what to merge into a loaded document. JSON is never merged, because it has no ids to merge by. */
@@ -274,7 +312,7 @@ export class Loading {
     const unloads = documents.unloadsOf(name);
     if (watch?.seen?.unloads !== unloads || !isSame(watch.seen.row, row)) {
       const doc = documents.read(name);
-      if (!covers(idsOf(doc), idsIn(row))) return { kind: "refresh", update: diffUpdate(row, doc.stateVector()), row };
+      if (!covers(idsOf(doc), idsIn(row))) return { type: "refresh", update: diffUpdate(row, doc.stateVector()), row };
     }
     if (watch !== undefined) watch.seen = { row, unloads };
     return undefined;
@@ -283,18 +321,15 @@ export class Loading {
   private watchOf(name: string): Watch {
     const known = this.watches.get(name);
     if (known !== undefined) return known;
-    const watch = { context: undefined, askedMs: -Infinity, cancel: () => {} };
+    const watch = { context: undefined, askedMs: -Infinity, unanswered: 0 };
     this.watches.set(name, watch);
-    // Start at a random point of the interval, so that documents which were opened together, as after a deployment, do
-    // not fill the application's connection pool together.
-    this.refreshAfter(1 + (this.options.randomId() % this.refreshMs), name, watch);
     return watch;
   }
 }
 
 /** An update to store, and the row from which it was computed. */
 interface Step {
-  readonly kind: Load["kind"];
+  readonly type: Load["type"];
   readonly update: Uint8Array;
   readonly row: Uint8Array;
 }

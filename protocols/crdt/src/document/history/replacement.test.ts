@@ -19,7 +19,7 @@ function merged(client: number, ...sources: Y.Doc[]): Y.Doc {
 }
 
 function replace(doc: Y.Doc, wanted: Y.Doc): void {
-  Y.applyUpdate(doc, replacementOf(docOf(doc), docOf(wanted))!);
+  Y.applyUpdate(doc, replacementOf(docOf(doc), docOf(wanted)));
 }
 
 function edit(doc: Y.Doc, word: string): Y.Doc {
@@ -44,11 +44,27 @@ test("replicas with different edits that replace their content by the same one g
   }
 });
 
-test("the same content can replace a document again after it was edited, and changes nothing before that", () => {
+test("content appears once although one of the replicas that replace by it already shows it", () => {
+  const other = edit(merged(1), "old");
+  const one = edit(merged(2, other), "new");
+  const wanted = merged(0, one);
+  replace(one, wanted);
+  replace(other, wanted);
+  assert.deepEqual(shown(merged(0, one, other)), shown(wanted));
+});
+
+test("a replacement is visible although the document has the same one among its deleted content", () => {
+  const [doc, first, second] = [merged(1), edit(merged(2), "first"), edit(merged(3), "second")];
+  for (const wanted of [first, second, first, first]) {
+    replace(doc, wanted);
+    assert.deepEqual(shown(doc), shown(wanted));
+  }
+});
+
+test("the same content can replace a document again after it was edited", () => {
   const [doc, wanted] = [edit(merged(1), "old"), edit(merged(2), "new")];
   const late = merged(3, doc);
   replace(doc, wanted);
-  assert.equal(replacementOf(docOf(doc), docOf(wanted)), undefined);
   replace(edit(doc, "edited"), wanted);
   replace(late, wanted);
   assert.deepEqual(shown(merged(0, doc, late)), shown(wanted));

@@ -16,16 +16,14 @@ import { mergeUpdates } from "../wire/updates.ts";
 import { revertRoots, type RootParts } from "./revert.ts";
 
 /**
- * Returns an update that deletes everything in `doc` and inserts the content of `wanted`, or undefined if `doc` already
- * has that content. `wanted` may be an earlier state of `doc`, or an unrelated document. If several replicas replace
- * their content by the same one, it appears once after they have merged, even if they had different edits before.
+ * Returns an update that deletes everything in `doc` and inserts the content of `wanted`, which may be an earlier state of
+ * `doc` or an unrelated document. If several replicas replace their content by the same one, it appears once after they
+ * have merged, even if they had different edits before. For that, a replica that already shows the content must replace it
+ * too, because it may have it under ids that the others do not know.
  * @example
- * const update = replacementOf(doc, backup);
- * if (update !== undefined) doc.apply(update);
+ * doc.apply(replacementOf(doc, backup));
  */
-export function replacementOf(doc: Doc, wanted: Doc): Uint8Array | undefined {
-  const [content, present] = [rewritten(wanted, 0, "all"), rewritten(doc, 0, "all")];
-  if (content.length === present.length && content.every((byte, at) => byte === present[at])) return undefined;
+export function replacementOf(doc: Doc, wanted: Doc): Uint8Array {
   const taken = new Set(idsOf(doc).structs.keys());
   /** Skips the ids of earlier replacements. Those are deleted along with the rest, so only the latest one is shown. */
   const unusedId = (hash: number): number => {
@@ -34,7 +32,7 @@ export function replacementOf(doc: Doc, wanted: Doc): Uint8Array | undefined {
     taken.add(id);
     return id;
   };
-  const hash = crc32c(content);
+  const hash = crc32c(rewritten(wanted, 0, "all"));
   // The children of the roots are inserted without neighbours, so they do not depend on what `doc` has.
   const updates = [erasureOf(doc), rewritten(wanted, unusedId(hash), "children")];
 

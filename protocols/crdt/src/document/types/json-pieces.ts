@@ -115,11 +115,14 @@ export function nodePiece(node: TreeNode): Piece {
   return { keys: [canonical(node), `n${node.type}`], text: plainText(node) };
 }
 
-/** Describes an element of an array for {@link align}. Objects are recognised by their `id`, if they have one. */
+/**
+ * Describes an element of an array for {@link align}. An object with an `id` corresponds only to one with the same `id`,
+ * because concurrent edits of a removed object would otherwise land in the one that takes its place.
+ */
 export function valuePiece(value: Json): Piece {
   const exact = canonical(value);
   const kind = exact.charAt(0);
-  if (isObject(value) && value["id"] !== undefined) return { keys: [exact, `#${canonical(value["id"])}`, kind] };
+  if (isObject(value) && value["id"] !== undefined) return { keys: [exact, `#${canonical(value["id"])}`] };
   const hasText = typeof value === "string" || (typeof value === "object" && value !== null);
   return { keys: [exact, kind], ...(hasText && { text: leafText(value) }) };
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import * as Y from "yjs";
 
-import { changeFrom, contentOf, Doc, type Json, writeContent } from "../index.ts";
+import { contentOf, Doc, type Json, writeContent } from "../index.ts";
 
 /** Writes JSON the way a server does, and applies the difference to an editor's document. Returns its size in bytes. */
 function write(editor: Y.Doc, json: Json): number {
@@ -171,31 +171,17 @@ test("a map without an id is recognised in its array by its values", () => {
   assert.ok(editor.getArray("tasks").get(0) === maps[1]);
 });
 
-function writeFrom(editor: Y.Doc, base: Json, json: Json): void {
-  const copy = new Doc({ client: 2000 + editor.store.clients.size, cleansUp: false });
-  copy.apply(Y.encodeStateAsUpdate(editor));
-  Y.applyUpdate(editor, changeFrom(copy, base, json));
-  assert.equal(editor.store.pendingStructs, null);
-}
-
-test("a write from a base keeps what others have typed, deleted and formatted since", () => {
-  const [editor, base] = [new Y.Doc(), lines("one two three", "removed by them", "removed by us", "last")];
-  write(editor, base);
-  lineAt(editor, 0).delete(4, 4);
-  lineAt(editor, 0).insert(0, "zero ");
-  lineAt(editor, 3).format(0, 4, { bold: {} });
-  editor.getXmlFragment("default").delete(1);
-  editor.getText("title").insert(0, "theirs");
-  writeFrom(editor, base, lines("one two more three", "removed by them, and edited by us", "last", "new"));
-  const blocks = [[text("zero one more three")], [text("last", { type: "bold" })], [text("new")]];
-  assert.deepEqual(read(editor), { ...page(...blocks.map((each) => paragraph(...each))), title: "theirs" });
-});
-
-test("a write from a base sets only the keys that it has changed", () => {
+test("a map never becomes one with another id, and a new map gets the types of a removed one", () => {
   const editor = new Y.Doc();
-  const base = { map: { theirs: 1, ours: 1, both: 1, gone: 1, dropped: 1, revived: 1 } };
-  write(editor, base);
-  write(editor, { map: { theirs: 2, ours: 1, both: 2, dropped: 2, added: 2 } });
-  writeFrom(editor, base, { map: { theirs: 1, ours: 3, both: 3, gone: 1, revived: 3 } });
-  assert.deepEqual(read(editor), { map: { theirs: 2, ours: 3, both: 3, added: 2, revived: 3 } });
+  const cards = editor.getArray<Y.Map<unknown>>("cards");
+  cards.push([1, 2, 3].map((id) => new Y.Map(Object.entries({ id, notes: new Y.Text("old") }))));
+  const before = cards.toArray();
+  const json = { cards: [2, 4].map((id) => ({ id, notes: "new" })) };
+  write(editor, json);
+  assert.deepEqual(read(editor), json);
+  assert.deepEqual(
+    cards.map((card) => before.indexOf(card)),
+    [1, -1],
+  );
+  assert.ok(cards.get(1).get("notes") instanceof Y.Text);
 });

@@ -12,9 +12,7 @@ import { BINARY, STRING, TYPE } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import type { Store } from "../core/store.ts";
-import { writeDeleteSet, written } from "../wire/encode.ts";
-import { mergeUpdates, partOf } from "../wire/updates.ts";
-import { wellFormed, writeUint } from "../wire/wire.ts";
+import { wellFormed } from "../wire/wire.ts";
 import { Draft, type Input } from "./draft.ts";
 import {
   branchJson,
@@ -62,57 +60,13 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
  * writeContent(doc, { title: "Menu", tags: ["lunch"] });
  */
 export function writeContent(doc: Doc, content: Json): void {
-  writeRoots(doc, content, new JsonWriter(doc));
-}
-
-/**
- * Returns an update that makes the changes from `base` to `content`. What others have changed in the document since it
- * had the content `base` stays, as if this update had been made back then and had only arrived now.
- *
- * The document is first edited back to `base`, and then forward to `content`. The update leaves out the deletions of the
- * first step, so what others have added stays. It has the insertions of the first step only as deleted content, which
- * the second step may need as neighbours, so what others have removed does not return.
- * @param copy - A copy of the document, which is useless afterwards. Its client must not have written into it yet.
- * @throws DocumentError like {@link writeContent}.
- * @example
- * doc.apply(changeFrom(copy, { title: "Menu" }, { title: "Lunch menu" }));
- */
-export function changeFrom(copy: Doc, base: Json, content: Json): Uint8Array {
-  const baseValues: BaseValues = new Map();
-  const updateOf = (json: Json, step: Step): Uint8Array | undefined => {
-    let update: Uint8Array | undefined;
-    const stop = copy.onUpdate((made) => (update = made));
-    writeRoots(copy, json, new JsonWriter(copy, { step, baseValues }));
-    stop();
-    return update;
-  };
-  const back = updateOf(base, "back");
-  const { id, next } = copy.log;
-  const forward = updateOf(content, "forward");
-  if (forward === undefined || back === undefined || next === 0) return forward ?? mergeUpdates([]);
-  const inserted = new Map([[id, [0, next]]]);
-  const deletion = written((writer) => {
-    writeUint(writer, 0);
-    writeDeleteSet(writer, inserted);
-  });
-  return mergeUpdates([partOf(back, inserted), deletion, forward]);
-}
-
-type Step = "back" | "forward";
-
-/**
- * For each item with a key's value that others have replaced, the value that the key had in the base, as canonical JSON.
- * The step back notes such a value instead of setting it, because setting it would remove the others' value for good.
- */
-type BaseValues = Map<number, string>;
-
-function writeRoots(doc: Doc, content: Json, writer: JsonWriter): void {
   if (!isObject(content)) throw malformed("the content must be an object with the roots by name");
   if (content["type"] === "doc" && Array.isArray(content["content"])) {
     throw malformed('the content needs the name of its root, such as { "default": { "type": "doc", … } }');
   }
   checkNesting(content, 0);
   const { store } = doc;
+  const writer = new JsonWriter(doc);
   doc.transact(() => {
     for (const name of new Set([...doc.rootNames(), ...Object.keys(content)])) {
       const root = store.root(wellFormed(name));
@@ -130,12 +84,8 @@ class JsonWriter {
   /** Whether XML elements hold their text directly, as in Yjs 14, instead of in an `XmlText`. */
   private readonly hasBareText: boolean;
 
-  /** Present while {@link changeFrom} runs. */
-  private readonly change: { readonly step: Step; readonly baseValues: BaseValues } | undefined;
-
-  constructor(doc: Doc, change?: JsonWriter["change"]) {
+  constructor(doc: Doc) {
     const { store } = doc;
-    this.change = change;
     this.doc = doc;
     this.store = store;
     this.hasBareText = store.sequences.some((list) => {
@@ -182,19 +132,11 @@ class JsonWriter {
     for (const key of old.keys()) if (!Object.hasOwn(json, key)) map.delete(key);
     for (const [key, value] of Object.entries(json)) {
       const item = old.get(key);
-      if (item !== undefined && (this.update(item, store.length[item]! - 1, value) || this.keeps(item, value)))
-        continue;
+      if (item !== undefined && this.update(item, store.length[item]! - 1, value)) continue;
       // y-prosemirror does not store attributes that are null.
       if (value === null && branch.kind === XML_ELEMENT) map.delete(key);
       else map.set(key, this.inputOf(value, item ?? models.get(key)));
     }
-  }
-
-  /** Whether a key keeps the value in `item` although `json` differs, because it was somebody else who changed it. */
-  private keeps(item: number, json: Json): boolean {
-    const { change } = this;
-    if (change?.step === "back") change.baseValues.set(item, canonical(json));
-    return change?.baseValues.get(item) === canonical(json);
   }
 
   private writeArray(branch: Branch, values: readonly Json[], like: Branch = branch): void {
@@ -207,14 +149,17 @@ class JsonWriter {
     );
     const wanted = values.map((value) => ({ value, ...valuePiece(value) }));
     const [model] = live(store, like);
+    const surplus: number[] = [];
     let at = 0;
     for (const [from, to] of align(old, wanted)) {
       const child = this.branchIn(from?.item);
       const isKept = to && (from?.keys[0] === to.keys[0] || (child && this.write(child, to.value)));
       if (to && !isKept) array.insert(at, [this.inputOf(to.value, from?.item ?? model)]);
       if (to) at++;
-      if (from && !isKept) array.delete(at);
+      if (from && !isKept) surplus.push(at++);
     }
+    // Elements are deleted last, because one of them may be the model for the new ones.
+    for (const index of surplus.toReversed()) array.delete(index);
   }
 
   /** Gives a key's value new content in place. Returns false if the value has to be replaced instead. */

@@ -8,6 +8,7 @@ import type { Edit } from "../../state/commands.ts";
 import type { DocumentStore } from "../../state/document-store.ts";
 import { restoring } from "../../state/restoring.ts";
 import type { PlantedBug } from "../bugs.ts";
+import { lettersOf } from "../notes.ts";
 import type { Instance } from "./instance.ts";
 
 export interface HooksBug extends PlantedBug {
@@ -117,34 +118,72 @@ export const BUGS: readonly HooksBug[] = [
     ...SEARCH,
     inInstance({ gateway, store }) {
       gateway.administration["replaceBy"] = (name, wanted, reply) =>
-        gateway.administration["loading"].prepareLatest(name, undefined, (hindrance) => {
+        gateway.administration["options"].loading.prepareLatest(name, undefined, (hindrance) => {
           if (hindrance !== undefined) return reply({ type: "unavailable" });
           const update = restoring(store.read(name), wanted, gateway["options"].randomId());
-          const edit = { type: "edit", name, schema: 0, isFirst: false, update } as const;
-          gateway.calls.execute(edit, () => reply({ type: "unknown" }));
+          const command = { type: "replace", name, restores: store.documents.get(name)!.restores, update } as const;
+          gateway.administration["overwrite"](command, reply, () => reply({ type: "unavailable" }));
         });
     },
   },
   {
     name: "replaces-without-reading",
     sentence: "an instance reads the row before it replaces a document",
-    breaks: ["row-replaced"],
+    breaks: ["row-replaced", "row-last", "row-once"],
     ...SEARCH,
     inInstance({ gateway, store }) {
-      const loading = gateway.administration["loading"];
+      const loading = gateway.administration["options"].loading;
       const prepareLatest = loading.prepareLatest.bind(loading);
       loading.prepareLatest = (name, context, reply) =>
         store.isLoaded(name) ? reply(undefined) : prepareLatest(name, context, reply);
     },
   },
   {
+    name: "skips-equal-replacement",
+    sentence: "an instance replaces a document even if it already shows the new content",
+    breaks: ["row-once", "row-last", "row-replaced"],
+    ...SEARCH,
+    inInstance({ gateway: { administration }, store }) {
+      const overwrite = administration["overwrite"].bind(administration);
+      administration["overwrite"] = (command, reply, again) => {
+        if (command.type !== "replace") return overwrite(command, reply, again);
+        const copy = copyOf(store.read(command.name).encode());
+        const before = lettersOf(copy);
+        copy.apply(command.update);
+        overwrite(lettersOf(copy) === before ? { ...command, update: mergeUpdates([]) } : command, reply, again);
+      };
+    },
+  },
+  {
+    name: "answers-before-storing",
+    sentence: "a replacement or a deletion succeeds only when the application has stored it",
+    breaks: ["row-last", "row-once"],
+    ...SEARCH,
+    inInstance({ gateway }) {
+      gateway.feed.whenDelivered = (_name, reply) => reply(undefined);
+    },
+  },
+  {
+    name: "deletes-without-reading",
+    sentence: "an instance reads the row before it deletes a document",
+    breaks: ["row-last"],
+    ...SEARCH,
+    inInstance({ gateway: { administration }, store }) {
+      const beginDelete = administration.beginDelete.bind(administration);
+      administration.beginDelete = (name, reply) => {
+        if (!store.isLoaded(name)) return beginDelete(name, reply);
+        administration["overwrite"]({ type: "delete", name }, reply, () => beginDelete(name, reply));
+      };
+    },
+  },
+  {
     name: "merged-row-counts-as-replaced",
     sentence: "loading a row does not change it, whichever encoding it has",
-    breaks: ["row-keeps", "row-once"],
+    breaks: ["row-keeps", "row-once", "row-last"],
     ...SEARCH,
     inInstance({ gateway, store }) {
       alterEdits(store, (edit) => {
-        if (edit.load?.kind !== "row") return edit;
+        if (edit.load?.type !== "row") return edit;
         const doc = new Doc({ client: 0 });
         doc.apply(edit.update);
         if (doc.encode().length === edit.update.length) return edit;
@@ -157,7 +196,7 @@ export const BUGS: readonly HooksBug[] = [
   {
     name: "instance-drops-unstored-edits",
     sentence: "an instance keeps a document until its edits are in the shared row",
-    breaks: ["row-keeps", "row-replaced"],
+    breaks: ["row-keeps", "row-replaced", "row-last", "row-once"],
     ...SEARCH,
     inInstance({ store }) {
       store.mayDrop = (name) => store.isLoaded(name);

@@ -14,7 +14,7 @@ import type { Run } from "./application.ts";
 
 export interface InstanceOptions extends Pick<GatewayOptions, "load" | "change" | "hookMs"> {
   readonly random: Random;
-  /** Called with each edit that the instance has applied, except for what it has loaded. */
+  /** Called with each edit and deletion that the instance has applied, except for what it has loaded. */
   readonly onEdit: (name: string, update: Uint8Array) => void;
 }
 
@@ -58,13 +58,16 @@ export class Instance {
     gateway.calls.execute = (command, reply) => {
       clock.after(random.below(LOG_MS), () => {
         const result = store.apply(encode(commandCodec, command), { timeMs: Math.floor(run.now) });
-        const edits = command.type === "edits" ? command.edits : command.type === "edit" ? [command] : [];
-        const results = result.type === "edits" ? result.results : [result];
-        for (const [at, edit] of edits.entries()) {
-          if (results[at]!.type === "done" && !("load" in edit)) onEdit(edit.name, edit.update);
-        }
         reply({ type: "done", result });
       });
+    };
+    const { onUpdate } = store;
+    let version = 0;
+    store.onUpdate = (name, update) => {
+      // A load is the only update that does not count as a change.
+      if (store.changes.version > version) onEdit(name, update);
+      version = store.changes.version;
+      onUpdate(name, update);
     };
     gateway.feed.lead(true);
     gateway["dropping"].lead(true);

@@ -1,15 +1,19 @@
 /**
- * Several instances without disks that share one table. They load, store, drop and replace the same pages at once, while
- * browsers edit offline and return to any of them. The rows are stored in merged and in re-encoded form.
+ * Several instances without disks that share one table. They load, store, drop, replace and delete the same pages at
+ * once, while browsers edit offline and return to any of them. The rows are stored in merged and in re-encoded form.
  *
  * Each page has a model, which gets every acknowledged edit directly. In the end the row must equal the model. Browsers
  * do not return for that check, because they would repair a loss.
+ *
+ * Half of the pages get one backup again and again, by calls that may overlap. The others are overwritten in _rounds_: some
+ * instances make the same call, and the next round, with other content, begins only when all of them have succeeded.
  */
 
 import { covers, Doc, idsOf, mergeUpdates, SharedArray, SharedText } from "@quorate/crdt/document";
 import type { Random } from "@quorate/kernel";
 import type { Guarantee } from "@quorate/simulation";
 
+import type { Answer } from "../../gateway/administration.ts";
 import type { HookCall } from "../../hooks/hook-calls.ts";
 import { copyOf } from "../../hooks/readable.ts";
 import { emptyNotes, letterOf, lettersOf, paragraphsOf, ROOT } from "../notes.ts";
@@ -20,6 +24,10 @@ export const TABLE_GUARANTEES: readonly Guarantee[] = [
   { name: "row-keeps", sentence: "a row that instances share gets every acknowledged edit, and no other change" },
   { name: "row-once", sentence: "nothing appears twice in a row, however many instances have replaced it" },
   { name: "row-replaced", sentence: "a replacement removes all that the row had before" },
+  {
+    name: "row-last",
+    sentence: "when a replacement or a deletion has succeeded, the row has its content and no older",
+  },
 ];
 
 interface Page {
@@ -31,6 +39,15 @@ interface Page {
   backup: Uint8Array | undefined;
   /** The letters that a finished replacement must have removed. */
   readonly removed: Set<string>;
+  /** Present if the page is overwritten in rounds. */
+  readonly rounds: Rounds | undefined;
+}
+
+interface Rounds {
+  /** The contents that the rounds choose from, so that each of them comes back after others. */
+  readonly contents: readonly Uint8Array[];
+  /** Number of instances whose call has yet to succeed. */
+  running: number;
 }
 
 const INSTANCES = 3;
@@ -72,11 +89,15 @@ export class SharedTable {
     const choice = random.below(20);
     if (choice === 0) this.addPage();
     else if (choice === 1) page.backup ??= page.row;
-    else if (choice < 4) this.replace(page);
+    else if (choice < 4 && page.rounds === undefined) this.replace(page);
+    else if (choice < 4) this.beginRound(page, page.rounds!, instance);
     else if (choice < 6 && !instance.open.delete(page.name)) instance.open.add(page.name);
     else {
-      this.edit(browser);
-      if (choice < 17) this.sync(page, browser, instance);
+      // Nobody deletes in a page with rounds, so that a letter which is missing there was lost.
+      this.edit(browser, page.rounds === undefined);
+      const { rounds } = page;
+      const isFollowed = rounds !== undefined && choice < 9;
+      if (choice < 17) this.sync(page, browser, instance, () => isFollowed && this.beginRound(page, rounds, instance));
     }
   }
 
@@ -102,26 +123,35 @@ export class SharedTable {
     const browsers = Array.from({ length: BROWSERS }, (_, at) => new Doc({ client: FIRST_BROWSER + at }));
     for (const browser of browsers) browser.apply(row);
     for (const { open } of this.instances) open.clear();
-    this.pages.set(name, { name, row, model: copyOf(row), browsers, backup: undefined, removed: new Set() });
+    const contents = [1, 2].map(() => {
+      const doc = copyOf(row);
+      paragraphsOf(doc)[0]!.insert(0, letterOf(this.letters++));
+      return doc.encode();
+    });
+    const rounds = this.random.chance(1, 2) ? { contents, running: 0 } : undefined;
+    this.pages.set(name, { name, row, model: copyOf(row), browsers, backup: undefined, removed: new Set(), rounds });
   }
 
-  private edit(browser: Doc): void {
+  private edit(browser: Doc, mayDelete: boolean): void {
     const { random } = this;
     const [list, paragraphs] = [browser.root(ROOT, SharedArray), paragraphsOf(browser)];
     const at = random.below(paragraphs.length + 1);
     if (at === paragraphs.length) list.push(SharedText.draft());
-    else if (random.chance(1, 5)) return list.delete(at);
+    else if (mayDelete && random.chance(1, 5)) return list.delete(at);
     paragraphsOf(browser)[at]!.insert(0, letterOf(this.letters++));
   }
 
   /** Exchanges a browser's and an instance's edits, as when the browser connects. */
-  private sync({ name }: Page, browser: Doc, { gateway, store }: Instance): void {
+  private sync({ name }: Page, browser: Doc, { gateway, store }: Instance, then: () => unknown): void {
     this.running++;
     gateway.admission.load(name, (hindrance) => {
       if (hindrance !== undefined) return void this.running--;
       const update = browser.encode(store.read(name).stateVector());
       browser.apply(store.read(name).encode());
-      gateway.editing.store({ name, schema: 0, isFirst: false, update }, () => this.running--);
+      gateway.editing.store({ name, schema: 0, isFirst: false, update }, () => {
+        this.running--;
+        then();
+      });
     });
   }
 
@@ -145,18 +175,61 @@ export class SharedTable {
     }
   }
 
+  /** Begins a round through `first` and some other instances. Its content may be what `first` shows, stored or not. */
+  private beginRound(page: Page, rounds: Rounds, first: Instance): void {
+    const { random, run } = this;
+    if (rounds.running > 0 || this.isReliable) return;
+    const content = [...rounds.contents, first.store.read(page.name).encode(), undefined][random.below(4)];
+    const wanted = content === undefined ? "" : lettersOf(copyOf(content));
+    const older = [page.row, ...rounds.contents].map((update) => lettersOf(copyOf(update))).join("");
+    const onDone = (): void => {
+      this.running--;
+      if (--rounds.running > 0) return;
+      run.mark("overwritten");
+      const letters = this.checkedLetters(page);
+      if (wanted.split("").every((letter) => letters.includes(letter))) {
+        if (older.split("").every((letter) => wanted.includes(letter) || !letters.includes(letter))) return;
+      }
+      run.violated("row-last", `${page.name} has "${letters}" after it was given "${wanted}"`);
+    };
+    for (const instance of this.instances) {
+      if (instance !== first && random.chance(1, 2)) continue;
+      this.running++;
+      rounds.running++;
+      run.after(random.below(50), () => this.overwrite(page.name, content, instance, onDone));
+    }
+  }
+
+  /** Replaces a page, or deletes it if there is no content, and repeats the call until it has succeeded. */
+  private overwrite(name: string, content: Uint8Array | undefined, instance: Instance, onDone: () => void): void {
+    const reply = (answer: Answer<undefined>): void => {
+      const isMissing = answer.type === "refused" && answer.reason.startsWith("there is no document");
+      if (answer.type === "done" || isMissing) onDone();
+      else this.overwrite(name, content, instance, onDone);
+    };
+    const { administration } = instance.gateway;
+    if (content === undefined) administration.beginDelete(name, reply);
+    else administration.beginReplace(name, content, reply);
+  }
+
   /** Merges an update into its row in one step, as a hook does that locks the row. */
   private store(page: Page, update: Uint8Array): void {
     const merged = mergeUpdates([page.row, update]);
     const doc = new Doc({ client: 0 });
     doc.apply(merged);
     page.row = this.random.chance(1, 2) ? merged : doc.encode();
-    const letters = lettersOf(doc);
-    if (new Set(letters).size < letters.length) this.run.violated("row-once", `${page.name} has "${letters}"`);
+    // During a round, the row may have both a copy of an edit and the edit itself, which its instance has yet to delete.
+    if ((page.rounds?.running ?? 0) === 0) this.checkedLetters(page);
+  }
+
+  private checkedLetters({ name, row }: Page): string {
+    const letters = lettersOf(copyOf(row));
+    if (new Set(letters).size < letters.length) this.run.violated("row-once", `${name} has "${letters}"`);
+    return letters;
   }
 
   /** Makes a hook unreliable. A call may fail, and may take effect or be answered long after it has timed out. */
-  private unreliable<Asked, Answer>(hook: (request: Asked) => Answer): HookCall<Asked, Answer> {
+  private unreliable<Asked, Result>(hook: (request: Asked) => Result): HookCall<Asked, Result> {
     const { random, run } = this;
     const isFaulty = (): boolean => !this.isReliable && random.chance(1, 15);
     const later = (task: () => void): void => void run.after(random.below(isFaulty() ? 2 * HOOK_MS : 30), task);

@@ -9,7 +9,7 @@ import { HooksWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "document-hooks",
-  version: 3,
+  version: 4,
   summary: "hooks of documents: first content, delivery of changes, revocations",
   engine: "raft",
   parameters: {
@@ -26,6 +26,7 @@ export const subject: Subject = serviceSubject({
     { name: "delivered-again", text: "a change is delivered twice" },
     { name: "reloaded", text: "a dropped document is loaded again" },
     { name: "replaced", text: "a document that instances share is replaced" },
+    { name: "overwritten", text: "a document that instances share is replaced or deleted in its turn" },
     { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,
