@@ -181,6 +181,8 @@ export class SharedTable {
     if (rounds.running > 0 || this.isReliable) return;
     const content = [...rounds.contents, first.store.read(page.name).encode(), undefined][random.below(4)];
     const wanted = content === undefined ? "" : lettersOf(copyOf(content));
+    // An instance that has last read the row in the middle of a round may show a letter twice. That is no content to ask for.
+    if (hasRepeats(wanted)) return;
     const older = [page.row, ...rounds.contents].map((update) => lettersOf(copyOf(update))).join("");
     const onDone = (): void => {
       this.running--;
@@ -224,7 +226,7 @@ export class SharedTable {
 
   private checkedLetters({ name, row }: Page): string {
     const letters = lettersOf(copyOf(row));
-    if (new Set(letters).size < letters.length) this.run.violated("row-once", `${name} has "${letters}"`);
+    if (hasRepeats(letters)) this.run.violated("row-once", `${name} has "${letters}"`);
     return letters;
   }
 
@@ -240,4 +242,8 @@ export class SharedTable {
         later(() => (isFaulty() ? fail("lost") : reply(answer)));
       });
   }
+}
+
+function hasRepeats(letters: string): boolean {
+  return new Set(letters).size < letters.length;
 }
