@@ -70,3 +70,14 @@ test("the hooks for PostgreSQL merge late and concurrent changes into a row that
   Y.applyUpdate(doc, stored);
   assert.equal(doc.getMap("map").size, 3);
 });
+
+test("the hooks for PostgreSQL notice a new row among others, although its column spells the name differently", async () => {
+  await db.query("CREATE TABLE numbered (name bigint PRIMARY KEY, data bytea)");
+  const { load } = postgresHooks(db, { table: "numbered" });
+  const sizes = () => Promise.all(["1", "02"].map(async (document) => (await load({ document }))?.length));
+  assert.deepEqual(await sizes(), [undefined, undefined]);
+  await db.query("INSERT INTO numbered VALUES (2, $1)", [Buffer.of(0, 0)]);
+  const invalid = assert.rejects(load({ document: "no number" }), /invalid input syntax/);
+  assert.deepEqual(await sizes(), [undefined, 2]);
+  await invalid;
+});

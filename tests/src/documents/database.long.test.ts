@@ -153,6 +153,12 @@ test("a cluster drops the documents that are closed on all nodes and delivered, 
   await until(() => table.text("same") === "one offline");
   assert.equal(await content.text("undelivered"), "kept");
   assert.equal(table.loads.filter((name) => name.startsWith("open")).length, 3);
+
+  // Only the leader calls the hook, but each node waits for it.
+  for (const [at, { documents }] of nodes.entries()) {
+    await documents.replace("replaced", { text: `by ${at}` });
+    assert.equal(table.text("replaced"), `by ${at}`);
+  }
 });
 
 test("two instances without disks show each other's stored edits, and a replacement reaches both", async (t) => {

@@ -485,7 +485,7 @@ test("a document of which no good copy exists is deleted without reading it, wit
   assert.deepEqual([own.size, textIn(own), own.digest()], [0, "", other.digest()]);
 });
 
-test("a large document's first version can be read, before and after the document is written again", () => {
+test("a large document's first version can be read, also from a snapshot and after the document is written again", () => {
   const { store, editor, text, send, pass } = edited();
   editor.transact(() => {
     for (let left = 12_000; left > 0; left--) text.insert(0, "twenty-five letters here ");
@@ -498,6 +498,14 @@ test("a large document's first version can be read, before and after the documen
   const document = store.documents.get("a")!;
   const versionText = (): string => store.readVersion("a", document.versions[0]!).root("text", SharedText).toString();
   assert.ok(versionText() === first);
+  const copy = new DocumentStore();
+  const [snapshot, sink] = [snapshotWithValues(store), receiveWithValues(store)];
+  for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) sink.write(piece);
+  snapshot.close();
+  sink.finish();
+  copy.install(sink.machine);
+  const copied = copy.readVersion("a", copy.documents.get("a")!.versions[0]!).root("text", SharedText).toString();
+  assert.ok(copied === first && textIn(copy) === first.slice(30));
   store.close(document);
   assert.ok(versionText() === first && textIn(store) === first.slice(30));
 });

@@ -290,7 +290,9 @@ export class StoredDocument {
    */
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;
-    return { name, schema, edits, checksum, changedMs, content: this.content ?? this.pack() };
+    // Compressing a large document would hold up the node at each checkpoint, for a copy that the next one replaces.
+    const content = this.content ?? (this.size >= LARGE_BYTES ? saveUncompressed(this.open()) : this.pack());
+    return { name, schema, edits, checksum, changedMs, content };
   }
 
   private load(content: Content): Doc {

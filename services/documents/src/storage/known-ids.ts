@@ -11,13 +11,13 @@ const known = new WeakMap<Uint8Array, Ids>();
 /** Encodes a whole document, and remembers the ids in the result. */
 export function encodeWhole(doc: Doc): Uint8Array {
   const { update, ids } = encodeCached(doc);
-  known.set(update, ids);
+  known.set(update, ids());
   return update;
 }
 
 /** Remembers the ids in an update, by taking them from a document that consists of exactly that update. */
 export function rememberIds(update: Uint8Array, doc: Doc): void {
-  known.set(update, encodeCached(doc).ids);
+  known.set(update, encodeCached(doc).ids());
 }
 
 /**

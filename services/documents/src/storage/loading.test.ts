@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { ValueLost } from "@quorate/consensus";
 import { textOf } from "@quorate/crdt/document";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
@@ -321,4 +322,15 @@ test("a row that another instance has changed is merged, whether this one has la
   await content.apply("page", pageOf("d"));
   await stored();
   assert.equal(await refreshed(), "abcd");
+});
+
+test("a document can be deleted although the disk has lost it, so that its row cannot be merged", async (t) => {
+  const table = new Table();
+  const { administration, content, documents } = await start(t, { load: table.hooks.load }, { documentsRefreshMs: 0 });
+  await content.apply("page", pageOf("old"));
+  table.rows.set("page", pageOf("stored"));
+  t.mock.method(documents, "read", (): never => {
+    throw new ValueLost("no member has a copy", { ref: 1 });
+  });
+  assert.deepEqual([(await administration.delete("page")).type, documents.size], ["done", 0]);
 });

@@ -31,6 +31,6 @@ test("cached sections give the same document and ids as encoding anew, after any
     for (const update of updates.slice(before)) server.apply(update);
     const { update, ids } = encodeCached(server);
     assert.equal(Buffer.compare(normalized(update), server.encode()), 0);
-    assert.deepEqual(ids, idsOf(server));
+    assert.deepEqual(ids(), idsOf(server));
   }
 });

@@ -11,10 +11,12 @@ import { byIdDescending, deletedRangesOf, writeLog, writeRanges, written } from 
 import { writeUint } from "./wire.ts";
 
 /** A client's part of an update, with the state of its log at that time. Each insertion or deletion changes that state. */
-interface Section extends Pick<ClientLog, "next" | "count" | "deleteStamp"> {
-  /** The client's structs up to `structBytes`, and then its part of the delete set. */
-  readonly bytes: Uint8Array;
-  readonly structBytes: number;
+interface Section extends Pick<ClientLog, "id" | "next" | "count" | "deleteStamp"> {
+  /** The client's encoded structs, and its part of the encoded delete set. */
+  readonly structs: Uint8Array;
+  readonly deletes: Uint8Array;
+  /** The same as ranges of clocks. `covers` skips a client whose ranges are the very same array in both states. */
+  readonly inserted: readonly number[];
   readonly deleted: readonly number[];
 }
 
@@ -24,43 +26,38 @@ const LEAST_ITEMS = 10_000;
 const sections = new WeakMap<ClientLog, Section>();
 
 /**
- * Returns the whole document as an update, with its ids. A large document then holds a copy of the update for as long as
- * it lives. Use this only for a document that changes through `apply` alone, because local edits take shortcuts that
- * leave no trace in a log.
+ * Returns the whole document as an update, and a function that lists its ids until the document changes. A large document
+ * then holds a copy of the update for as long as it lives. Use this only for a document that changes through `apply`
+ * alone, because local edits take shortcuts that leave no trace in a log.
  *
  * The update has the same effect as `doc.encode()`, but not always the same bytes. A tombstone keeps its neighbours here
  * after its parent was deleted, and whoever applies the update discards them.
  * @example
  * const { update, ids } = encodeCached(doc);
  */
-export function encodeCached(doc: Doc): { readonly update: Uint8Array; readonly ids: Ids } {
+export function encodeCached(doc: Doc): { readonly update: Uint8Array; readonly ids: () => Ids } {
   const { store } = doc;
-  if (store.used < LEAST_ITEMS || doc.isWaiting) return { update: doc.encode(), ids: idsOf(doc) };
+  if (store.used < LEAST_ITEMS || doc.isWaiting) return { update: doc.encode(), ids: () => idsOf(doc) };
   const logs = store.logs.filter(({ next }) => next > 0).toSorted(byIdDescending);
   const all = logs.map((log) => sectionOf(store, log));
-  const [structs, deletes] = [new Map<number, readonly number[]>(), new Map<number, readonly number[]>()];
-  for (const [at, { id, next }] of logs.entries()) {
-    structs.set(id, [0, next]);
-    if (all[at]!.deleted.length > 0) deletes.set(id, all[at]!.deleted);
-  }
-  const counts = [structs, deletes].map(({ size }) => written((writer) => writeUint(writer, size)));
-  const pieces = [
-    counts[0]!,
-    ...all.map(({ bytes, structBytes }) => bytes.subarray(0, structBytes)),
-    counts[1]!,
-    ...all.map(({ bytes, structBytes }) => bytes.subarray(structBytes)),
-  ];
+  const deleting = all.filter(({ deleted }) => deleted.length > 0);
+  const counts = [all, deleting].map(({ length }) => written((writer) => writeUint(writer, length)));
+  const pieces = [counts[0]!, ...all.map((each) => each.structs), counts[1]!, ...deleting.map((each) => each.deletes)];
   const update = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
   let filled = 0;
   for (const piece of pieces) {
     update.set(piece, filled);
     filled += piece.length;
   }
-  return { update, ids: { structs, deletes } };
+  const ids = (): Ids => ({
+    structs: new Map(all.map(({ id, inserted }) => [id, inserted])),
+    deletes: new Map(deleting.map(({ id, deleted }) => [id, deleted])),
+  });
+  return { update, ids };
 }
 
 function sectionOf(store: Store, log: ClientLog): Section {
-  const { next, count, deleteStamp } = log;
+  const { id, next, count, deleteStamp } = log;
   const known = sections.get(log);
   if (known?.next === next && known.count === count && known.deleteStamp === deleteStamp) return known;
   const deleted = deletedRangesOf(store, log);
@@ -68,9 +65,10 @@ function sectionOf(store: Store, log: ClientLog): Section {
   const bytes = written((writer) => {
     writeLog(store, writer, log, 0, next);
     structBytes = writer.length;
-    if (deleted.length > 0) writeRanges(writer, log.id, deleted);
+    if (deleted.length > 0) writeRanges(writer, id, deleted);
   });
-  const section = { next, count, deleteStamp, bytes, structBytes, deleted };
+  const [structs, deletes] = [bytes.subarray(0, structBytes), bytes.subarray(structBytes)];
+  const section = { id, next, count, deleteStamp, structs, deletes, inserted: [0, next], deleted };
   sections.set(log, section);
   return section;
 }
