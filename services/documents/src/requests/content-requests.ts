@@ -15,7 +15,6 @@ import type { Admitted } from "../gateway/admission.ts";
 import { versionsOf } from "../gateway/administration.ts";
 import { nameFault } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
-import { copyOf } from "../hooks/readable.ts";
 import type { EditOutcome } from "../rooms/editing.ts";
 import { isInvalid } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
@@ -141,7 +140,7 @@ export class ContentRequests {
     if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
     const run = async (): Promise<Answer> => {
       if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
-      return await this.apply(request, changeTo(content, this.documents.read(name)));
+      return await this.apply(request, changeTo(content, this.documents.read(name).encode()));
     };
     const turn = (this.writes.get(name) ?? Promise.resolve()).then(run, run);
     this.writes.set(name, turn);
@@ -165,7 +164,7 @@ export class ContentRequests {
     // The base may have been read on another instance, whose edits have not arrived here yet. They are stored along with
     // the difference, which would otherwise stay invisible until they do.
     const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
-    return this.apply(request, mergeUpdates([missing, changeTo(content, copyOf(state))]));
+    return this.apply(request, mergeUpdates([missing, changeTo(content, state)]));
   }
 
   private read({ name, query }: ContentRequest): Answer {
@@ -195,9 +194,9 @@ export class ContentRequests {
   }
 }
 
-/** Returns the update that gives a document this content. */
-function changeTo(content: Json, doc: Doc): Uint8Array {
-  return differenceOf(doc, randomInt(1, 2 ** 32), (copy) => writeContent(copy, content));
+/** Returns the update that gives this content to the document that `state` encodes. */
+function changeTo(content: Json, state: Uint8Array): Uint8Array {
+  return differenceOf(state, randomInt(1, 2 ** 32), (copy) => writeContent(copy, content));
 }
 
 function answerOf(outcome: EditOutcome): Answer {

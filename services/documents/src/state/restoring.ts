@@ -8,14 +8,14 @@ import { Doc, mergeUpdates, revert } from "@quorate/crdt/document";
  * @param client - An id with which no client has written into the document.
  */
 export function restoring(doc: Doc, version: Doc, client: number): Uint8Array {
-  return differenceOf(doc, client, (copy) => revert(copy, version));
+  return differenceOf(doc.encode(), client, (copy) => revert(copy, version));
 }
 
-/** Runs one transaction on a copy of a document, and returns its update. The document itself stays unchanged. */
-export function differenceOf(doc: Doc, client: number, edit: (copy: Doc) => void): Uint8Array {
+/** Runs one transaction on the document that `state` encodes, and returns the update of that transaction. */
+export function differenceOf(state: Uint8Array, client: number, edit: (copy: Doc) => void): Uint8Array {
   const options = { client, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER };
   const copy = new Doc(options);
-  copy.apply(doc.encode());
+  copy.apply(state);
   let difference = mergeUpdates([]);
   copy.onUpdate((update) => (difference = update));
   edit(copy);
