@@ -97,3 +97,12 @@ test("a snapshot has the pending changes, revocations and authors", () => {
   assert.deepEqual(copy.documents.get("a")!.authors, [{ user: "ann", timeMs: 1 }]);
   assert.equal(copy.digest(), store.digest());
 });
+
+test("a deletion that is repeated without a context keeps the context of the first call", () => {
+  const { store, apply, edit } = newStore();
+  edit("ann");
+  const command = { type: "delete", name: "a" } as const;
+  apply({ type: "awaited", command, context: '"token"' });
+  apply({ type: "awaited", command });
+  assert.equal(store.changes.contextOf("a"), '"token"');
+});

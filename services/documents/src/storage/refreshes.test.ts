@@ -75,3 +75,13 @@ test("calls that never end do not pile up, and their document is still refreshed
   pass(60_000);
   assert.equal(seen.askedMs[0]!.at(-1), Date.now());
 });
+
+test("documents that were slow once are refreshed as often as before when their loads are quick again", (t) => {
+  let delayMs = 600;
+  const { seen, pass } = open(t, 640, () => delayMs);
+  pass(5 * REFRESH_MS);
+  delayMs = 100;
+  pass(10 * REFRESH_MS);
+  const sinceMs = Date.now() - REFRESH_MS;
+  assert.ok(seen.askedMs.every((times) => times.at(-1)! >= sinceMs));
+});

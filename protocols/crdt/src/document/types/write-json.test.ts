@@ -151,6 +151,7 @@ test("an edited paragraph is recognised by its words, whatever is removed or add
     [[ann, "", rent, "", "The end"], 2, [`${rent} today`, "", "The very end"], 0],
     [["今日は銀行に行く", "今日は家賃を払う"], 1, ["今日は家賃を必ず払う"], 0],
     [["Title", "helo"], 1, ["The title", "hello"], 1],
+    [[ann, "Done", rent, "Done", "The end"], 2, [`${rent} today`, "Done", "The very end"], 0],
   ];
   for (const [before, from, after, to] of cases) {
     const editor = new Y.Doc();
