@@ -37,11 +37,11 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 }
 
 const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
-/** The options of a call that may have to load its document. */
+/** The options of a call for which hooks may be called. */
 type LoadingCallOptions = CallOptions & {
   /**
-   * What the `load` hook gets as its `context`, and the `change` hook after `replace` and `delete`. By default, `load` gets
-   * that of the last user of a document that is being refreshed.
+   * What the `load` hook gets as its `context`, and the `change` hook after `replace`, `delete` and `restore`. If documents
+   * are refreshed, the default is the context of the user who was last admitted to the document on this node.
    */
   readonly context?: unknown;
 };
@@ -204,15 +204,15 @@ export class Documents {
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
    */
-  async restore(name: string, timeMs: number, options?: CallOptions): Promise<void> {
+  async restore(name: string, timeMs: number, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name });
     if (typeof timeMs !== "number") throw new TypeError("restore needs the timeMs of a version");
-    await this.call(options, (administration) => administration.restore(name, timeMs));
+    await this.call(options, (administration) => administration.restore(name, timeMs), LOADING_OPTIONS);
   }
 
   /**
-   * Empties a document, including the replicas that clients hold, and removes its versions. It first asks the `load` hook
-   * for what other instances have stored, and resolves when the `change` hook has stored the deletion.
+   * Empties a document, including the replicas that clients hold, and removes its versions. If documents are refreshed, it
+   * first asks the `load` hook for what other instances have stored. It resolves when the `change` hook has stored the deletion.
    * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
    *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
    *   `refused` if there is no such document, or if the `load` hook fails.

@@ -97,14 +97,16 @@ export class DocumentContent {
   /**
    * Reads the document as an object with a property for each root that has content. An XML fragment becomes ProseMirror's JSON,
    * a text a string, and bytes Base64.
+   * @typeParam T - The form that you expect. It is not checked.
    * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
    *   safe to retry.
    * @example
-   * editor.commands.setContent((await content.json("notes")).default);
+   * const json = await content.json<{ default: JSONContent }>("notes");
+   * if (json) editor.commands.setContent(json.default);
    */
-  async json(name: string, options: VersionOptions = {}): Promise<Record<string, Json> | undefined> {
+  async json<T extends object = Roots>(name: string, options: VersionOptions = {}): Promise<NoInfer<T> | undefined> {
     checkCall(options, VERSION_OPTIONS);
-    return this.parsed(name, { ...options, as: "json" });
+    return this.parsed<T>(name, { ...options, as: "json" });
   }
 
   /**
@@ -171,21 +173,23 @@ export class DocumentContent {
    * Reads the document as {@link json} does, passes that to `change`, and applies the difference to what `change` returns.
    * The difference merges like the edit of a browser that was offline since the read, so what others have typed meanwhile
    * stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
+   * @typeParam T - The form that you expect. It is not checked.
    * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return it.
    * @throws QuorateError like {@link write}. If `change` throws, nothing is written, and its error reaches you unchanged.
    * @example
    * await content.edit("notes", (json) => ({ ...json, title: "Menu" }));
    */
-  async edit(
+  async edit<T extends object = Roots>(
     name: string,
-    change: (json: Roots) => Readonly<Roots> | Promise<Readonly<Roots>>,
+    change: (json: T) => NoInfer<Readonly<T> | Promise<Readonly<T>>>,
     options: ApplyOptions = {},
   ): Promise<void> {
     if (typeof change !== "function") throw new TypeError("edit needs a function that returns the new content");
     checkCall(options, APPLY_OPTIONS);
     const request = { ...options, as: "editable" } as const;
     const { base, content } = (await this.parsed<Editable>(name, request))!;
-    const changed = await change(content);
+    // The cast is the caller's claim about the document.
+    const changed = await change(content as T);
     if (!isRoots(changed)) {
       throw new TypeError("the function must return the new content: an object with the roots by name");
     }

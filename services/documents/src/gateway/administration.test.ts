@@ -39,7 +39,7 @@ async function withVersion(t: TestContext) {
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
   const recall = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
-  const loading = { recall, prepareLatest: recall };
+  const loading = { recall, prepareLatest: recall, lastContextOf: () => undefined };
   const options = { documents: store, calls, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
   const administration = new Administration(options);
   // Submit these commands in one batch, so that they all get the same timestamp.

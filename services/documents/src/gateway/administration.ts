@@ -10,7 +10,7 @@ import { contextText } from "../hooks/context.ts";
 import { copyOf } from "../hooks/readable.ts";
 import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
-import type { DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
+import type { Awaitable, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
@@ -49,7 +49,7 @@ const RESTORE_ATTEMPTS = 3;
 export interface AdministrationOptions {
   readonly documents: DocumentStore;
   readonly calls: Pick<StoreCalls, "catchUp" | "execute">;
-  readonly loading: Pick<Loading, "prepareLatest" | "recall">;
+  readonly loading: Pick<Loading, "lastContextOf" | "prepareLatest" | "recall">;
   readonly feed: Pick<ChangeFeed, "hasHook" | "whenDelivered">;
   readonly randomId: () => number;
   /** The context for the `load` and `change` hooks, as JSON. */
@@ -119,7 +119,7 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   async keep(name: string, label: string): Promise<Answer<undefined>> {
-    const { loading, context } = this.options;
+    const [{ loading }, context] = [this.options, this.contextFor(name)];
     const hindrance = await new Promise<Hindrance | undefined>((resolve) => loading.recall(name, context, resolve));
     return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
   }
@@ -151,8 +151,7 @@ export class Administration {
 
   /** Works like {@link delete}, but passes the answer to a callback. */
   beginDelete(name: string, reply: Reply): void {
-    const { loading, context } = this.options;
-    loading.prepareLatest(name, context, (hindrance) => {
+    this.options.loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
       if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
       this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply));
     });
@@ -189,7 +188,7 @@ export class Administration {
       const { restores } = document;
       const update = this.difference(name, version);
       if (update === undefined) return reply({ type: "unavailable" });
-      this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
+      this.calls.execute(this.withContext({ type: "restore", name, versionMs, restores, update }), (outcome) => {
         // Retry at once. The competing restore comes earlier in the log, so this node has already applied it.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
         else reply(answerOf(outcome));
@@ -202,8 +201,8 @@ export class Administration {
   }
 
   private replaceBy(name: string, wanted: Doc, reply: Reply): void {
-    const { documents, loading, context } = this.options;
-    loading.prepareLatest(name, context, (hindrance) => {
+    const { documents, loading } = this.options;
+    loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
       if (hindrance !== undefined) return reply(hindered(hindrance));
       let update: Uint8Array;
       try {
@@ -225,10 +224,9 @@ export class Administration {
    * @param again - Starts over, if the command was based on a state that the document no longer has.
    */
   private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
-    const { feed, context } = this.options;
+    const { feed } = this.options;
     const { name } = command;
-    // A context goes into the replicated log only if a `change` hook needs it there.
-    this.calls.execute(feed.hasHook ? { type: "awaited", command, context } : command, (outcome) => {
+    this.calls.execute(this.withContext(command), (outcome) => {
       if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
       if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
         return this.overwrite({ type: "deleteDamaged", name }, reply, again);
@@ -241,6 +239,16 @@ export class Administration {
         reply({ type: "undelivered", reason: `${done}, but the change hook has yet to store that: ${failure}` });
       });
     });
+  }
+
+  /** Returns the context for the hooks: the caller's, or else that of the user who was last admitted on this node. */
+  private contextFor(name: string): string | undefined {
+    return this.options.context ?? this.options.loading.lastContextOf(name);
+  }
+
+  /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */
+  private withContext(command: Awaitable): DocumentCommand {
+    return this.options.feed.hasHook ? { type: "awaited", command, context: this.contextFor(command.name) } : command;
   }
 
   /**

@@ -138,10 +138,11 @@ export class ChangeFeed {
     this.wait(delivery, this.delayOf(delivery));
   }
 
-  /** Delivers a change that an operator waits for, without a pause for further edits or after a failure. */
+  /** Delivers the change of an `awaited` command, without a pause for further edits or after a failure. */
   onAwaited(name: string): void {
     const delivery = this.deliveries.get(name);
-    if (delivery?.cancel === undefined) return;
+    if (delivery === undefined) return this.onChange(name);
+    if (delivery.cancel === undefined) return;
     delivery.cancel();
     this.wait(delivery, 0);
   }

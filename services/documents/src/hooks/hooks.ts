@@ -46,14 +46,14 @@ export interface LoadRequest {
   readonly context?: unknown;
 }
 
-/** The argument of the `change` hook, which is called after a document was edited, restored, replaced or deleted. */
+/** The argument of the `change` hook, which is called after a document was edited, restored, replaced or deleted, or its row has lost edits. */
 export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
   /**
-   * The context that `authenticate` returned for the last user in `users` who has a context, or the one that was passed
-   * to a later `replace` or `delete`. It is absent if nobody has one, as after a restore by an operator.
+   * The context that `authenticate` returned for the last user in `users` who has a context, or that of a later `replace`,
+   * `delete` or `restore`. It is absent if nobody has one.
    */
   readonly context?: unknown;
   /**
@@ -100,8 +100,9 @@ export interface Hooks {
   readonly authenticate?: ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>) | undefined;
   /**
    * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
-   * cluster does not have the document, before `replace` and `delete`, and at each refresh (`--documents-refresh-ms`). Clients
-   * wait for the result. Several nodes may call the hook for one document, but only one result is applied.
+   * cluster does not have the document. With `--documents-refresh-ms`, it is also called at each refresh, and before each
+   * `change`, `replace` and `delete`. Clients wait for the first result. Several nodes may call the hook for one document, but
+   * only one first result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */

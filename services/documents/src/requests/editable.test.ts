@@ -125,3 +125,13 @@ test("a base gives no right to write, and must be a valid document within the li
   assert.equal(await put({ base, content: {} }), 400);
   assert.equal(await content.text("page"), "one");
 });
+
+test("edit and json take the type of the content", async (t) => {
+  interface Menu {
+    dishes: string[];
+  }
+  const { content } = await start(t);
+  await content.write("menu", { dishes: ["Soup"] });
+  await content.edit<Menu>("menu", (json) => ({ dishes: [...json.dishes, "Dessert"] }));
+  assert.equal((await content.json<Menu>("menu"))?.dishes.join(), "Soup,Dessert");
+});

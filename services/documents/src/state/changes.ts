@@ -14,7 +14,7 @@ export interface PendingChange {
 }
 
 export interface PendingUser {
-  /** The user's name, or "" for an operator who waits until the change is confirmed. */
+  /** The user's name, or "" for an `awaited` command, such as an operator's. */
   readonly user: string;
   readonly version: number;
   /** The user's context as JSON, for the `change` hook. It leaves the state once the user's edits are confirmed. */

@@ -89,6 +89,14 @@ export type Overwrite =
    */
   | { readonly type: "deleteDamaged"; readonly name: string };
 
+/** The commands that can bring a context for the hooks with them. */
+export type Awaitable =
+  | Overwrite
+  /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
+  | ({ readonly type: "restore" } & Restore)
+  /** Counts a document as changed, because its row has lost edits. */
+  | { readonly type: "resend"; readonly name: string };
+
 /** One part of a command that is too long for a single log entry. */
 export interface Part {
   /** A random id that all parts of one command share. */
@@ -111,9 +119,9 @@ export type DocumentCommand =
   | { readonly type: "renewContext"; readonly document: string; readonly user: string; readonly context: string }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
-  | Overwrite
-  /** Executes a command whose caller waits for the `change` hook. That hook is called at once, with this context. */
-  | { readonly type: "awaited"; readonly command: Overwrite; readonly context?: string | undefined }
+  | Awaitable
+  /** Executes a command, and has the `change` hook called at once, with this context. The caller may wait for that. */
+  | { readonly type: "awaited"; readonly command: Awaitable; readonly context?: string | undefined }
   /**
    * Unloads a document, so that it is loaded again at its next use. It has no effect if the document has undelivered
    * changes or a labelled version.
@@ -121,8 +129,6 @@ export type DocumentCommand =
   | { readonly type: "drop"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
-  /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
-  | ({ readonly type: "restore" } & Restore)
   /** One part of a long command. The last part executes the whole command and returns its result. */
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
@@ -143,10 +149,12 @@ const earlierEdit = struct<EarlierEdit>({
   isLoad: option(bool),
 });
 
-const OVERWRITES = {
+const AWAITABLE = {
   delete: [2, { name: text }],
   deleteDamaged: [10, { name: text }],
   replace: [18, { name: text, restores: uint, update: bytes }],
+  restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
+  resend: [20, { name: text }],
 } as const;
 
 /**
@@ -154,10 +162,9 @@ const OVERWRITES = {
  * one in the log halts instead of applying the command.
  */
 const COMMANDS = {
-  ...OVERWRITES,
+  ...AWAITABLE,
   edit: [1, edit],
   keep: [3, { name: text, label: text }],
-  restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
   earlierEdits: [7, { edits: list(earlierEdit) }],
   edits: [17, { edits: list(struct<Edit>({ ...edit, author, load })) }],
@@ -166,7 +173,7 @@ const COMMANDS = {
   revokeDocument: [11, { document: text }],
   renewContext: [12, { document: text, user: text, context: text }],
   drop: [16, { name: text }],
-  awaited: [19, { command: union<Overwrite>(OVERWRITES), context: option(text) }],
+  awaited: [19, { command: union<Awaitable>(AWAITABLE), context: option(text) }],
 } as const;
 
 function upgraded({ isLoad, ...rest }: EarlierEdit): Edit {

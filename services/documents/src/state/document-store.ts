@@ -24,6 +24,7 @@ import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kerne
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes, type Receipt } from "./changes.ts";
 import {
+  type Awaitable,
   commandCodec,
   type DocumentCommand,
   type DocumentResult,
@@ -31,7 +32,6 @@ import {
   type EditResult,
   isKnown,
   type Load,
-  type Overwrite,
   type Replace,
   type Restore,
   resultCodec,
@@ -68,7 +68,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Called whenever this node unloads a document. It is not part of the replicated state. */
   onUnload: (name: string) => void = () => {};
-  /** Called whenever an operator begins to wait for the `change` hook. It is not part of the replicated state. */
+  /** Called whenever a change is to be delivered at once. It is not part of the replicated state. */
   onAwaited: (name: string) => void = () => {};
   /** Called whenever this node applies a confirmation of the `change` hook. It is not part of the replicated state. */
   onDelivered: (receipt: Receipt) => void = () => {};
@@ -319,12 +319,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  private awaited(command: Overwrite, context: string | undefined, timeMs: number): EditResult {
+  private awaited(command: Awaitable, context: string | undefined, timeMs: number): EditResult {
     const { name } = command;
     if (this.documents.get(name)?.isUnloaded === true) return UNLOADED;
     const result = this.change(command, timeMs);
     // A deletion that the application has not stored yet may be repeated, to wait for it again or to renew its context.
-    const isRepeated = result.type === "refused" && result.reason === "notFound" && this.changes.pending.has(name);
+    const isMissing = result.type === "refused" && result.reason === "notFound";
+    const isRepeated = isMissing && command.type !== "restore" && this.changes.pending.has(name);
     if (result.type === "refused" && !isRepeated) return result;
     this.changes.markAwaited(name, context);
     this.onAwaited(name);
@@ -350,6 +351,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     if (command.type === "drop") return this.drop(command.name, timeMs);
     if (command.type === "replace") return this.replace(command, timeMs);
+    if (command.type === "resend") {
+      if (this.isLoaded(command.name)) this.changes.add(command.name, "", timeMs);
+      return DONE;
+    }
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);

@@ -5,13 +5,16 @@ import { test, type TestContext } from "node:test";
 
 import { ValueLost } from "@quorate/consensus";
 import { textOf } from "@quorate/crdt/document";
+import { encode } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
 
 import { DocumentContent } from "../client/content.ts";
 import type { Hooks } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
+import { TOO_LARGE } from "../rooms/editing.ts";
 import { openWithYWebsocket, type ServiceOptions, startDocuments } from "../service.fixture.ts";
+import { commandCodec } from "../state/commands.ts";
 
 const NEVER = 3_600_000;
 
@@ -121,7 +124,7 @@ for (const isRowWritten of [false, true]) {
 test("a replacement also deletes what was stored since the instance last read the row", async (t) => {
   const table = new Table();
   table.rows.set("page", pageOf("old"));
-  const { content, administration, stored } = await start(t, table.hooks, { documentsRefreshMs: 0 });
+  const { content, administration, stored } = await start(t, table.hooks, { documentsRefreshMs: NEVER });
   await content.text("page");
   table.rows.set("page", pageOf("stored elsewhere"));
   await administration.replace("page", pageOf("new"));
@@ -159,21 +162,146 @@ test("a document is refreshed while the loads of many others hang", async (t) =>
   await until(() => textOf(documents.read("page")) === "stored elsewhere");
 });
 
-test("the read before an operator's change gets the context of the last admitted user", async (t) => {
+test("an operator's command takes the last user's context into the log, and leaves it in place for refreshes", async (t) => {
   const table = new Table();
   table.rows.set("page", pageOf("old"));
-  const contexts = new Set<unknown>();
-  const { url, administration, stored } = await start(t, {
-    ...table.hooks,
+  const [loads, logged]: [unknown[], unknown[]] = [[], []];
+  const { url, administration, content, documents, stored } = await start(t, {
     authenticate: () => ({ user: "ann", access: "write", context: "tenant" }),
-    load: (request) => (contexts.add(request.context), table.hooks.load(request)),
+    load: (request) => (loads.push(request.context), table.hooks.load(request)),
+    // The leader may be another node, which knows only what the log has told it.
+    change: (given) => (logged.push(documents.changes.contextOf("page")), table.hooks.change(given)),
   });
   const { provider } = openWithYWebsocket(t, url, "page");
   await until(() => provider.synced);
-  await administration.replace("page", pageOf("new"));
-  await administration.delete("page");
+  await administration.guardedBy(() => true, "operator").replace("page", pageOf("new"));
+  await until(() => loads.at(-1) === "tenant");
+  loads.length = 0;
+  await administration.restore("page", (await content.versions("page"))![0]!.timeMs);
   await stored();
-  assert.deepEqual([table.text("page"), [...contexts]], ["", ["tenant"]]);
+  await administration.replace("page", pageOf("newer"));
+  await administration.delete("page");
+  assert.deepEqual(logged, ['"operator"', '"tenant"', '"tenant"', '"tenant"']);
+  assert.deepEqual([table.text("page"), new Set(loads)], ["", new Set(["tenant"])]);
+});
+
+test("without refreshes, a loaded document is replaced and deleted without a call of load", async (t) => {
+  const load = t.mock.fn(() => pageOf("template"));
+  const { administration, content } = await start(t, { load, change() {} }, { documentsRefreshMs: 0 });
+  const givenUp = administration.guardedBy(() => false);
+  await Promise.all([content.text("page"), givenUp.replace("page", pageOf("new"))]);
+  assert.equal((await givenUp.replace("page", pageOf("new"))).type, "unavailable");
+  assert.equal(await content.text("page"), "template");
+  assert.deepEqual([(await administration.delete("page")).type, load.mock.callCount()], ["done", 1]);
+});
+
+test("a replacement for which the node has no memory is refused", async (t) => {
+  const { administration, content, documents } = await start(t, {});
+  await content.apply("page", pageOf("old"));
+  t.mock.method(documents, "hasRoomFor", () => false);
+  assert.deepEqual(await administration.replace("page", pageOf("new")), { type: "refused", reason: TOO_LARGE });
+  assert.equal(await content.text("page"), "old");
+});
+
+test("a missing version is not restored, even while a change is undelivered", async (t) => {
+  const { documents } = await start(t, {});
+  documents.changes.add("page", "", 1);
+  const command = { type: "restore", name: "page", versionMs: 1, restores: 0, update: pageOf() } as const;
+  assert.equal(documents.apply(encode(commandCodec, { type: "awaited", command }), { timeMs: 1 }).type, "refused");
+});
+
+/** Opens "page" in an editor. `refreshes` waits until `load` has been called a few more times. */
+async function startEditing(t: TestContext, hooks: Required<Pick<Hooks, "load" | "change">>) {
+  const load = t.mock.fn(hooks.load!);
+  const started = await start(t, { ...hooks, load }, { documentsRefreshMs: 5, onHookFailure() {} });
+  const { provider, doc } = openWithYWebsocket(t, started.url, "page");
+  await until(() => provider.synced);
+  const refreshes = async (): Promise<void> => {
+    const calls = load.mock.callCount();
+    await until(() => load.mock.callCount() >= calls + 5);
+  };
+  return { ...started, doc, refreshes };
+}
+
+for (const loss of ["an insertion", "a deletion", "everything", "all but the template"]) {
+  test(`a row that has lost ${loss} is stored again, once`, async (t) => {
+    const table = new Table();
+    const template = loss === "all but the template" ? { title: "Untitled" } : undefined;
+    const load: Hooks["load"] = (request) => table.hooks.load(request) ?? template;
+    const { content, doc, refreshes } = await startEditing(t, { ...table.hooks, load });
+    await content.apply("page", pageOf("one", "two"));
+    await until(() => table.changes === 1 && doc.getXmlFragment("default").length === 2);
+    const backup = table.rows.get("page")!;
+    if (loss === "a deletion") doc.getXmlFragment("default").delete(0);
+    else paragraphOf(doc, 0).insert(0, "typed ");
+    await until(() => table.changes === 2);
+    const text = table.text("page");
+    for (const changes of [3, 4]) {
+      await refreshes();
+      if (loss.startsWith("a ") || loss.startsWith("an ")) table.rows.set("page", backup);
+      else table.rows.delete("page");
+      await until(() => table.changes === changes);
+    }
+    await refreshes();
+    assert.deepEqual([table.text("page"), table.changes], [text, 4]);
+  });
+}
+
+test("a document whose row is damaged is kept until the repaired row has it", async (t) => {
+  const table = new Table();
+  const { content, documents, stored } = await startEditing(t, table.hooks);
+  await content.apply("page", pageOf("edited"));
+  await stored();
+  table.rows.set("page", Uint8Array.of(255, 255));
+  await until(() => !documents.mayDrop("page"));
+  table.rows.delete("page");
+  await stored();
+  assert.equal(table.text("page"), "edited");
+});
+
+test("a merged row, JSON that is no template, and the removed row of a deleted document are not stored again", async (t) => {
+  let row: Awaited<ReturnType<NonNullable<Hooks["load"]>>> = mergedRow();
+  const change = t.mock.fn(() => (row = undefined));
+  const { administration, refreshes } = await startEditing(t, { load: () => row, change });
+  await refreshes();
+  row = { title: "stored elsewhere" };
+  await refreshes();
+  assert.equal(change.mock.callCount(), 0);
+  await administration.delete("page");
+  await refreshes();
+  assert.equal(change.mock.callCount(), 1);
+});
+
+test("a read that a store has overtaken does not count as a loss", async (t) => {
+  const table = new Table();
+  let [isSlow, answer]: [boolean, (() => void)?] = [false];
+  const load: Hooks["load"] = (request) => {
+    const row = table.hooks.load(request);
+    return isSlow && answer === undefined ? new Promise((resolve) => (answer = () => resolve(row))) : row;
+  };
+  const { doc, stored, refreshes } = await startEditing(t, { ...table.hooks, load });
+  Y.applyUpdate(doc, pageOf("one"));
+  await until(() => table.changes === 1);
+  await stored();
+  isSlow = true;
+  await until(() => answer);
+  Y.applyUpdate(doc, pageOf("two"));
+  await until(() => table.changes === 2);
+  await stored();
+  answer!();
+  await refreshes();
+  assert.equal(table.changes, 2);
+});
+
+test("a document is stored again only once if load never returns what was stored", async (t) => {
+  const change = t.mock.fn();
+  const { content, refreshes } = await startEditing(t, { load: () => undefined, change });
+  await content.apply("page", pageOf("one"));
+  await until(() => change.mock.callCount() === 2);
+  await content.apply("page", pageOf("two"));
+  await until(() => change.mock.callCount() >= 3);
+  await refreshes();
+  assert.equal(change.mock.callCount(), 3);
 });
 
 test("the last user's context is masked when the read before an operator's change fails", async (t) => {
@@ -291,7 +419,7 @@ test("a replacement does not rely on a read that began before it", async (t) => 
     const row = table.hooks.load(request);
     return answer === undefined ? new Promise((resolve) => (answer = () => resolve(row))) : row;
   };
-  const { administration, content } = await start(t, { ...table.hooks, load }, { documentsRefreshMs: 0 });
+  const { administration, content } = await start(t, { ...table.hooks, load }, { documentsRefreshMs: NEVER });
   const reading = content.text("page");
   await until(() => answer);
   table.rows.set("page", pageOf("stored elsewhere"));
@@ -326,7 +454,11 @@ test("a row that another instance has changed is merged, whether this one has la
 
 test("a document can be deleted although the disk has lost it, so that its row cannot be merged", async (t) => {
   const table = new Table();
-  const { administration, content, documents } = await start(t, { load: table.hooks.load }, { documentsRefreshMs: 0 });
+  const { administration, content, documents } = await start(
+    t,
+    { load: table.hooks.load },
+    { documentsRefreshMs: NEVER },
+  );
   await content.apply("page", pageOf("old"));
   table.rows.set("page", pageOf("stored"));
   t.mock.method(documents, "read", (): never => {

@@ -5,16 +5,18 @@
  * loaded document is also _refreshed_: its row is read again, and whatever another instance of the application has
  * stored there is merged in.
  *
- * A row is only ever merged. Nothing is concluded from what it lacks, because one state has many valid encodings, and a
- * read may be outdated. To replace a document, the application calls `replace`, which makes an edit like any other.
+ * A row is only ever merged, so what it lacks is never removed from the document. Instead, the document is stored again,
+ * because the database may have lost a write. To replace a document, the application calls `replace`, which makes an edit
+ * like any other.
  */
 
 import { ValueLost } from "@quorate/consensus";
 import { covers, diffUpdate, idsOf } from "@quorate/crdt/document";
-import { crc32c } from "@quorate/kernel";
+import { crc32c, utf8 } from "@quorate/kernel";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
-import { contextField, messageOf, withoutContext } from "../hooks/context.ts";
+import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
+import { contextField, messageOf } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { DocumentChange, LoadRequest } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
@@ -24,10 +26,13 @@ import type { DocumentStore } from "../state/document-store.ts";
 import type { DroppingOptions } from "./dropping.ts";
 import { idsIn, rememberIds } from "./known-ids.ts";
 import { Refreshes } from "./refreshes.ts";
-import { merged, rowOf } from "./rows.ts";
+import { isBehind, merged, rowOf } from "./rows.ts";
 
 export interface LoadingOptions
-  extends Pick<HookCallsOptions, "clock" | "hookMs" | "onHookFailure">, Pick<DroppingOptions, "unloadMs"> {
+  extends
+    Pick<HookCallsOptions, "clock" | "hookMs" | "onHookFailure">,
+    Pick<DroppingOptions, "unloadMs">,
+    Pick<ChangeFeedOptions, "change"> {
   readonly documents: DocumentStore;
   readonly load?: HookCall<LoadRequest, unknown> | undefined;
   /** Interval at which the rows of documents in use are read again. Default: 0, which means never. */
@@ -68,8 +73,12 @@ interface Watch {
     /** How often the document had been unloaded when it was known to include the row. Undefined if that is not known. */
     readonly unloads: number | undefined;
   };
-  /** How many calls of the hook have begun since it last returned or threw. A call that has timed out may still be running. */
-  unanswered: number;
+  /** The row and the document's stamp when they were last compared, so that an idle document is compared only once. */
+  compared?: { readonly row: Uint8Array; readonly stamp: string };
+  /** Whether the document was stored again, and no read has found the row complete since. */
+  isResent: boolean;
+  /** Whether a call of the hook has begun since it last returned or threw. A call that has timed out may still be running. */
+  isUnanswered: boolean;
 }
 
 export const UNAVAILABLE: Hindrance = {
@@ -82,6 +91,8 @@ const NO_HOOK: Hindrance = { ...NOT_LOADED, cause: "it was unloaded, and this no
  * From this size on, a row's Yjs ids are cached when it is loaded, because decoding it again would take milliseconds.
  */
 const LARGE_BYTES = 64 << 10;
+/** After a call of the hook that gets no answer, the next refresh waits for this many times the hook's timeout. */
+const UNANSWERED_TIMEOUTS = 3;
 
 export class Loading {
   private readonly options: LoadingOptions;
@@ -110,26 +121,30 @@ export class Loading {
    * document can be used. The node must have caught up with the log.
    */
   prepare(name: string, context: string | undefined, reply: OnLoaded): void {
-    const { documents, load, clock } = this.options;
-    if (load === undefined) return reply(undefined);
-    const known = this.noteUse(name, context);
-    const askedMs = this.watches.get(name)?.askedMs ?? Infinity;
-    if (documents.isLoaded(name) && clock.now() - askedMs < this.refreshMs) return reply(undefined);
-    // If only a refresh has failed, the document is still served, so that an outage of the database stops no editor.
-    this.read(name, known, (hindrance) => reply(documents.isLoaded(name) ? undefined : hindrance));
+    const watch = this.noteUse(name);
+    if (watch !== undefined) watch.context = context ?? watch.context;
+    this.readIfDue(name, context ?? watch?.context, reply);
+  }
+
+  /** Returns the context of the user who was last admitted to a document on this node, if documents are refreshed. */
+  lastContextOf(name: string): string | undefined {
+    return this.watches.get(name)?.context;
   }
 
   /**
-   * Catches up with the log and reads the row, even if the document is loaded. Unlike {@link prepare}, it reports it if
-   * that fails. The document then has everything that anybody had stored before the call.
+   * Catches up with the log and loads a document for an operator's command. If documents are refreshed, it reads the row even
+   * if the document is loaded, and unlike {@link prepare}, reports it if that fails. The document then has everything that
+   * anybody had stored before the call.
    */
   prepareLatest(name: string, context: string | undefined, reply: OnLoaded): void {
     this.calls.catchUp((isCurrent) => {
       if (!isCurrent) return reply(UNAVAILABLE);
       const { documents, load } = this.options;
       if (load === undefined) return reply(documents.documents.get(name)?.isUnloaded === true ? NO_HOOK : undefined);
-      const known = this.noteUse(name, context);
-      const read = (): void => this.read(name, known, reply);
+      this.noteUse(name);
+      // Without refreshes, nobody else writes the rows, so the cluster has all that a loaded document's row has.
+      if (this.refreshMs === 0) return this.readIfDue(name, context, reply);
+      const read = (): void => this.read(name, context, reply);
       // A call that is already running may have read the row before the latest edits were stored.
       const waiting = this.running.get(name);
       if (waiting === undefined) read();
@@ -150,9 +165,9 @@ export class Loading {
   recall(name: string, context: string | undefined, reply: OnLoaded): void {
     const { documents, unloadMs = 0 } = this.options;
     const isMissing = !documents.isLoaded(name) && (unloadMs > 0 || documents.unloadsOf(name) > 0);
-    if (isMissing) return this.prepare(name, context, reply);
-    this.noteUse(name, context);
-    reply(undefined);
+    this.noteUse(name);
+    if (isMissing) this.readIfDue(name, context, reply);
+    else reply(undefined);
   }
 
   /**
@@ -180,18 +195,23 @@ export class Loading {
         };
         hook(withContent({ ...request, users, version, isDeleted, update }), onStored, fail);
       };
-      // A change by an operator may have no context. The row is then read with that of the last user, as in a refresh.
-      const borrowed = context === undefined ? watch.context : undefined;
-      load({ ...request, ...contextField(borrowed) }, onRow, (error) => fail(withoutContext(error, borrowed)));
+      load(request, onRow, fail);
     };
   }
 
-  /** Notes that somebody uses a document. Returns the context for `load`: the caller's, or else the last user's. */
-  private noteUse(name: string, context: string | undefined): string | undefined {
+  /** Notes that somebody uses a document. Returns its watch, if documents are refreshed. */
+  private noteUse(name: string): Watch | undefined {
     this.options.onUse?.(name);
-    if (this.refreshMs === 0) return context;
-    const watch = this.watchOf(name);
-    return (watch.context = context ?? watch.context);
+    return this.refreshMs === 0 || this.options.load === undefined ? undefined : this.watchOf(name);
+  }
+
+  private readIfDue(name: string, context: string | undefined, reply: OnLoaded): void {
+    const { documents, load, clock } = this.options;
+    const askedMs = this.watches.get(name)?.askedMs ?? Infinity;
+    if (load === undefined || (documents.isLoaded(name) && clock.now() - askedMs < this.refreshMs))
+      return reply(undefined);
+    // If only a refresh has failed, the document is still served, so that an outage of the database stops no editor.
+    this.read(name, context, (hindrance) => reply(documents.isLoaded(name) ? undefined : hindrance));
   }
 
   /** Refreshes the open documents, and forgets those that are no longer in use. */
@@ -212,8 +232,8 @@ export class Loading {
     const watch = this.watches.get(name);
     if (watch === undefined || !isOpen(name) || this.running.has(name)) return false;
     // A call that has timed out may still wait in the application's pool, so more of them would only pile up there. It may
-    // also never end, so the hook is still called again, after a pause that doubles each time.
-    if (watch.unanswered > 0 && clock.now() - watch.askedMs < hookMs * 2 ** watch.unanswered) return false;
+    // also never end, so the hook is still called again, after a pause.
+    if (watch.isUnanswered && clock.now() - watch.askedMs < UNANSWERED_TIMEOUTS * hookMs) return false;
     this.read(name, watch.context, end);
     return true;
   }
@@ -226,6 +246,7 @@ export class Loading {
     const all = [reply];
     this.running.set(name, all);
     const [unloads, wasLoaded] = [documents.unloadsOf(name), documents.isLoaded(name)];
+    const stamp = this.confirmedStampOf(name);
     const end: OnLoaded = (hindrance) => {
       this.running.delete(name);
       // If the document was unloaded while the hook ran, the hook may have returned a row without the latest edits. The
@@ -245,6 +266,9 @@ export class Loading {
       if (documents.unloadsOf(name) !== unloads || documents.isLoaded(name) !== wasLoaded) return end(undefined);
       let step: Step | undefined;
       try {
+        // The row must have the whole document only if the application had confirmed all of it before the read began.
+        if (stamp !== undefined && stamp === this.confirmedStampOf(name))
+          this.resendIfLost(name, content, stamp, context);
         step = wasLoaded ? this.refreshStep(name, content) : this.loadStep(name, rowOf(content));
       } catch (error) {
         if (!(error instanceof ValueLost)) return fail((error as Error).message);
@@ -273,17 +297,47 @@ export class Loading {
     this.hooks.call("load", this.watchedLoad(name), request, { context, reply: onContent, onFailure });
   }
 
+  /** Returns the stamp of a loaded document, if the `change` hook has confirmed all of its changes. */
+  private confirmedStampOf(name: string): string | undefined {
+    const { documents, change } = this.options;
+    const isConfirmed = change !== undefined && documents.isLoaded(name) && !documents.changes.pending.has(name);
+    return isConfirmed ? documents.documents.get(name)!.stamp : undefined;
+  }
+
+  /**
+   * Has the `change` hook called again if the row has lost edits, as after a failover of the database. The document then
+   * counts as changed, so it is not dropped before the row has them again.
+   */
+  private resendIfLost(name: string, content: unknown, stamp: string, context: string | undefined): void {
+    const [{ documents }, watch] = [this.options, this.watches.get(name)];
+    const row = content instanceof Uint8Array ? content : utf8(JSON.stringify(content ?? null));
+    if (watch === undefined || (watch.compared?.stamp === stamp && isSame(watch.compared.row, row))) return;
+    // The application may have removed the row of a deleted document.
+    const isRemoved = (content ?? undefined) === undefined && !documents.documents.get(name)!.exists;
+    const isLost = !isRemoved && isBehind(content, documents.read(name));
+    // If storing again has not helped, `load` does not return what `change` gets, and more calls would never end.
+    const isNew = isLost && !watch.isResent;
+    watch.compared = { row, stamp };
+    watch.isResent = isLost;
+    if (!isNew) return;
+    this.calls.execute({ type: "awaited", command: { type: "resend", name }, context }, ({ type }) => {
+      if (type === "done") return;
+      delete watch.compared;
+      watch.isResent = false;
+    });
+  }
+
   /** Returns the `load` hook in a form that notes when it is called and when it answers, even after its timeout. */
   private watchedLoad(name: string): HookCall<LoadRequest, unknown> {
     const [{ load, clock }, watch] = [this.options, this.watches.get(name)];
     if (watch === undefined) return load!;
     const noting = (answer: (value: unknown) => void) => (value: unknown) => {
-      watch.unanswered = 0;
+      watch.isUnanswered = false;
       answer(value);
     };
     return (request, reply, fail) => {
       watch.askedMs = clock.now();
-      watch.unanswered++;
+      watch.isUnanswered = true;
       load!(request, noting(reply), noting(fail));
     };
   }
@@ -321,7 +375,7 @@ export class Loading {
   private watchOf(name: string): Watch {
     const known = this.watches.get(name);
     if (known !== undefined) return known;
-    const watch = { context: undefined, askedMs: -Infinity, unanswered: 0 };
+    const watch = { context: undefined, askedMs: -Infinity, isResent: false, isUnanswered: false };
     this.watches.set(name, watch);
     return watch;
   }

@@ -66,13 +66,13 @@ for (const hangMs of [5000, Infinity]) {
   });
 }
 
-test("calls that never end do not pile up, and their document is still refreshed when the database is back", (t) => {
+test("calls that never end are repeated less often, and their document is refreshed soon after the database is back", (t) => {
   let isDown = true;
   const { seen, pass } = open(t, 1, () => (isDown ? Infinity : 20));
-  pass(600_000);
-  assert.equal(seen.running, 5);
+  pass(500_000);
+  assert.equal(seen.running, 17);
   isDown = false;
-  pass(60_000);
+  pass(30_000);
   assert.equal(seen.askedMs[0]!.at(-1), Date.now());
 });
 

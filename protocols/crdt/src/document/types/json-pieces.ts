@@ -32,7 +32,8 @@ const KEY_PASSES = [0, 1, 2, 3].map((at): Pass => {
   const keysIn = (pieces: readonly Piece[]) => pieces.map(({ keys }) => keys[at] ?? keys.at(-1)!);
   return (old, wanted) => matchesOf(keysIn(old), keysIn(wanted));
 });
-const TEXT_PASSES: readonly Pass[] = [unchangedPairs, similarPairs, ...KEY_PASSES];
+/** The second `similarPairs` finds counterparts for paragraphs whose exact copy has turned out to be elsewhere. */
+const TEXT_PASSES: readonly Pass[] = [equalEnds, similarPairs, similarPairs, ...KEY_PASSES];
 
 /**
  * Pairs old pieces with new ones, keeping their order. The first pass matches pieces with exactly the same content.
@@ -58,26 +59,17 @@ export function align<Old extends Piece, New extends Piece>(
   return parts.flat();
 }
 
-/**
- * Matches the pieces that are certainly unchanged. An empty or a repeated paragraph is not among them, because matching
- * the wrong occurrence would separate the edited paragraphs around it from their counterparts.
- */
-function unchangedPairs(old: readonly Piece[], wanted: readonly Piece[]): Matches {
-  const [from, to] = [old.map(({ keys }) => keys[0]!), wanted.map(({ keys }) => keys[0]!)];
-  const [start, end] = commonEnds(from, to);
-  const distinctive = (keys: string[], pieces: readonly Piece[], side: string): string[] => {
-    const counts = new Map<string, number>();
-    for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-    return keys.map((key, at) => {
-      const isAtEnds = at < start || at >= keys.length - end;
-      return isAtEnds || (counts.get(key) === 1 && pieces[at]!.text !== "") ? key : side;
-    });
-  };
-  return matchesOf(distinctive(from, old, "old"), distinctive(to, wanted, "wanted"));
+/** Matches the unchanged pieces at the start and at the end, because most writes change little. */
+function equalEnds(old: readonly Piece[], wanted: readonly Piece[]): Matches {
+  return matchesOf(
+    old.map(({ keys }) => keys[0]!),
+    wanted.map(({ keys }) => keys[0]!),
+    () => [],
+  );
 }
 
 /** Returns the indexes of equal keys. The common start and end are matched first, because most writes change little. */
-function matchesOf(old: string[], wanted: string[]): Matches {
+function matchesOf(old: string[], wanted: string[], matchMiddle = commonSubsequence): Matches {
   const [start, end] = commonEnds(old, wanted);
   const numbers = new Map<string, number>();
   const middleOf = (keys: string[]): number[] =>
@@ -85,7 +77,7 @@ function matchesOf(old: string[], wanted: string[]): Matches {
       if (!numbers.has(key)) numbers.set(key, numbers.size);
       return numbers.get(key)!;
     });
-  const middle = commonSubsequence(middleOf(old), middleOf(wanted));
+  const middle = matchMiddle(middleOf(old), middleOf(wanted));
   const [oldEnd, newEnd] = [old.length - end, wanted.length - end];
   return [
     ...Array.from({ length: start }, (_, at) => [at, at] as const),

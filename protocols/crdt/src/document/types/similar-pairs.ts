@@ -32,19 +32,26 @@ const WORDLESS = 0.01;
 /** Returns the indexes of corresponding paragraphs, which ascend in both lists. */
 export function similarPairs(old: readonly Paragraph[], wanted: readonly Paragraph[]): Chain["pair"][] {
   const wantedWords = wanted.map(wordsIn);
+  const copies = copiesOf(old, wanted);
+  const taken = new Set(copies.values());
   const occurrences = new Map<string, { readonly places: number[]; seen: number }>();
   for (const [place, words] of wantedWords.entries()) {
-    for (const word of words) {
+    for (const word of taken.has(place) ? [] : words) {
       const known = occurrences.get(word);
       if (known === undefined) occurrences.set(word, { places: [place], seen: 0 });
       else known.places.push(place);
     }
   }
   const chains = new Chains(wanted.length);
+  /** How far the last unchanged paragraph has moved. Those after it have probably moved as far. */
+  let shift = 0;
   for (const [at, paragraph] of old.entries()) {
-    const words = wordsIn(paragraph);
-    const candidates = new Set<number>();
-    for (const word of words) {
+    const copy = copies.get(at);
+    if (copy !== undefined) shift = copy - at;
+    const words = copy === undefined ? wordsIn(paragraph) : wantedWords[copy]!;
+    const candidates = new Set(at + shift < wanted.length ? [at + shift] : []);
+    // An unchanged paragraph is compared only with its copy, which keeps a large document with few changes fast.
+    for (const word of copy === undefined ? words : []) {
       const known = occurrences.get(word);
       if (known === undefined) continue;
       const rank = known.seen++;
@@ -53,7 +60,9 @@ export function similarPairs(old: readonly Paragraph[], wanted: readonly Paragra
     // Go from right to left, so that no chain uses this old paragraph twice.
     for (const place of [...candidates].toSorted((a, b) => b - a)) {
       if (paragraph.keys.at(-1) !== wanted[place]!.keys.at(-1)) continue;
-      const similarity = similarityOf(words, wantedWords[place]!) * (paragraph.text === "" ? WORDLESS : 1);
+      const isEqual = paragraph.keys[0] === wanted[place]!.keys[0];
+      const similarity =
+        paragraph.text === "" ? Number(isEqual) * WORDLESS : similarityOf(words, wantedWords[place]!, isEqual);
       if (similarity === 0) continue;
       const before = chains.heaviestBefore(place);
       chains.add({ pair: [at, place], weight: (before?.weight ?? 0) + similarity, before });
@@ -63,6 +72,21 @@ export function similarPairs(old: readonly Paragraph[], wanted: readonly Paragra
   for (let chain = chains.heaviestBefore(wanted.length); chain !== undefined; chain = chain.before)
     pairs.push(chain.pair);
   return pairs.toReversed();
+}
+
+/** Returns the new place of each old paragraph whose exact content occurs once in each list. */
+function copiesOf(old: readonly Paragraph[], wanted: readonly Paragraph[]): ReadonlyMap<number, number> {
+  const singlesIn = (paragraphs: readonly Paragraph[]) => {
+    const places = new Map<string, number | undefined>();
+    for (const [at, { keys }] of paragraphs.entries()) places.set(keys[0]!, places.has(keys[0]!) ? undefined : at);
+    return places;
+  };
+  const [places, copies] = [singlesIn(wanted), new Map<number, number>()];
+  for (const [key, at] of singlesIn(old)) {
+    const place = places.get(key);
+    if (at !== undefined && place !== undefined) copies.set(at, place);
+  }
+  return copies;
 }
 
 /** A Fenwick tree of chains, by the place of their last new paragraph. */
@@ -93,9 +117,13 @@ function wordsIn({ keys, text = "" }: Paragraph): ReadonlySet<string> {
   return new Set(text.toLowerCase().match(WORD) ?? [keys[0]!]);
 }
 
-/** Returns Dice's coefficient, which is 1 for the same words. Returns 0 for unrelated paragraphs. */
-function similarityOf(one: ReadonlySet<string>, other: ReadonlySet<string>): number {
+/**
+ * Returns 0 for unrelated paragraphs. Otherwise the number of shared words decides, and then how little else
+ * differs. The result is a logarithm, so that one long paragraph does not outweigh several short ones.
+ */
+function similarityOf(one: ReadonlySet<string>, other: ReadonlySet<string>, isEqual: boolean): number {
   let shared = 0;
   for (const word of one) if (other.has(word)) shared++;
-  return shared < LEAST_SHARE * Math.min(one.size, other.size) ? 0 : (2 * shared) / (one.size + other.size);
+  if (shared < LEAST_SHARE * Math.min(one.size, other.size)) return 0;
+  return Math.log2(1 + shared + (isEqual ? 1 : shared / (one.size + other.size)));
 }

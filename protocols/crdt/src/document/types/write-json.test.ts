@@ -139,6 +139,10 @@ test("a document of Yjs 14 is read with all of its values, and written in its ow
 const lines = (...all: string[]) =>
   page(...all.map((line) => (line === "" ? { type: "paragraph" } : paragraph(text(line)))));
 
+/** Lines of which most are repeated, as in a form. */
+const rows = (from: number, to: number) =>
+  Array.from({ length: to - from }, (_, at) => [`Guest${from + at}`, "comes", "eats meat", "needs a room"]).flat();
+
 function lineAt(editor: Y.Doc, at: number): Y.XmlText {
   return (editor.getXmlFragment("default").get(at) as Y.XmlElement).get(0) as Y.XmlText;
 }
@@ -152,6 +156,11 @@ test("an edited paragraph is recognised by its words, whatever is removed or add
     [["今日は銀行に行く", "今日は家賃を払う"], 1, ["今日は家賃を必ず払う"], 0],
     [["Title", "helo"], 1, ["The title", "hello"], 1],
     [[ann, "Done", rent, "Done", "The end"], 2, [`${rent} today`, "Done", "The very end"], 0],
+    [["Summary", "one twoo", "three fourr", "five sixx"], 2, ["one two", "three four", "five six", "Summary"], 1],
+    [["Call Ann"], 0, ["Call Bob", "Call Ann about the new offer tomorrow morning"], 1],
+    [["Rent", "pay the rent tooday"], 1, ["pay the rent today"], 0],
+    [["Intro text", "Budget", "the costs"], 1, ["Budget", "Intro text.", "New", "Budget 2027", "the costs."], 3],
+    [[...rows(40, 100), "End"], 120, [...rows(0, 100), "The end"], 280],
   ];
   for (const [before, from, after, to] of cases) {
     const editor = new Y.Doc();

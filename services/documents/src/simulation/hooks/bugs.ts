@@ -202,6 +202,15 @@ export const BUGS: readonly HooksBug[] = [
       store.mayDrop = (name) => store.isLoaded(name);
     },
   },
+  {
+    name: "ignores-lost-commits",
+    sentence: "an instance stores a document again when its row has lost edits",
+    breaks: ["row-resent"],
+    ...SEARCH,
+    inInstance({ gateway }) {
+      gateway.admission["loading"]["resendIfLost"] = () => {};
+    },
+  },
 ];
 
 function alterEdits(store: DocumentStore, alter: (edit: Edit) => Edit): void {

@@ -16,6 +16,8 @@ export interface InstanceOptions extends Pick<GatewayOptions, "load" | "change" 
   readonly random: Random;
   /** Called with each edit and deletion that the instance has applied, except for what it has loaded. */
   readonly onEdit: (name: string, update: Uint8Array) => void;
+  /** Called when the instance stores a document again, because it has found the row incomplete. */
+  readonly onResend: (name: string) => void;
 }
 
 /** The longest time that the log takes for a command or a read. */
@@ -27,7 +29,7 @@ export class Instance {
   /** The documents that count as open in an editor. They are refreshed, and are not dropped. */
   readonly open: Set<string> = new Set();
 
-  constructor(run: Run, { random, onEdit, ...hooks }: InstanceOptions) {
+  constructor(run: Run, { random, onEdit, onResend, ...hooks }: InstanceOptions) {
     const { store } = this;
     const clock = clockOf(run);
     // The cast is safe, because the gateway's commands and reads are redirected below, and it needs nothing else here.
@@ -55,14 +57,16 @@ export class Instance {
     this.gateway = gateway;
     gateway.rooms.isOpen = (name) => this.open.has(name);
     gateway.calls.catchUp = (reply) => void clock.after(random.below(LOG_MS), () => reply(true));
+    let version = 0;
     gateway.calls.execute = (command, reply) => {
+      if (command.type === "awaited" && command.command.type === "resend") onResend(command.command.name);
       clock.after(random.below(LOG_MS), () => {
+        version = store.changes.version;
         const result = store.apply(encode(commandCodec, command), { timeMs: Math.floor(run.now) });
         reply({ type: "done", result });
       });
     };
     const { onUpdate } = store;
-    let version = 0;
     store.onUpdate = (name, update) => {
       // A load is the only update that does not count as a change.
       if (store.changes.version > version) onEdit(name, update);

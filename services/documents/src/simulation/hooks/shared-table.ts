@@ -7,6 +7,8 @@
  *
  * Half of the pages get one backup again and again, by calls that may overlap. The others are overwritten in _rounds_: some
  * instances make the same call, and the next round, with other content, begins only when all of them have succeeded.
+ *
+ * Sometimes a row loses its commits, as in a failover of the database, while an instance has the page open.
  */
 
 import { covers, Doc, idsOf, mergeUpdates, SharedArray, SharedText } from "@quorate/crdt/document";
@@ -24,6 +26,7 @@ export const TABLE_GUARANTEES: readonly Guarantee[] = [
   { name: "row-keeps", sentence: "a row that instances share gets every acknowledged edit, and no other change" },
   { name: "row-once", sentence: "nothing appears twice in a row, however many instances have replaced it" },
   { name: "row-replaced", sentence: "a replacement removes all that the row had before" },
+  { name: "row-resent", sentence: "an open document is stored again if its row has lost edits, and only then" },
   {
     name: "row-last",
     sentence: "when a replacement or a deletion has succeeded, the row has its content and no older",
@@ -39,6 +42,8 @@ interface Page {
   backup: Uint8Array | undefined;
   /** The letters that a finished replacement must have removed. */
   readonly removed: Set<string>;
+  /** What the row had before it lost its commits. */
+  lost?: Uint8Array;
   /** Present if the page is overwritten in rounds. */
   readonly rounds: Rounds | undefined;
 }
@@ -53,6 +58,8 @@ interface Rounds {
 const INSTANCES = 3;
 const BROWSERS = 3;
 const HOOK_MS = 500;
+/** With reliable hooks, an instance notices within this time that a row has lost its commits. */
+const NOTICE_MS = 6 * HOOK_MS;
 /** The browsers' client ids begin here, above that of the first content. */
 const FIRST_BROWSER = 10;
 
@@ -64,7 +71,8 @@ export class SharedTable {
   private letters = 0;
   /** Number of edits and replacements that have no answer yet. */
   private running = 0;
-  private isReliable = false;
+  /** When the hooks stopped failing. */
+  private reliableMs: number | undefined;
 
   constructor(run: Run, random: Random, plant: (instance: Instance) => void) {
     this.run = run;
@@ -76,6 +84,10 @@ export class SharedTable {
         load: this.unreliable(({ document }) => this.pages.get(document)!.row),
         change: this.unreliable(({ document, update }) => this.store(this.pages.get(document)!, update)),
         onEdit: (name, update) => this.pages.get(name)!.model.apply(update),
+        onResend: (name) => {
+          if (this.pages.get(name)!.lost === undefined) run.violated("row-resent", `${name} has lost nothing`);
+          run.mark("resent");
+        },
       });
     });
     this.instances.forEach(plant);
@@ -87,7 +99,7 @@ export class SharedTable {
     const page = this.pages.get(`shared ${this.pages.size - 1}`)!;
     const [instance, browser] = [this.instances[random.below(INSTANCES)]!, page.browsers[random.below(BROWSERS)]!];
     const choice = random.below(20);
-    if (choice === 0) this.addPage();
+    if (choice === 0) this.leave(page);
     else if (choice === 1) page.backup ??= page.row;
     else if (choice < 4 && page.rounds === undefined) this.replace(page);
     else if (choice < 4) this.beginRound(page, page.rounds!, instance);
@@ -103,12 +115,16 @@ export class SharedTable {
 
   /** Ends the failures of the hooks. Returns what has not happened yet, or checks the rows and returns undefined. */
   missing(): string | undefined {
-    this.isReliable = true;
+    this.reliableMs ??= this.run.now;
     if (this.running > 0 || this.instances.some(({ store }) => store.changes.pending.size > 0)) {
       return "an instance has changes that are not in the shared table";
     }
-    for (const { name, row, model, removed } of this.pages.values()) {
+    for (const { name, row, model, removed, lost } of this.pages.values()) {
       const doc = copyOf(row);
+      if (lost !== undefined && !covers(idsOf(doc), idsOf(copyOf(lost)))) {
+        if (this.run.now < this.reliableMs + NOTICE_MS) return `the row of ${name} has yet to get its lost edits back`;
+        this.run.violated("row-resent", `the row of ${name} has not got its lost edits back`);
+      }
       const [stored, wanted] = [lettersOf(doc), lettersOf(model)];
       if (stored !== wanted || !covers(idsOf(model), idsOf(doc))) {
         this.run.violated("row-keeps", `the row of ${name} has "${stored}", and the edits make "${wanted}"`);
@@ -118,11 +134,24 @@ export class SharedTable {
     return undefined;
   }
 
+  /** Goes on to a new page. If an instance has all of the old one's row, it keeps the page open, and the row loses its commits. */
+  private leave(page: Page): void {
+    const { name, row } = page;
+    const has = ({ store }: Instance): boolean =>
+      store.isLoaded(name) && covers(idsOf(store.read(name)), idsOf(copyOf(row)));
+    // A running replacement is checked against the row, so the row must not change under it.
+    const keeper = this.running === 0 ? this.instances.find((each) => each.open.has(name) && has(each)) : undefined;
+    for (const { open } of this.instances) open.delete(name);
+    this.addPage();
+    if (keeper === undefined) return;
+    keeper.open.add(name);
+    [page.lost, page.row] = [row, emptyNotes()];
+  }
+
   private addPage(): void {
     const [name, row] = [`shared ${this.pages.size}`, emptyNotes()];
     const browsers = Array.from({ length: BROWSERS }, (_, at) => new Doc({ client: FIRST_BROWSER + at }));
     for (const browser of browsers) browser.apply(row);
-    for (const { open } of this.instances) open.clear();
     const contents = [1, 2].map(() => {
       const doc = copyOf(row);
       paragraphsOf(doc)[0]!.insert(0, letterOf(this.letters++));
@@ -178,7 +207,7 @@ export class SharedTable {
   /** Begins a round through `first` and some other instances. Its content may be what `first` shows, stored or not. */
   private beginRound(page: Page, rounds: Rounds, first: Instance): void {
     const { random, run } = this;
-    if (rounds.running > 0 || this.isReliable) return;
+    if (rounds.running > 0 || this.reliableMs !== undefined) return;
     const content = [...rounds.contents, first.store.read(page.name).encode(), undefined][random.below(4)];
     const wanted = content === undefined ? "" : lettersOf(copyOf(content));
     // An instance that has last read the row in the middle of a round may show a letter twice. That is no content to ask for.
@@ -233,7 +262,7 @@ export class SharedTable {
   /** Makes a hook unreliable. A call may fail, and may take effect or be answered long after it has timed out. */
   private unreliable<Asked, Result>(hook: (request: Asked) => Result): HookCall<Asked, Result> {
     const { random, run } = this;
-    const isFaulty = (): boolean => !this.isReliable && random.chance(1, 15);
+    const isFaulty = (): boolean => this.reliableMs === undefined && random.chance(1, 15);
     const later = (task: () => void): void => void run.after(random.below(isFaulty() ? 2 * HOOK_MS : 30), task);
     return (request, reply, fail) =>
       later(() => {

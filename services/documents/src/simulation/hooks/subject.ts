@@ -9,7 +9,7 @@ import { HooksWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "document-hooks",
-  version: 4,
+  version: 5,
   summary: "hooks of documents: first content, delivery of changes, revocations",
   engine: "raft",
   parameters: {
@@ -27,6 +27,7 @@ export const subject: Subject = serviceSubject({
     { name: "reloaded", text: "a dropped document is loaded again" },
     { name: "replaced", text: "a document that instances share is replaced" },
     { name: "overwritten", text: "a document that instances share is replaced or deleted in its turn" },
+    { name: "resent", text: "a row that has lost its commits is stored again" },
     { name: "revoked", text: "a user or a document is revoked" },
   ],
   bugs: BUGS,
