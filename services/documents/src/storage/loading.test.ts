@@ -196,7 +196,7 @@ test("without refreshes, a loaded document is replaced and deleted without a cal
 });
 
 test("a replacement for which the node has no memory is refused", async (t) => {
-  const { administration, content, documents } = await start(t, {});
+  const { administration, content, documents } = await start(t, {}, { documentsRefreshMs: 0 });
   await content.apply("page", pageOf("old"));
   t.mock.method(documents, "hasRoomFor", () => false);
   assert.deepEqual(await administration.replace("page", pageOf("new")), { type: "refused", reason: TOO_LARGE });
@@ -204,7 +204,7 @@ test("a replacement for which the node has no memory is refused", async (t) => {
 });
 
 test("a missing version is not restored, even while a change is undelivered", async (t) => {
-  const { documents } = await start(t, {});
+  const { documents } = await start(t, {}, { documentsRefreshMs: 0 });
   documents.changes.add("page", "", 1);
   const command = { type: "restore", name: "page", versionMs: 1, restores: 0, update: pageOf() } as const;
   assert.equal(documents.apply(encode(commandCodec, { type: "awaited", command }), { timeMs: 1 }).type, "refused");

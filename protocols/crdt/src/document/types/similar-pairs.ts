@@ -21,7 +21,8 @@ interface Chain {
 const WORD = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]|[\p{L}\p{M}\p{N}]+/gu;
 /**
  * Bounds the running time for frequent words. The n-th old paragraph with a word is compared only with the new
- * paragraphs n − REACH to n + REACH among those that have it.
+ * paragraphs n − REACH to n + REACH among those that have it. Its rarest words come first, and the others are
+ * skipped once there are 2 × REACH paragraphs to compare it with.
  */
 const REACH = 16;
 /** Two paragraphs are unrelated unless they share this part of the shorter one's words. */
@@ -51,10 +52,10 @@ export function similarPairs(old: readonly Paragraph[], wanted: readonly Paragra
     const words = copy === undefined ? wordsIn(paragraph) : wantedWords[copy]!;
     const candidates = new Set(at + shift < wanted.length ? [at + shift] : []);
     // An unchanged paragraph is compared only with its copy, which keeps a large document with few changes fast.
-    for (const word of copy === undefined ? words : []) {
-      const known = occurrences.get(word);
-      if (known === undefined) continue;
+    const lists = copy === undefined ? [...words].flatMap((word) => occurrences.get(word) ?? []) : [];
+    for (const known of lists.toSorted((a, b) => a.places.length - b.places.length)) {
       const rank = known.seen++;
+      if (candidates.size > 2 * REACH) continue;
       for (const place of known.places.slice(Math.max(0, rank - REACH), rank + REACH)) candidates.add(place);
     }
     // Go from right to left, so that no chain uses this old paragraph twice.
