@@ -104,7 +104,7 @@ export class DocumentContent {
    * const json = await content.json<{ default: JSONContent }>("notes");
    * if (json) editor.commands.setContent(json.default);
    */
-  async json<T extends object = Roots>(name: string, options: VersionOptions = {}): Promise<NoInfer<T> | undefined> {
+  async json<T extends object = Roots>(name: string, options: VersionOptions = {}): Promise<T | undefined> {
     checkCall(options, VERSION_OPTIONS);
     return this.parsed<T>(name, { ...options, as: "json" });
   }

@@ -212,7 +212,7 @@ test("a missing version is not restored, even while a change is undelivered", as
 
 /** Opens "page" in an editor. `refreshes` waits until `load` has been called a few more times. */
 async function startEditing(t: TestContext, hooks: Required<Pick<Hooks, "load" | "change">>) {
-  const load = t.mock.fn(hooks.load!);
+  const load = t.mock.fn(hooks.load);
   const started = await start(t, { ...hooks, load }, { documentsRefreshMs: 5, onHookFailure() {} });
   const { provider, doc } = openWithYWebsocket(t, started.url, "page");
   await until(() => provider.synced);
