@@ -274,33 +274,35 @@ test("a merged row, JSON that is no template, and the removed row of a deleted d
 
 test("a read that a store has overtaken does not count as a loss", async (t) => {
   const table = new Table();
-  let [isSlow, answer]: [boolean, (() => void)?] = [false];
+  let answer: (() => void) | undefined;
   const load: Hooks["load"] = (request) => {
     const row = table.hooks.load(request);
-    return isSlow && answer === undefined ? new Promise((resolve) => (answer = () => resolve(row))) : row;
+    // Hold up the first read after the confirmation, because later ones are not compared again.
+    const isSlow = table.changes === 1 && documents.changes.pending.size === 0 && answer === undefined;
+    return isSlow ? new Promise((resolve) => (answer = () => resolve(row))) : row;
   };
-  const { doc, stored, refreshes } = await startEditing(t, { ...table.hooks, load });
+  const { doc, documents, stored, refreshes } = await startEditing(t, { ...table.hooks, load });
   Y.applyUpdate(doc, pageOf("one"));
-  await until(() => table.changes === 1);
-  await stored();
-  isSlow = true;
   await until(() => answer);
   Y.applyUpdate(doc, pageOf("two"));
   await until(() => table.changes === 2);
   await stored();
   answer!();
   await refreshes();
+  await stored();
   assert.equal(table.changes, 2);
 });
 
 test("a document is stored again only once if load never returns what was stored", async (t) => {
   const change = t.mock.fn();
-  const { content, refreshes } = await startEditing(t, { load: () => undefined, change });
+  const { content, stored, refreshes } = await startEditing(t, { load: () => undefined, change });
   await content.apply("page", pageOf("one"));
   await until(() => change.mock.callCount() === 2);
   await content.apply("page", pageOf("two"));
   await until(() => change.mock.callCount() >= 3);
+  await stored();
   await refreshes();
+  await stored();
   assert.equal(change.mock.callCount(), 3);
 });
 
