@@ -196,7 +196,8 @@ export class Documents {
   }
 
   /**
-   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit.
+   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit. It resolves
+   * when the `change` hook has stored that edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
    *   have been restored, or may still be restored later. `refused` if there is no such version.

@@ -5,14 +5,23 @@ import * as v from "valibot";
 
 import type { Administration, Answer } from "./gateway/administration.ts";
 import type { Inquiries } from "./gateway/inquiries.ts";
+import { CONTEXT_UNITS } from "./hooks/context.ts";
 
 const MOST_LISTED = 1000;
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const name = v.string();
+/** What the hooks get as their context. */
+const context = v.optional(
+  v.pipe(
+    v.unknown(),
+    v.check((value) => JSON.stringify(value).length <= CONTEXT_UNITS, "the context is too long"),
+  ),
+);
 const someName = v.pipe(name, v.nonEmpty());
 
 export function documentOperations(documents: Administration, inquiries: Inquiries): readonly Operation[] {
+  const withContext = (body: { readonly context?: unknown }) => documents.guardedBy(() => true, body.context);
   return [
     operation("/documents/list", v.strictObject({ after: v.optional(name, "") }), async ({ after }) => {
       return outcomeOf(await documents.list(after, MOST_LISTED), (all) => ({ documents: all }));
@@ -24,11 +33,11 @@ export function documentOperations(documents: Administration, inquiries: Inquiri
       }
       return outcomeOf(answer, (versions) => ({ versions }));
     }),
-    operation("/documents/keep", v.strictObject({ name, label: v.string() }), async (body) => {
-      return outcomeOf(await documents.keep(body.name, body.label), () => ({}));
+    operation("/documents/keep", v.strictObject({ name, label: v.string(), context }), async (body) => {
+      return outcomeOf(await withContext(body).keep(body.name, body.label), () => ({}));
     }),
-    operation("/documents/restore", v.strictObject({ name, timeMs: whole }), async (body) => {
-      return outcomeOf(await documents.restore(body.name, body.timeMs), () => ({}));
+    operation("/documents/restore", v.strictObject({ name, timeMs: whole, context }), async (body) => {
+      return outcomeOf(await withContext(body).restore(body.name, body.timeMs), () => ({}));
     }),
     operation(
       "/documents/revoke",
@@ -44,8 +53,8 @@ export function documentOperations(documents: Administration, inquiries: Inquiri
     operation("/documents/undelivered", v.strictObject({}), async () => {
       return outcomeOf(await inquiries.undelivered(), (all) => ({ documents: all }));
     }),
-    operation("/documents/delete", v.strictObject({ name }), async (body) => {
-      return outcomeOf(await documents.delete(body.name), () => ({}));
+    operation("/documents/delete", v.strictObject({ name, context }), async (body) => {
+      return outcomeOf(await withContext(body).delete(body.name), () => ({}));
     }),
   ];
 }

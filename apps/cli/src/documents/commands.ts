@@ -18,6 +18,10 @@ export interface ImportFlags extends ClusterFlags {
   readonly schema?: number;
 }
 
+export interface HookFlags extends ClusterFlags {
+  readonly context?: string;
+}
+
 const listSchema = v.object({
   documents: v.array(v.object({ name: v.string(), bytes: v.number(), edits: v.number(), changedMs: v.number() })),
 });
@@ -144,32 +148,27 @@ export async function versions(name: string, flags: ClusterFlags, terminal: Term
 }
 
 /** @throws CliError if there is no such document. */
-export async function keep(name: string, label: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  await ask(flags, "/documents/keep", { name, label }, v.unknown());
+export async function keep(name: string, label: string, flags: HookFlags, terminal: Terminal): Promise<ExitStatus> {
+  await ask(flags, "/documents/keep", { name, label, context: contextOf(flags) }, v.unknown());
   terminal.write(`${name} has the version ${JSON.stringify(label)}\n`);
   return EXIT.fine;
 }
 
 /** @throws CliError if there is no such version. */
-export async function restore(
-  name: string,
-  time: string,
-  flags: ClusterFlags,
-  terminal: Terminal,
-): Promise<ExitStatus> {
+export async function restore(name: string, time: string, flags: HookFlags, terminal: Terminal): Promise<ExitStatus> {
   const timeMs = Date.parse(time);
   if (Number.isNaN(timeMs)) {
     const reason = `${time} is not a time as "quorate documents versions" prints it`;
     throw new CliError({ code: "usage", reason });
   }
-  await ask(flags, "/documents/restore", { name, timeMs }, v.unknown());
+  await ask(flags, "/documents/restore", { name, timeMs, context: contextOf(flags) }, v.unknown());
   terminal.write(`${name} is as it was at ${timeOf(timeMs)}\n`);
   return EXIT.fine;
 }
 
 /** @throws CliError if there is no such document. */
-export async function remove(name: string, flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  await ask(flags, "/documents/delete", { name }, v.unknown());
+export async function remove(name: string, flags: HookFlags, terminal: Terminal): Promise<ExitStatus> {
+  await ask(flags, "/documents/delete", { name, context: contextOf(flags) }, v.unknown());
   terminal.write(`${name} is deleted\n`);
   return EXIT.fine;
 }
@@ -221,4 +220,13 @@ export async function undelivered(flags: ClusterFlags, terminal: Terminal): Prom
 
 function timeOf(ms: number): string {
   return new Date(ms).toISOString();
+}
+
+/** @throws CliError unless `--context` is JSON. */
+function contextOf({ context }: HookFlags): unknown {
+  try {
+    return context === undefined ? undefined : JSON.parse(context);
+  } catch {
+    throw new CliError({ code: "usage", reason: `--context must be JSON, such as '{"tenant":"acme"}'` });
+  }
 }

@@ -28,6 +28,7 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   assert.equal(misspelled.status, 2);
   assert.match(misspelled.stderr, /no text in "txet"; its roots are "text"/);
 
-  await documents("delete", "notes");
+  assert.match((await documents("delete", "notes", "--context", "acme")).stderr, /--context must be JSON/);
+  await documents("delete", "notes", "--context", '{"tenant":"acme"}');
   assert.equal((await documents("ls")).stdout, "there are no documents\n");
 });

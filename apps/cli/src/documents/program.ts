@@ -9,6 +9,11 @@ import type { Terminal } from "../terminal/terminal.ts";
 
 const load = () => import("./commands.ts");
 
+/** Adds the options of a command that may call the application's hooks. */
+function withHooks(command: Command): Command {
+  return overHttp(command).option("--context <json>", "the context that the load and change hooks get");
+}
+
 export function addDocuments(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   const documents = root
     .command("documents")
@@ -38,14 +43,14 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   overHttp(documents.command("versions <name>").description("list the versions of a document")).action(
     async (name, flags) => onEnd(await (await load()).versions(name, flags, terminal)),
   );
-  overHttp(
+  withHooks(
     documents.command("keep <name> <label>").description("save the current content as a version with a label"),
   ).action(async (name, label, flags) => onEnd(await (await load()).keep(name, label, flags, terminal)));
-  overHttp(documents.command("restore <name> <time>").description("restore a document to an earlier version")).action(
+  withHooks(documents.command("restore <name> <time>").description("restore a document to an earlier version")).action(
     async (name, time, flags) => onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
   addSessionCommands(documents, terminal, onEnd);
-  overHttp(documents.command("delete <name>").description("delete a document")).action(async (name, flags) =>
+  withHooks(documents.command("delete <name>").description("delete a document")).action(async (name, flags) =>
     onEnd(await (await load()).remove(name, flags, terminal)),
   );
 }

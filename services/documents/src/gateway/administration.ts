@@ -170,8 +170,8 @@ export class Administration {
   }
 
   /**
-   * Restores the content of a version by making an ordinary edit. The current state is first kept as a version. If
-   * another restore commits in the meantime, the edit is computed again.
+   * Restores the content of a version by making an ordinary edit, and waits until the `change` hook has stored it. The
+   * current state is first kept as a version. If another restore commits in the meantime, the edit is computed again.
    */
   restore(name: string, versionMs: number): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginRestore(name, versionMs, resolve));
@@ -191,7 +191,7 @@ export class Administration {
       this.calls.execute(this.withContext({ type: "restore", name, versionMs, restores, update }), (outcome) => {
         // Retry at once. The competing restore comes earlier in the log, so this node has already applied it.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
-        else reply(answerOf(outcome));
+        else this.replyWhenStored(name, "restored", answerOf(outcome), reply);
       });
     };
     this.calls.catchUp((isCurrent) => {
@@ -224,20 +224,23 @@ export class Administration {
    * @param again - Starts over, if the command was based on a state that the document no longer has.
    */
   private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
-    const { feed } = this.options;
     const { name } = command;
     this.calls.execute(this.withContext(command), (outcome) => {
       if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
       if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
         return this.overwrite({ type: "deleteDamaged", name }, reply, again);
       }
-      const answer = answerOf(outcome);
-      if (answer.type !== "done" || !feed.hasHook) return reply(answer);
-      feed.whenDelivered(name, (failure) => {
-        if (failure === undefined) return reply(answer);
-        const done = `${name} is ${command.type === "replace" ? "replaced" : "deleted"} here`;
-        reply({ type: "undelivered", reason: `${done}, but the change hook has yet to store that: ${failure}` });
-      });
+      this.replyWhenStored(name, command.type === "replace" ? "replaced" : "deleted", answerOf(outcome), reply);
+    });
+  }
+
+  /** @param done - The word for what the command has done to the document. */
+  private replyWhenStored(name: string, done: string, answer: Answer<undefined>, reply: Reply): void {
+    const { feed } = this.options;
+    if (answer.type !== "done" || !feed.hasHook) return reply(answer);
+    feed.whenDelivered(name, (failure) => {
+      const reason = `${name} is ${done} here, but the change hook has yet to store that: ${failure}`;
+      reply(failure === undefined ? answer : { type: "undelivered", reason });
     });
   }
 

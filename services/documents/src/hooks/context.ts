@@ -5,7 +5,7 @@
  */
 
 /** Maximum length of a context as JSON. It is small because every edit carries its author's context through the log. */
-const CONTEXT_UNITS = 8192;
+export const CONTEXT_UNITS = 8192;
 /** An error's text is masked wherever this many consecutive characters also occur in one of the context's values. */
 const MATCH_UNITS = 8;
 /**

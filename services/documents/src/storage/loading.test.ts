@@ -203,6 +203,34 @@ test("a replacement for which the node has no memory is refused", async (t) => {
   assert.equal(await content.text("page"), "old");
 });
 
+test("an edit without a context is stored, although `load` needs one", async (t) => {
+  const table = new Table();
+  table.rows.set("page", pageOf("old"));
+  const { url, content, stored } = await start(t, {
+    ...table.hooks,
+    authenticate: () => ({ user: "ann", access: "write", context: "tenant" }),
+    load: (request) => (assert.equal(request.context, "tenant"), table.hooks.load(request)),
+  });
+  const { provider } = openWithYWebsocket(t, url, "page");
+  await until(() => provider.synced);
+  await content.apply("page", pageOf("new"));
+  await stored();
+  assert.match(String(table.text("page")), /new/);
+});
+
+test("a restore that the hook cannot store says so, and an operator can give it a context", async (t) => {
+  const table = new Table();
+  const change: Hooks["change"] = (given) => (assert.equal(given.context, "valid"), table.hooks.change(given));
+  const { administration, content } = await start(t, { ...table.hooks, change }, { onHookFailure() {} });
+  const operator = administration.guardedBy(() => true, "valid");
+  await operator.replace("page", pageOf("old"));
+  await operator.keep("page", "first");
+  const { timeMs } = (await content.versions("page"))!.find(({ label }) => label === "first")!;
+  await operator.replace("page", pageOf("new"));
+  assert.equal((await administration.restore("page", timeMs)).type, "undelivered");
+  assert.deepEqual([(await operator.restore("page", timeMs)).type, table.text("page")], ["done", "old"]);
+});
+
 test("a missing version is not restored, even while a change is undelivered", async (t) => {
   const { documents } = await start(t, {}, { documentsRefreshMs: 0 });
   documents.changes.add("page", "", 1);

@@ -16,7 +16,7 @@ import { crc32c, utf8 } from "@quorate/kernel";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
 import type { ChangeFeedOptions } from "../hooks/change-feed.ts";
-import { contextField, messageOf } from "../hooks/context.ts";
+import { contextField, messageOf, withoutContext } from "../hooks/context.ts";
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { DocumentChange, LoadRequest } from "../hooks/hooks.ts";
 import { withContent } from "../hooks/readable.ts";
@@ -195,7 +195,9 @@ export class Loading {
         };
         hook(withContent({ ...request, users, version, isDeleted, update }), onStored, fail);
       };
-      load(request, onRow, fail);
+      // The application's own edit may bring no context. The read then gets the same one as a refresh.
+      const borrowed = context === undefined ? watch.context : undefined;
+      load({ ...request, ...contextField(borrowed) }, onRow, (error) => fail(withoutContext(error, borrowed)));
     };
   }
 
