@@ -185,6 +185,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       "DocumentContent.text": (content, options) => content.text("a", options),
       "DocumentContent.versions": (content, options) => content.versions("a", options),
       "DocumentContent.apply": (content, options) => content.apply("a", Uint8Array.of(0, 0), options),
+      "DocumentContent.edit": (content, options) => content.edit("a", (json) => json, options),
       "DocumentContent.write": (content, options) => content.write("a", { text: "a" }, options),
     },
   }),
@@ -195,7 +196,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       keep: (documents, options) => documents.keep("a", "label", options),
       restore: (documents, options) => documents.restore("a", 1, options),
       delete: (documents, options) => documents.delete("a", options),
-      unload: (documents, options) => documents.unload("a", options),
+      replace: (documents, options) => documents.replace("a", {}, options),
       revoke: (documents, options) => documents.revoke("ada", options),
     },
     promptCalls: {

@@ -3,9 +3,10 @@
  * extension.
  */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
+
 import { checkOptionNames } from "@quorate/kernel";
 
-import { hasAllOf } from "../storage/known-ids.ts";
 import { merged } from "../storage/rows.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
 import { type ReadableContent, withContent } from "./readable.ts";
@@ -40,16 +41,18 @@ interface Database {
  * node calls it again later.
  */
 const ATTEMPTS = 10;
-/** Memory limit for the cache of rows, and the memory that a row takes besides its content. */
+/** Memory limit for the rows that only the cache holds, and the memory that a row takes besides its content. */
 const RECENT_BYTES = 64 << 20;
 const ROW_BYTES = 1000;
+/** The version of a row that does not exist. */
+const NO_ROW = "";
 
 /**
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
  * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
  *
- * @throws the driver's error, when a hook is called. `change` also fails once if it finds that the row was replaced. A failed
- *   `change` may have written its row, and the node calls it again.
+ * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
+ *   again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
  * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });
@@ -70,6 +73,10 @@ export function postgresHooks(
   // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
   const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data
     FROM ${table} WHERE ${name} = $1`;
+  const versions = new Versions(
+    database,
+    `SELECT xmin::text, array_positions($1, ${name}) AS places FROM ${table} WHERE ${name} = ANY ($1)`,
+  );
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
@@ -77,10 +84,10 @@ export function postgresHooks(
   const recent = new RecentRows();
   const rowOf = async (document: string): Promise<Row | undefined> => {
     const known = recent.get(document);
-    const { rows } = await database.query(select, [document, known?.xmin ?? ""]);
+    const { rows } = await database.query(select, [document, known?.xmin ?? NO_ROW]);
     const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
     if (found === undefined) {
-      recent.delete(document);
+      recent.set(document, { data: null, xmin: NO_ROW });
       return undefined;
     }
     const row =
@@ -89,15 +96,15 @@ export function postgresHooks(
     return row;
   };
   return {
-    load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
+    load: async ({ document }) => {
+      // Only a name that has been read before shares a query, because one that does not fit its column would fail them all.
+      const known = recent.get(document);
+      const isCurrent = known !== undefined && known.xmin === (await versions.of(document));
+      return (isCurrent ? known : await rowOf(document))?.data ?? undefined;
+    },
     change: async ({ document, update }) => {
-      const before = recent.get(document)?.data;
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const row = await rowOf(document);
-        // The application has replaced the row, and merging would write the old content back. Fail this call once, to
-        // give the application time to call `unload`, which discards the change.
-        if (before && wasReplaced(before, row?.data, update))
-          throw new Error(`the row of ${document} was replaced, so its change waits for a call of unload`);
         const whole = row?.data ? merged(update, row.data) : update;
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
@@ -121,47 +128,86 @@ function checked(database: Partial<Database> | undefined, options: PostgresHooks
   return options;
 }
 
-/**
- * Whether the application has replaced or removed a row, while `update` still has the content from before the
- * replacement. These hooks only ever add to a row. So if the row `now` lacks something that it had `before`, somebody
- * else wrote it.
- */
-function wasReplaced(before: Uint8Array, now: Uint8Array | null | undefined, update: Uint8Array): boolean {
-  if (!now) return true;
-  if (now === before || hasAllOf(now, before)) return false;
-  // If the update has content that is new in the row, another node has already loaded the replacement.
-  return hasAllOf(before, now) || !hasAllOf(update, now);
-}
-
 /** A row's content, and its `xmin`. PostgreSQL changes `xmin` with each write, so it serves as the row's version. */
 interface Row {
   readonly data: Uint8Array | null;
   readonly xmin: string;
 }
 
-/** The rows that were used last. While a row's version stays the same, it is neither transferred nor decoded again. */
+/**
+ * Reads the versions of rows. All that are asked for in one turn of the event loop share a query, so the refreshes of idle
+ * documents, which the node starts together, take a single connection from the application's pool.
+ */
+class Versions {
+  private readonly database: Database;
+  private readonly sql: string;
+  /** The query that is about to be sent. */
+  private next: { readonly names: string[]; readonly xmins: Promise<readonly string[]> } | undefined;
+
+  constructor(database: Database, sql: string) {
+    this.database = database;
+    this.sql = sql;
+  }
+
+  async of(name: string): Promise<string> {
+    if (this.next === undefined) {
+      const names: string[] = [];
+      this.next = { names, xmins: nextTurn().then(() => this.query(names)) };
+    }
+    const at = this.next.names.push(name) - 1;
+    return (await this.next.xmins)[at]!;
+  }
+
+  private async query(names: readonly string[]): Promise<readonly string[]> {
+    this.next = undefined;
+    const { rows } = await this.database.query(this.sql, [names]);
+    const xmins = names.map(() => NO_ROW);
+    // Rows are matched by their places among the names, because a column such as `uuid` may spell a name differently.
+    for (const { xmin, places } of rows as { readonly xmin: string; readonly places: readonly number[] }[]) {
+      for (const place of places) xmins[place - 1] = xmin;
+    }
+    return xmins;
+  }
+}
+
+/**
+ * Remembers rows, so that a row is neither transferred nor decoded again while its version stays the same. It keeps the
+ * rows that were used last, and also finds every row whose bytes are still in use elsewhere. The node holds the bytes of
+ * each document that it refreshes, so those are found however large they are together.
+ */
 class RecentRows {
   private readonly rows = new Map<string, Row>();
   private bytes = 0;
+  /** The rows that no longer fit into `rows`. */
+  private readonly evicted = new Map<string, { readonly data: WeakRef<Uint8Array>; readonly xmin: string }>();
+  private readonly collected = new FinalizationRegistry<string>((name) => this.evicted.delete(name));
 
   get(name: string): Row | undefined {
-    return this.rows.get(name);
+    const evicted = this.evicted.get(name);
+    const data = evicted?.data.deref();
+    return data === undefined ? this.rows.get(name) : { data, xmin: evicted!.xmin };
   }
 
   set(name: string, row: Row): void {
     this.delete(name);
     this.rows.set(name, row);
     this.bytes += ROW_BYTES + (row.data?.length ?? 0);
-    for (const oldest of this.rows.keys()) {
+    for (const [oldest, { data, xmin }] of this.rows) {
       if (this.bytes <= RECENT_BYTES) return;
       this.delete(oldest);
+      if (data === null) continue;
+      const evicted = { data: new WeakRef(data), xmin };
+      this.evicted.set(oldest, evicted);
+      this.collected.register(data, oldest, evicted);
     }
   }
 
   delete(name: string): void {
-    const row = this.rows.get(name);
+    const [row, evicted] = [this.rows.get(name), this.evicted.get(name)];
     if (row !== undefined) this.bytes -= ROW_BYTES + (row.data?.length ?? 0);
+    if (evicted !== undefined) this.collected.unregister(evicted);
     this.rows.delete(name);
+    this.evicted.delete(name);
   }
 }
 

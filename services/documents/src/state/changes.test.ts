@@ -52,11 +52,11 @@ test("a receipt confirms only the changes and users up to its version", () => {
 
 test("first content has no effect on a document that exists or was deleted", () => {
   const { store, apply, edit } = newStore();
-  edit("", { load: { kind: "row", unloads: 0 } });
-  edit("", { load: { kind: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
   assert.deepEqual([store.documents.get("a")!.edits, store.changes.pending.size], [1, 0]);
   apply({ type: "delete", name: "a" });
-  edit("", { load: { kind: "row", unloads: 0 } });
+  edit("", { load: { type: "row", unloads: 0 } });
   assert.equal(store.size, 0);
 });
 
@@ -96,4 +96,13 @@ test("a snapshot has the pending changes, revocations and authors", () => {
   assert.deepEqual([copy.changes, copy.revocations], [store.changes, store.revocations]);
   assert.deepEqual(copy.documents.get("a")!.authors, [{ user: "ann", timeMs: 1 }]);
   assert.equal(copy.digest(), store.digest());
+});
+
+test("a deletion that is repeated without a context keeps the context of the first call", () => {
+  const { store, apply, edit } = newStore();
+  edit("ann");
+  const command = { type: "delete", name: "a" } as const;
+  apply({ type: "awaited", command, context: '"token"' });
+  apply({ type: "awaited", command });
+  assert.equal(store.changes.contextOf("a"), '"token"');
 });

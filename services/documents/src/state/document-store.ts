@@ -21,10 +21,10 @@ import {
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
-import type { Remains } from "../storage/rows.ts";
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
-import { Changes } from "./changes.ts";
+import { Changes, type Receipt } from "./changes.ts";
 import {
+  type Awaitable,
   commandCodec,
   type DocumentCommand,
   type DocumentResult,
@@ -32,6 +32,7 @@ import {
   type EditResult,
   isKnown,
   type Load,
+  type Replace,
   type Restore,
   resultCodec,
 } from "./commands.ts";
@@ -49,6 +50,7 @@ type Change = Extract<DocumentCommand, { name: string }>;
 
 const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
+const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
 
@@ -66,6 +68,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Called whenever this node unloads a document. It is not part of the replicated state. */
   onUnload: (name: string) => void = () => {};
+  /** Called whenever a change is to be delivered at once. It is not part of the replicated state. */
+  onAwaited: (name: string) => void = () => {};
+  /** Called whenever this node applies a confirmation of the `change` hook. It is not part of the replicated state. */
+  onDelivered: (receipt: Receipt) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
   /**
@@ -125,8 +131,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
    */
   read(name: string): Doc {
     const document = this.documents.get(name);
-    // An unloaded document is stored with all of its content marked as deleted. A client must never receive that,
-    // because it would delete the content in the client's copy too.
     if (document === undefined || document.isUnloaded) return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
   }
@@ -139,16 +143,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   /** Returns how often a document has been unloaded. */
   unloadsOf(name: string): number {
     return this.documents.get(name)?.unloads ?? 0;
-  }
-
-  /**
-   * Returns what is left of a document, or undefined unless it is unloaded.
-   * @throws ValueLost if this node's disk has lost it.
-   */
-  remainsOf(name: string): Remains | undefined {
-    const document = this.documents.get(name);
-    if (document?.deletedUnits === undefined) return undefined;
-    return { doc: this.opened.open(document), deletedUnits: document.deletedUnits };
   }
 
   /** Whether a document can be unloaded without losing an undelivered change or a labelled version. */
@@ -175,6 +169,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   /** Estimated memory of the open documents. */
   get openBytes(): number {
     return this.opened.bytes;
+  }
+
+  /** Memory limit for all open documents together, in bytes. */
+  get openLimit(): number {
+    return this.opened.limit;
   }
 
   /** Whether this node could still open the document after the update. @throws DocumentError if the update is invalid */
@@ -211,6 +210,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       if (error instanceof MalformedInput) return;
       throw error;
     }
+    if (command.type === "awaited") command = command.command;
     if (command.type === "deleteDamaged") return;
     if (command.type === "part" && command.isLast) this.checkCommand(this.partial.joinedWith(command));
     const changes = "edits" in command ? command.edits : "name" in command ? [command] : [];
@@ -301,6 +301,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       if (!this.partial.add({ ...command, timeMs })) return refused("incomplete", "parts are missing");
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
+    if (command.type === "awaited") return this.awaited(command.command, command.context, timeMs);
     if (command.type === "revoke") {
       this.revocations.add("user", command.user, timeMs);
       this.onRevoked();
@@ -310,8 +311,24 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     } else if (command.type === "renewContext") {
       this.changes.renewContext(command.document, command.user, command.context);
     } else if (command.type === "delivered") {
-      for (const receipt of command.receipts) this.changes.confirm(receipt);
+      for (const receipt of command.receipts) {
+        this.changes.confirm(receipt);
+        this.onDelivered(receipt);
+      }
     } else return this.change(command, timeMs);
+    return DONE;
+  }
+
+  private awaited(command: Awaitable, context: string | undefined, timeMs: number): EditResult {
+    const { name } = command;
+    if (this.documents.get(name)?.isUnloaded === true) return UNLOADED;
+    const result = this.change(command, timeMs);
+    // A deletion that the application has not stored yet may be repeated, to wait for it again or to renew its context.
+    const isMissing = result.type === "refused" && result.reason === "notFound";
+    const isRepeated = isMissing && command.type !== "restore" && this.changes.pending.has(name);
+    if (result.type === "refused" && !isRepeated) return result;
+    this.changes.markAwaited(name, context);
+    this.onAwaited(name);
     return DONE;
   }
 
@@ -332,8 +349,12 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
-    if (command.type === "drop" && !this.mayDrop(command.name)) return DONE;
-    if (command.type === "unload" || command.type === "drop") return this.unload(command.name, timeMs);
+    if (command.type === "drop") return this.drop(command.name, timeMs);
+    if (command.type === "replace") return this.replace(command, timeMs);
+    if (command.type === "resend") {
+      if (this.isLoaded(command.name)) this.changes.add(command.name, "", timeMs);
+      return DONE;
+    }
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -352,44 +373,36 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  /**
-   * Unloads a document. The unload is recorded even for a document that the cluster does not have yet. Its `load` hook
-   * may be running, and may return content that the application has just replaced, so that result must be ignored.
-   */
-  private unload(name: string, timeMs: number): EditResult {
-    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
+  private drop(name: string, timeMs: number): EditResult {
+    if (!this.mayDrop(name)) return DONE;
+    const document = this.documents.get(name)!;
     this.capture(document);
     this.opened.open(document);
     document.unload(timeMs);
-    this.documents.set(name, document);
     this.opened.close(document);
-    this.changes.confirm({ name, version: Infinity });
     this.onUnload(name);
     return DONE;
   }
 
   /** Stores content from the `load` hook, unless another node's load or a further unload came first. */
-  private load({ name, update }: Edit, { kind, unloads }: Load, timeMs: number): EditResult {
-    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (kind === "refresh")) return DONE;
+  private load({ name, update }: Edit, { type, unloads }: Load, timeMs: number): EditResult {
+    if (unloads !== this.unloadsOf(name) || this.isLoaded(name) !== (type === "refresh")) return DONE;
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.capture(document);
-    if (kind === "nothing") {
-      // The document is now like a deleted one, so that no client can bring its former content back.
-      document.deletedUnits = undefined;
+    if (type === "nothing") {
+      document.isUnloaded = false;
       return DONE;
     }
-    if (kind === "refresh") this.opened.open(document);
+    if (this.documents.has(name)) this.opened.open(document);
     try {
-      if (kind === "refresh") document.apply(update, timeMs);
-      else document.reload(update, timeMs);
+      document.apply(update, timeMs);
     } catch (error) {
       return malformed(error);
     }
+    document.isUnloaded = false;
     this.documents.set(name, document);
     this.opened.open(document);
-    // Loaded content needs no call of the `change` hook, because it came from the application. A replacement is the
-    // exception, because it adds deletions that the application lacks.
-    if (kind === "replacement") this.changes.add(name, "", timeMs);
+    // Loaded content needs no call of the `change` hook, because it came from the application.
     this.onUpdate(name, update);
     return DONE;
   }
@@ -416,12 +429,25 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.edit({ name, schema: document.schema, isFirst: false, update }, timeMs);
   }
 
+  /**
+   * Applies a replacement, unless another one or a restore has been applied since its update was computed. The update
+   * would not delete what that one has inserted, so the document would get both contents.
+   */
+  private replace({ name, restores, update }: Replace, timeMs: number): EditResult {
+    const { restores: present = 0, schema = 0 } = this.documents.get(name) ?? {};
+    if (restores !== present) return refused("conflict", `${name} was replaced by another request meanwhile`);
+    const result = this.edit({ name, schema, isFirst: true, update }, timeMs);
+    const document = this.documents.get(name);
+    if (result.type === "done" && document !== undefined) document.restores++;
+    return result;
+  }
+
   private edit(edit: Edit, timeMs: number): EditResult {
     const { name, schema, isFirst, update, author, load } = edit;
     if (load !== undefined) return this.load(edit, load, timeMs);
     if (this.revocations.isRevoked(author, name)) return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
-    if (document.isUnloaded) return refused("unloaded", "the document is being loaded again");
+    if (document.isUnloaded) return UNLOADED;
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
       return refused("schema", text);

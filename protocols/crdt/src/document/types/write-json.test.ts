@@ -135,3 +135,63 @@ test("a document of Yjs 14 is read with all of its values, and written in its ow
   Y.applyUpdate(editor, doc.encode());
   assert.deepEqual((editor.getXmlFragment("default").get(1) as Y.XmlElement).toArray(), ["B", "y", "e"]);
 });
+
+const lines = (...all: string[]) =>
+  page(...all.map((line) => (line === "" ? { type: "paragraph" } : paragraph(text(line)))));
+
+/** Lines of which most are repeated, as in a form. */
+const rows = (from: number, to: number) =>
+  Array.from({ length: to - from }, (_, at) => [`Guest${from + at}`, "comes", "eats meat", "needs a room"]).flat();
+
+function lineAt(editor: Y.Doc, at: number): Y.XmlText {
+  return (editor.getXmlFragment("default").get(at) as Y.XmlElement).get(0) as Y.XmlText;
+}
+
+test("an edited paragraph is recognised by its words, whatever is removed or added around it", () => {
+  const [ann, rent] = ["Action item: call Ann", "Action item: pay the rent"];
+  const cases: [before: string[], from: number, after: string[], to: number][] = [
+    [[ann, rent], 1, [`${rent} today`], 0],
+    [[rent], 0, [ann, `Now: ${rent} today`], 1],
+    [[ann, "", rent, "", "The end"], 2, [`${rent} today`, "", "The very end"], 0],
+    [["今日は銀行に行く", "今日は家賃を払う"], 1, ["今日は家賃を必ず払う"], 0],
+    [["Title", "helo"], 1, ["The title", "hello"], 1],
+    [[ann, "Done", rent, "Done", "The end"], 2, [`${rent} today`, "Done", "The very end"], 0],
+    [["Summary", "one twoo", "three fourr", "five sixx"], 2, ["one two", "three four", "five six", "Summary"], 1],
+    [["Call Ann"], 0, ["Call Bob", "Call Ann about the new offer tomorrow morning"], 1],
+    [["Rent", "pay the rent tooday"], 1, ["pay the rent today"], 0],
+    [["Intro text", "Budget", "the costs"], 1, ["Budget", "Intro text.", "New", "Budget 2027", "the costs."], 3],
+    [[...rows(40, 100), "End"], 120, [...rows(0, 100), "The end"], 280],
+  ];
+  for (const [before, from, after, to] of cases) {
+    const editor = new Y.Doc();
+    write(editor, lines(...before));
+    const line = lineAt(editor, from);
+    write(editor, lines(...after));
+    assert.deepEqual(read(editor), lines(...after));
+    assert.ok(lineAt(editor, to) === line, after[to]);
+  }
+});
+
+test("a map without an id is recognised in its array by its values", () => {
+  const editor = new Y.Doc();
+  const task = (title: string) => ({ area: "the house and the garden", title });
+  const maps = ["call Ann", "pay the rent"].map((title) => new Y.Map(Object.entries(task(title))));
+  editor.getArray("tasks").push(maps);
+  write(editor, { tasks: [task("pay the rent today")] });
+  assert.ok(editor.getArray("tasks").get(0) === maps[1]);
+});
+
+test("a map never becomes one with another id, and a new map gets the types of a removed one", () => {
+  const editor = new Y.Doc();
+  const cards = editor.getArray<Y.Map<unknown>>("cards");
+  cards.push([1, 2, 3].map((id) => new Y.Map(Object.entries({ id, notes: new Y.Text("old") }))));
+  const before = cards.toArray();
+  const json = { cards: [2, 4].map((id) => ({ id, notes: "new" })) };
+  write(editor, json);
+  assert.deepEqual(read(editor), json);
+  assert.deepEqual(
+    cards.map((card) => before.indexOf(card)),
+    [1, -1],
+  );
+  assert.ok(cards.get(1).get("notes") instanceof Y.Text);
+});
