@@ -6,7 +6,9 @@ import { Mesh } from "quorate/mesh";
 const logger = { debug() {}, info() {}, warn() {}, error: console.error };
 
 export function joined(seeds: readonly Mesh[]): Promise<Mesh> {
-  return Mesh.join({ name: "member", listen: "127.0.0.1:0", seeds: seeds.map(({ address }) => address), logger });
+  const addresses = seeds.map(({ address }) => address);
+  // With hundreds of seeds, this one thread makes both sides of every handshake, which can take longer than the default.
+  return Mesh.join({ name: "member", listen: "127.0.0.1:0", seeds: addresses, logger, timeoutMs: 300_000 });
 }
 
 export async function meshOf(size: number): Promise<Mesh[]> {

@@ -236,14 +236,12 @@ test("a member confirms a handover only when the data is on its disk", () => {
   const mesh = new Deployment(["a", "b"]);
   mesh.isDurable = true;
   mesh.join("a", "b");
-  let isConfirmed = false;
-  mesh.onSent = (_from, _to, { type }) => (isConfirmed ||= type === "inherited");
   mesh.simulation.partition(["b"]);
   add(mesh, "a", "u", 3);
   mesh.simulation.runFor(100);
   mesh.simulation.heal();
   mesh.request("a", { type: "handOver" });
-  while (!isConfirmed) mesh.simulation.step();
+  while (!mesh.sent.has("inherited")) mesh.simulation.step();
   mesh.kill("a");
   mesh.simulation.crash("b");
   mesh.simulation.start("b");
