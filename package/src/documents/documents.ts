@@ -4,7 +4,15 @@
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 
-import { type CallOptions, checkCall, type CloseOptions, closeTimeout, pause, QuorateError } from "@quorate/calls";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  pause,
+  QuorateError,
+} from "@quorate/calls";
 import { DocumentContent } from "@quorate/documents/client";
 import { checkHooks, HOOK_NAMES, type Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
@@ -29,6 +37,16 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 }
 
 const OPTIONS: OptionNames<DocumentsOptions> = { ...EMBEDDED_OPTIONS, ...HOOK_NAMES, signal: true };
+/** The options of a call for which hooks may be called. */
+type LoadingCallOptions = CallOptions & {
+  /**
+   * What the `load` hook gets as its `context`, and the `change` hook after `replace`, `delete` and `restore`. If documents
+   * are refreshed, the default is the context of the user who was last admitted to the document on this node.
+   */
+  readonly context?: unknown;
+};
+
+const LOADING_OPTIONS: OptionNames<LoadingCallOptions> = { signal: true, timeoutMs: true, context: true };
 /** Pause before a call asks again whether a majority can be reached. */
 const RETRY_MS = 100;
 
@@ -84,7 +102,7 @@ export class Documents {
     this.calls = new Calls(
       this.node.timeoutMs,
       () => {},
-      () => "check that a majority of the members is running and connected",
+      () => "check that a majority of the members is running and connected, and that your hooks answer",
     );
   }
 
@@ -172,13 +190,14 @@ export class Documents {
    * @example
    * await documents.keep("notes", "First draft");
    */
-  async keep(name: string, label: string, options?: CallOptions): Promise<void> {
+  async keep(name: string, label: string, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name, label });
-    await this.call(options, (administration) => administration.keep(name, label));
+    await this.call(options, (administration) => administration.keep(name, label), LOADING_OPTIONS);
   }
 
   /**
-   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit.
+   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit. It resolves
+   * when the `change` hook has stored that edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
    *   have been restored, or may still be restored later. `refused` if there is no such version.
@@ -186,37 +205,49 @@ export class Documents {
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
    */
-  async restore(name: string, timeMs: number, options?: CallOptions): Promise<void> {
+  async restore(name: string, timeMs: number, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name });
     if (typeof timeMs !== "number") throw new TypeError("restore needs the timeMs of a version");
-    await this.call(options, (administration) => administration.restore(name, timeMs));
+    await this.call(options, (administration) => administration.restore(name, timeMs), LOADING_OPTIONS);
   }
 
   /**
-   * Empties a document, including the replicas that clients hold, and removes its versions.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
-   *   document may have been deleted, or may still be deleted later. `refused` if there is no such document.
+   * Empties a document, including the replicas that clients hold, and removes its versions. If documents are refreshed, it
+   * first asks the `load` hook for what other instances have stored. It resolves when the `change` hook has stored the deletion.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
+   *   `refused` if there is no such document, or if the `load` hook fails.
    * @example
    * await documents.delete("notes");
    */
-  async delete(name: string, options?: CallOptions): Promise<void> {
+  async delete(name: string, options?: LoadingCallOptions): Promise<void> {
     checkTexts({ name });
-    await this.call(options, (administration) => administration.delete(name));
+    await this.call(options, (administration) => administration.delete(name), LOADING_OPTIONS);
   }
 
   /**
-   * Makes the cluster ask the `load` hook for a document again. Call it after you have replaced the document in your
-   * database. Open editors get the new content, and a client that returns later cannot merge the old content back. The
-   * document's versions and its undelivered changes are discarded.
-   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the
-   *   document may have been unloaded, or may still be unloaded later. `refused` if there is no `load` hook.
+   * Replaces a document's whole content, for example by a backup or an import, and creates the document if necessary.
+   * Open editors receive the change as an edit. The call resolves when the `change` hook has stored it, so do not write the
+   * row yourself. A client that returns later cannot merge the old content back. If several instances replace a document
+   * by the same content, it appears once.
+   * @param content - A whole document as a Yjs update, or JSON with the roots by name. Only an update is a backup, because
+   *   JSON does not say which nested values were shared types.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority, or the `change` hook fails or is late. If its
+   *   `outcome` is `unknown`, the document may have been replaced, or may still be replaced later. It is safe to call again.
+   *   `refused` if the content is invalid or too large, or if the `load` hook fails.
    * @example
-   * await pool.query("UPDATE documents SET data = $2 WHERE name = $1", ["notes", imported]);
-   * await documents.unload("notes");
+   * await documents.replace("notes", await readFile("backups/notes.yjs"));
    */
-  async unload(name: string, options?: CallOptions): Promise<void> {
+  async replace(
+    name: string,
+    content: Parameters<DocumentContent["apply" | "write"]>[1],
+    options?: LoadingCallOptions,
+  ): Promise<void> {
     checkTexts({ name });
-    await this.call(options, (administration) => administration.unload(name));
+    if (typeof content !== "object" || (content as object | null) === null) {
+      throw new TypeError("the content must be a Yjs update, or an object with the roots by name");
+    }
+    await this.call(options, (administration) => administration.replace(name, content), LOADING_OPTIONS);
   }
 
   /**
@@ -325,11 +356,12 @@ export class Documents {
    * with the outcome `never`.
    */
   private call<T>(
-    options: CallOptions = {},
+    options: LoadingCallOptions = {},
     work: (administration: DocumentServer["administration"]) => Promise<Answer<T>>,
+    names: OptionNames<CallOptions> = CALL_OPTIONS,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      checkCall(options);
+      checkCall(options, names);
       this.checkRunning();
       const call = this.calls.add("never", options, resolve, reject);
       const mayWrite = (): boolean => {
@@ -340,9 +372,10 @@ export class Documents {
         while (call.isWaiting && !(await this.server.administration.catchUp()))
           await pause(RETRY_MS, { isBackground: true });
         if (!call.isWaiting) return;
-        const answer = await work(this.server.administration.guardedBy(mayWrite));
+        const answer = await work(this.server.administration.guardedBy(mayWrite, options.context));
         if (answer.type === "done") return call.resolve(answer.value);
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
+        if (answer.type === "undelivered") throw new QuorateError("unavailable", answer.reason, "unknown");
         const outcome = answer.type === "unknown" ? "unknown" : "never";
         if (this.node.isClosed) throw this.node.closedError(outcome);
         throw new QuorateError("unavailable", "this node cannot reach a majority of the members", outcome);

@@ -13,6 +13,8 @@ export {
 export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
 export { Confirmations } from "./confirmations.ts";
 export { type Generation, isPruned } from "./generation.ts";
+export { Handover } from "./handover.ts";
+export { Joining } from "./joining.ts";
 export { metaOf } from "./membership.ts";
 export { MeshNode, type MeshParts } from "./mesh-node.ts";
 export type { MessageBatch, Publication } from "./message-store.ts";
@@ -23,6 +25,7 @@ export { Replica } from "./replica.ts";
 export { Expiry } from "./expiry.ts";
 export type { Store } from "./store.ts";
 export type {
+  Found,
   Member,
   MeshConfig,
   MeshMessage,
@@ -31,5 +34,6 @@ export type {
   MeshRequest,
   MeshResponse,
   MeshVocabulary,
+  SeedFailure,
   Tags,
 } from "./vocabulary.ts";

@@ -38,8 +38,10 @@ async function withVersion(t: TestContext) {
   const randomId = (): number => ++ids;
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
-  const loading = { hasHook: false, recall: (_: string, reply: OnLoaded) => reply(undefined), reload() {} };
-  const administration = new Administration(store, calls, loading, randomId);
+  const recall = (_name: string, _context: unknown, reply: OnLoaded) => reply(undefined);
+  const loading = { recall, prepareLatest: recall, lastContextOf: () => undefined };
+  const options = { documents: store, calls, loading, feed: { hasHook: false, whenDelivered() {} }, randomId };
+  const administration = new Administration(options);
   // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");
   submit({ type: "keep", name: "a", label: "first" });
@@ -50,7 +52,7 @@ async function withVersion(t: TestContext) {
   return {
     administration,
     /** The administration of a second node that shares the same log. */
-    other: new Administration(store, calls, loading, randomId),
+    other: new Administration(options),
     store,
     text,
     submit,

@@ -1,16 +1,22 @@
-/** The operator's commands for documents: list, keep and restore versions, delete, and revoke access. */
+/** The operator's commands for documents: list, keep and restore versions, replace, delete, and revoke access. */
 
 import { ValueLost } from "@quorate/consensus";
+import { type Doc, DocumentError, replacementOf } from "@quorate/crdt/document";
 import type { Outcome } from "@quorate/service";
 
 import type { DocumentVersion } from "../client/content.ts";
+import type { ChangeFeed } from "../hooks/change-feed.ts";
+import { contextText } from "../hooks/context.ts";
+import { copyOf } from "../hooks/readable.ts";
+import { TOO_LARGE } from "../rooms/editing.ts";
 import { authorsOf } from "../state/authors.ts";
-import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
+import type { Awaitable, DocumentCommand, DocumentResult, Overwrite } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
 import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
-import type { Loading } from "../storage/loading.ts";
+import type { Hindrance, Loading } from "../storage/loading.ts";
+import { rowOf } from "../storage/rows.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
@@ -28,7 +34,11 @@ export type Answer<T> =
   /** This node cannot answer; nothing was changed. */
   | { readonly type: "unavailable" }
   /** The outcome is unknown: the change may have happened, or may still happen. */
-  | { readonly type: "unknown" };
+  | { readonly type: "unknown" }
+  /** The document has changed, but the application has not stored that yet. The `change` hook is retried until it has. */
+  | { readonly type: "undelivered"; readonly reason: string };
+
+type Reply = (answer: Answer<undefined>) => void;
 
 /**
  * Maximum number of attempts to restore a version. An attempt fails if another restore commits first. Keep the number
@@ -36,38 +46,40 @@ export type Answer<T> =
  */
 const RESTORE_ATTEMPTS = 3;
 
-type AdministrationLoading = Pick<Loading, "hasHook" | "recall" | "reload">;
-type AdministrationCalls = Pick<StoreCalls, "catchUp" | "execute">;
+export interface AdministrationOptions {
+  readonly documents: DocumentStore;
+  readonly calls: Pick<StoreCalls, "catchUp" | "execute">;
+  readonly loading: Pick<Loading, "lastContextOf" | "prepareLatest" | "recall">;
+  readonly feed: Pick<ChangeFeed, "hasHook" | "whenDelivered">;
+  readonly randomId: () => number;
+  /** The context for the `load` and `change` hooks, as JSON. */
+  readonly context?: string | undefined;
+}
 
 export class Administration {
+  private readonly options: AdministrationOptions;
   private readonly documents: DocumentStore;
-  private readonly calls: AdministrationCalls;
-  private readonly loading: AdministrationLoading;
-  private readonly randomId: () => number;
+  private readonly calls: AdministrationOptions["calls"];
 
-  constructor(
-    documents: DocumentStore,
-    calls: AdministrationCalls,
-    loading: AdministrationLoading,
-    randomId: () => number,
-  ) {
-    this.documents = documents;
-    this.calls = calls;
-    this.loading = loading;
-    this.randomId = randomId;
+  constructor(options: AdministrationOptions) {
+    this.options = options;
+    this.documents = options.documents;
+    this.calls = options.calls;
   }
 
   /**
    * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
    * first have to wait for the `load` hook.
+   * @param context - What the hooks get as their context.
+   * @throws TypeError if the context is not a JSON value, or is too long.
    */
-  guardedBy(mayWrite: () => boolean): Administration {
-    const calls: AdministrationCalls = {
+  guardedBy(mayWrite: () => boolean, context?: unknown): Administration {
+    const calls: AdministrationOptions["calls"] = {
       catchUp: (reply) => this.calls.catchUp(reply),
       execute: (command, reply) =>
         mayWrite() ? this.calls.execute(command, reply) : reply({ type: "refused", reason: "unavailable" }),
     };
-    return new Administration(this.documents, calls, this.loading, this.randomId);
+    return new Administration({ ...this.options, calls, context: contextText(context) });
   }
 
   /** Resolves to whether this node has reached a majority. */
@@ -107,27 +119,41 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   async keep(name: string, label: string): Promise<Answer<undefined>> {
-    if (!(await this.recall(name))) return { type: "unavailable" };
-    return this.execute({ type: "keep", name, label });
+    const [{ loading }, context] = [this.options, this.contextFor(name)];
+    const hindrance = await new Promise<Hindrance | undefined>((resolve) => loading.recall(name, context, resolve));
+    return hindrance === undefined ? this.execute({ type: "keep", name, label }) : hindered(hindrance);
   }
 
-  /** Discards a document, so that the `load` hook is asked for it again. */
-  async unload(name: string): Promise<Answer<undefined>> {
-    if (!this.loading.hasHook) {
-      return { type: "refused", reason: "unload needs a load hook; use delete to remove a document" };
+  /**
+   * Replaces a document's content by making an ordinary edit, and waits until the `change` hook has stored it.
+   * @param content - A Yjs update, or JSON with the roots by name.
+   */
+  replace(name: string, content: object): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginReplace(name, content, resolve));
+  }
+
+  /** Works like {@link replace}, but passes the answer to a callback. */
+  beginReplace(name: string, content: object, reply: Reply): void {
+    let wanted: Doc;
+    try {
+      wanted = copyOf(rowOf(content)!);
+      if (wanted.isWaiting) throw new Error("it is only a part of a document");
+    } catch (error) {
+      return reply({ type: "refused", reason: `the content cannot replace ${name}: ${(error as Error).message}` });
     }
-    const answer = await this.execute({ type: "unload", name });
-    if (answer.type === "done") await new Promise<void>((resolve) => this.loading.reload(name, () => resolve()));
-    return answer;
+    this.replaceBy(name, wanted, reply);
   }
 
-  async delete(name: string): Promise<Answer<undefined>> {
-    if (!(await this.recall(name))) return { type: "unavailable" };
-    return new Promise((resolve) => {
-      this.calls.execute({ type: "delete", name }, (outcome) => {
-        const isDamaged = outcome.type === "refused" && outcome.reason === "valueLost";
-        resolve(isDamaged ? this.execute({ type: "deleteDamaged", name }) : answerOf(outcome));
-      });
+  /** Deletes a document, including what its row has, and waits until the `change` hook has stored that. */
+  delete(name: string): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginDelete(name, resolve));
+  }
+
+  /** Works like {@link delete}, but passes the answer to a callback. */
+  beginDelete(name: string, reply: Reply): void {
+    this.options.loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
+      if (hindrance !== undefined && hindrance.type !== "damaged") return reply(hindered(hindrance));
+      this.overwrite({ type: "delete", name }, reply, () => this.beginDelete(name, reply));
     });
   }
 
@@ -144,15 +170,15 @@ export class Administration {
   }
 
   /**
-   * Restores the content of a version by making an ordinary edit. The current state is first kept as a version. If
-   * another restore commits in the meantime, the edit is computed again.
+   * Restores the content of a version by making an ordinary edit, and waits until the `change` hook has stored it. The
+   * current state is first kept as a version. If another restore commits in the meantime, the edit is computed again.
    */
   restore(name: string, versionMs: number): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginRestore(name, versionMs, resolve));
   }
 
   /** Works like {@link restore}, but passes the answer to a callback. */
-  beginRestore(name: string, versionMs: number, reply: (answer: Answer<undefined>) => void): void {
+  beginRestore(name: string, versionMs: number, reply: Reply): void {
     const attempt = (left: number): void => {
       const document = this.documents.documents.get(name);
       const version = document?.versionAt(versionMs);
@@ -162,16 +188,70 @@ export class Administration {
       const { restores } = document;
       const update = this.difference(name, version);
       if (update === undefined) return reply({ type: "unavailable" });
-      this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
+      this.calls.execute(this.withContext({ type: "restore", name, versionMs, restores, update }), (outcome) => {
         // Retry at once. The competing restore comes earlier in the log, so this node has already applied it.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
-        else reply(answerOf(outcome));
+        else this.replyWhenStored(name, "restored", answerOf(outcome), reply);
       });
     };
     this.calls.catchUp((isCurrent) => {
       if (isCurrent) attempt(RESTORE_ATTEMPTS);
       else reply({ type: "unavailable" });
     });
+  }
+
+  private replaceBy(name: string, wanted: Doc, reply: Reply): void {
+    const { documents, loading } = this.options;
+    loading.prepareLatest(name, this.contextFor(name), (hindrance) => {
+      if (hindrance !== undefined) return reply(hindered(hindrance));
+      let update: Uint8Array;
+      try {
+        update = replacementOf(documents.read(name), wanted);
+        if (!documents.hasRoomFor(name, update)) return reply({ type: "refused", reason: TOO_LARGE });
+      } catch (error) {
+        if (error instanceof DocumentError) return reply({ type: "refused", reason: error.message });
+        if (error instanceof ValueLost) return reply({ type: "unavailable" });
+        throw error;
+      }
+      const restores = documents.documents.get(name)?.restores ?? 0;
+      this.overwrite({ type: "replace", name, restores, update }, reply, () => this.replaceBy(name, wanted, reply));
+    });
+  }
+
+  /**
+   * Executes a command and waits until the application has stored its effect. A later command on another instance then finds
+   * it in the row, so the last one wins.
+   * @param again - Starts over, if the command was based on a state that the document no longer has.
+   */
+  private overwrite(command: Overwrite, reply: Reply, again: () => void): void {
+    const { name } = command;
+    this.calls.execute(this.withContext(command), (outcome) => {
+      if (isRefused(outcome, "unloaded") || isRefused(outcome, "conflict")) return again();
+      if (command.type === "delete" && outcome.type === "refused" && outcome.reason === "valueLost") {
+        return this.overwrite({ type: "deleteDamaged", name }, reply, again);
+      }
+      this.replyWhenStored(name, command.type === "replace" ? "replaced" : "deleted", answerOf(outcome), reply);
+    });
+  }
+
+  /** @param done - The word for what the command has done to the document. */
+  private replyWhenStored(name: string, done: string, answer: Answer<undefined>, reply: Reply): void {
+    const { feed } = this.options;
+    if (answer.type !== "done" || !feed.hasHook) return reply(answer);
+    feed.whenDelivered(name, (failure) => {
+      const reason = `${name} is ${done} here, but the change hook has yet to store that: ${failure}`;
+      reply(failure === undefined ? answer : { type: "undelivered", reason });
+    });
+  }
+
+  /** Returns the context for the hooks: the caller's, or else that of the user who was last admitted on this node. */
+  private contextFor(name: string): string | undefined {
+    return this.options.context ?? this.options.loading.lastContextOf(name);
+  }
+
+  /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */
+  private withContext(command: Awaitable): DocumentCommand {
+    return this.options.feed.hasHook ? { type: "awaited", command, context: this.contextFor(command.name) } : command;
   }
 
   /**
@@ -181,16 +261,11 @@ export class Administration {
   private difference(name: string, version: Version): Uint8Array | undefined {
     const { documents } = this;
     try {
-      return restoring(documents.read(name), documents.readVersion(name, version), this.randomId());
+      return restoring(documents.read(name), documents.readVersion(name, version), this.options.randomId());
     } catch (error) {
       if (error instanceof ValueLost) return undefined;
       throw error;
     }
-  }
-
-  /** Loads a document that was unloaded, so that a command finds it. Resolves to whether that has worked. */
-  private recall(name: string): Promise<boolean> {
-    return new Promise((resolve) => this.loading.recall(name, (hindrance) => resolve(hindrance === undefined)));
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
@@ -215,6 +290,11 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
     authors: authorsOf(document, timeMs),
     bytes: content.length,
   }));
+}
+
+function hindered({ type, reason, cause }: Hindrance): Answer<undefined> {
+  if (type === "unavailable") return { type };
+  return { type: "refused", reason: cause === undefined ? reason : `${reason}: ${cause}` };
 }
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {

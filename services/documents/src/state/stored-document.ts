@@ -9,15 +9,14 @@
 
 import type { ValueRef } from "@quorate/consensus";
 import {
-  deletedUnits,
   Doc,
   docBefore,
   erasureOf,
-  idsOf,
   joinDeltas,
   load,
   reverseDelta,
   save,
+  saveUncompressed,
 } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
@@ -32,6 +31,8 @@ import { surplusOf, type Version } from "./versions.ts";
 const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
 const VERSION_MS = 600_000;
+/** From this size on, compressing a document takes tens of milliseconds. */
+const LARGE_BYTES = 256 << 10;
 /** Approximate memory of a version, besides its label. */
 const VERSION_BYTES = 200;
 
@@ -62,16 +63,12 @@ export class StoredDocument {
   /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
   authors: readonly Authorship[] = [];
-  /** How often the document has been restored. A deletion does not reset this count. */
+  /** How often the document has been restored or replaced. A deletion does not reset this count. */
   restores = 0;
   /** How often the document has been unloaded. */
   unloads = 0;
-  /**
-   * How many units of content (characters, for example) had been deleted from the document before it was unloaded. It
-   * is undefined while the document is loaded. If the next load brings fewer deletions, the application has put an
-   * earlier state back.
-   */
-  deletedUnits: number | undefined;
+  /** Whether the document waits to be loaded again, because only the application has its content. */
+  isUnloaded = false;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
   /**
@@ -113,11 +110,6 @@ export class StoredDocument {
    */
   get exists(): boolean {
     return this.edits > 0;
-  }
-
-  /** Whether the document waits to be loaded again. Only the ids of its content are kept meanwhile. */
-  get isUnloaded(): boolean {
-    return this.deletedUnits !== undefined;
   }
 
   get isStored(): boolean {
@@ -176,28 +168,19 @@ export class StoredDocument {
     this.noteEdit(update, timeMs);
   }
 
-  /** Discards the document's content and all its versions. Only the content's Yjs ids are kept. */
+  /**
+   * Forgets the document's content and all its versions. A deleted document keeps its tombstones, because the
+   * application may have removed its row, and a client with an old copy could then bring the content back.
+   */
   unload(timeMs: number): void {
     this.unloads++;
-    if (this.isUnloaded) return;
-    const [ids, { schema }] = [idsOf(this.open()), this];
+    this.isUnloaded = true;
+    if (!this.exists) return;
+    const { schema } = this;
+    this.clear();
     this.delete(timeMs);
     this.schema = schema;
-    this.deletedUnits = deletedUnits(ids, ids);
-  }
-
-  /**
-   * Replaces what is left of an unloaded document by this content.
-   * @throws DocumentError if the update is invalid; the document is unchanged then.
-   */
-  reload(update: Uint8Array, timeMs: number): void {
-    const doc = new Doc(this.contents.options);
-    doc.apply(update);
-    this.doc = doc;
-    this.deletedUnits = undefined;
     this.checksum = 0;
-    this.resize(0);
-    this.noteEdit(update, timeMs);
   }
 
   /** Does the bookkeeping for an update that has been applied. */
@@ -234,7 +217,7 @@ export class StoredDocument {
     return update;
   }
 
-  /** Replaces the content by nothing without reading it, so that a damaged document can be deleted. */
+  /** Replaces the content by nothing without reading it, which also works if the document is damaged. */
   clear(): void {
     const { content } = this;
     this.content = undefined;
@@ -252,7 +235,13 @@ export class StoredDocument {
     if (!this.exists) return;
     const last = this.versions.at(-1)?.timeMs ?? 0;
     if (this.changedMs <= last) return;
-    if (timeMs - last >= (isFirst ? FIRST_EDIT_MS : VERSION_MS)) this.keep("");
+    if (timeMs - last < (isFirst ? FIRST_EDIT_MS : VERSION_MS)) return;
+    // Compressing a large document would hold up its first edit after each load. It is not worth that, because the edit
+    // makes this copy the `base`, which lasts only until the document is written again.
+    if (this.versions.length === 0 && this.size >= LARGE_BYTES) {
+      this.content ??= this.contents.add(saveUncompressed(this.open()));
+    }
+    this.keep("");
   }
 
   /** Keeps the current state as a version. @throws ValueLost */
@@ -301,7 +290,9 @@ export class StoredDocument {
    */
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;
-    return { name, schema, edits, checksum, changedMs, content: this.content ?? this.pack() };
+    // Compressing a large document would hold up the node at each checkpoint, for a copy that the next one replaces.
+    const content = this.content ?? (this.size >= LARGE_BYTES ? saveUncompressed(this.open()) : this.pack());
+    return { name, schema, edits, checksum, changedMs, content };
   }
 
   private load(content: Content): Doc {
