@@ -156,3 +156,23 @@ test("calm also drops the delays that have not hit a message yet", () =>
     calm();
     await call("worker", "ping", { timeoutMs: 100 });
   }));
+
+test("a request carries the Host header of its URL", () =>
+  simulate(CALM, async ({ host }) => {
+    host("bank", (self) => self.serve((request) => new Response(request.headers.get("host"))));
+    const response = await fetch("http://bank:8080/");
+    assert.equal(await response.text(), "bank:8080");
+  }));
+
+test("calm gives back the time that a slow clock has lost", () =>
+  simulate({ seeds: 30, faults: ["clock"] }, async ({ host, call, calm }) => {
+    host("worker", (self) => {
+      self.onMessage(() => Date.now());
+      setInterval(() => {}, 5000);
+    });
+    await sleep(60_000);
+    calm();
+    const beforeMs = Date.now();
+    const workerMs = Number(await call("worker", "time"));
+    assert.ok(beforeMs <= workerMs && workerMs <= Date.now());
+  }));
