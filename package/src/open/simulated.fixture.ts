@@ -1,5 +1,7 @@
 /** Members of `open` on the hosts of `simulate`, with a machine that keeps its state on a simulated disk. */
 
+import { test } from "node:test";
+
 import {
   type Endpoint,
   open,
@@ -8,7 +10,7 @@ import {
   type Storage,
   type Transport,
 } from "../entries/consensus.ts";
-import type { Host, Self, TestContext } from "../entries/testing.ts";
+import { type Host, type Self, simulate, type TestContext } from "../entries/testing.ts";
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -233,4 +235,16 @@ export async function bytesOf(backup: Promise<AsyncIterable<Uint8Array>>): Promi
   const chunks: Uint8Array[] = [];
   for await (const chunk of await backup) chunks.push(chunk);
   return chunks;
+}
+
+/** Defines a test that runs once in virtual time, without random faults. */
+export function scenario(name: string, body: (context: TestContext) => Promise<void>): void {
+  test(name, () => simulate({ seeds: 1, faults: [], timeLimitMs: 120_000 }, body));
+}
+
+/** Executes commands one after the other. Spaces at their ends make the log larger, but not the state. */
+export function execute(member: Member, ...commands: string[]): Promise<void> {
+  return member.run(async (replica) => {
+    for (const command of commands) await replica.execute(command);
+  });
 }

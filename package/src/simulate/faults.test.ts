@@ -52,7 +52,7 @@ test("the garbage collector does not end a response that nobody reads", async ()
   await simulate({ seeds: 1, faults: [] }, async ({ host }) => {
     let cancelled = 0;
     host("feed", (self) => self.serve(() => new Response(new ReadableStream({ cancel: () => void cancelled++ }))));
-    await fetch("http://feed").then(() => {});
+    assert.ok(await fetch("http://feed").then(({ ok }) => ok));
     for (let i = 0; i < 1000; i++) await sleep(10).then(i % 500 === 0 ? collect : undefined);
     assert.equal(cancelled, 0);
   });
@@ -175,4 +175,10 @@ test("calm gives back the time that a slow clock has lost", () =>
     const beforeMs = Date.now();
     const workerMs = Number(await call("worker", "time"));
     assert.ok(beforeMs <= workerMs && workerMs <= Date.now());
+  }));
+
+test("a host can compile WebAssembly", () =>
+  simulate(CALM, async () => {
+    const { instantiate } = Reflect.get(globalThis, "WebAssembly") as { instantiate: (bytes: Uint8Array) => unknown };
+    assert.ok(await instantiate(Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0)));
   }));

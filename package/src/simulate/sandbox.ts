@@ -15,7 +15,7 @@ import { checkResource, patchEscapes } from "./escapes.ts";
 import { patchFetch } from "./fetch.ts";
 import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
-import { adoptCryptoJob, adoptZlib, awaitAddon, isOfAddon, patchWebCrypto } from "./thread-pool.ts";
+import { adoptCryptoJob, adoptZlib, awaitAddon, isOfAddon, patchThreadPool } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
 
@@ -45,7 +45,7 @@ function install(): void {
   patchAbortSignals(patches);
   patchClocks(patches);
   patchRandomness(patches);
-  patchWebCrypto(patches);
+  patchThreadPool(patches);
   patchOutput(patches);
   patchEscapes(patches);
   patchFetch(patches);

@@ -27,10 +27,17 @@ interface ZlibHandle {
 /** How long virtual time waits for the work of a native addon, in real milliseconds. */
 const ADDON_MS = 30_000;
 
-export function patchWebCrypto(patches: Patches): void {
+/** Takes over the functions that return a promise for work on other threads. */
+export function patchThreadPool(patches: Patches): void {
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
-  for (const name of functionsOf(subtle)) {
-    patches.divert(subtle, name, (process, _, original) => {
+  // The types of Node do not declare this global.
+  const webAssembly = Reflect.get(globalThis, "WebAssembly") as object;
+  const functions = [
+    ...functionsOf(subtle).map((name) => [subtle, name] as const),
+    ...["compile", "instantiate"].map((name) => [webAssembly, name] as const),
+  ];
+  for (const [owner, name] of functions) {
+    patches.divert(owner, name, (process, _, original) => {
       const result = outside(original) as Promise<unknown>;
       process.world.waitFor(result);
       return new Promise((resolve) => void process.after(0, () => resolve(result)));
@@ -63,7 +70,10 @@ export function isOfAddon(type: string, resource: object): boolean {
   return type !== "TickObject" && /[a-z]/.test(type) && !(resource instanceof AsyncResource);
 }
 
-/** Stops virtual time until an addon, such as bcrypt, has called back with the result of its work. */
+/**
+ * Stops virtual time until an addon, such as bcrypt, has called back with the result of its work. We cannot reach its
+ * callback, so unlike Node's own results, this one is not held back for a step of its host.
+ */
 export function awaitAddon(process: AppProcess, asyncId: number, type: string): void {
   const finished = new Promise<void>((resolve) => {
     const end = (id: number): void => {

@@ -1,6 +1,5 @@
 /** Transfers a group's leadership at the request of an operator, who may be connected to any member. */
 
-import { pause } from "@quorate/calls";
 import type { NodeId } from "@quorate/kernel";
 
 import { HostError } from "../errors.ts";
@@ -30,7 +29,7 @@ export async function transferLeadership(
     for (let waitedMs = 0; waitedMs < Math.min(timeoutMs, ELECTION_MS); waitedMs += POLL_MS) {
       const { leader } = group.status();
       if (leader !== undefined && (to === undefined ? leader !== before : leader === to)) return leader;
-      await pause(POLL_MS);
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     throw error;
   }
