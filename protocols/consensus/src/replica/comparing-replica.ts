@@ -285,9 +285,11 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // A machine that hangs would keep its turn for ever.
     const { isPaused, isTakingSnapshot } = machine.external!;
     const hangs = isTakingSnapshot ? this.progress.isGivenUp : this.isMachineStalled;
+    // The turn includes writing the checkpoint, which slows this member's log. Two such members would slow the majority.
+    const isWriting = compaction.checkpoints.lastState?.isStored === false && !compaction.wantsTurn;
     const facts = {
       isDue: compaction.wantsTurn && !this.isMachineStalled,
-      isPaused: isPaused && !hangs,
+      isPaused: (isPaused || isWriting) && !hangs,
       isBehind: this.execution.next !== undefined,
     };
     if (turns.update(ctx, facts)) turns.announce(ctx, members(log.configuration));
