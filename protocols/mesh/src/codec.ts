@@ -2,7 +2,7 @@
 
 import { actorCodec, dotCodec, versionVectorCodec } from "@quorate/clocks";
 import { bareSwimCodec, plumtreeCodecs } from "@quorate/gossip";
-import { bool, bytes, type Codec, demand, list, oneOf, option, struct, text, uint, union } from "@quorate/kernel";
+import { bool, bytes, type Codec, demand, list, option, struct, text, uint, union } from "@quorate/kernel";
 
 import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
@@ -29,6 +29,7 @@ export const messageBatchCodec: Codec<MessageBatch> = struct<MessageBatch>({
   publisher: actorCodec,
   name: text,
   first: uint,
+  writes: uint,
   messages: via(
     list(struct<Publication>({ topic: text, data: publishedData })),
     (messages) => messages,
@@ -51,21 +52,43 @@ const generation = struct<Generation>({
 
 const header = struct<StateHeader>({ generation, version: versionVectorCodec });
 const rows = list(text);
+const agedBatch = struct<{ batch: MessageBatch; ageMs: number }>({ batch: messageBatchCodec, ageMs: uint });
 
 export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   swim: [1, { message: bareSwimCodec }],
   tree: [2, { message: plumtreeCodecs.messages }],
-  cursors: [20, { purpose: oneOf(["gossip", "question", "answer"]), cursors: versionVectorCodec }],
+  written: [12, { changes: changesCodec }],
+  published: [17, { batch: messageBatchCodec }],
+  direct: [18, { name: text, topic: text, data: publishedData }],
+  hello: [13, { seed: text }],
+  welcome: [
+    14,
+    { seed: text, actor: actorCodec, held: header, cursors: versionVectorCodec, isJoining: bool, others: list(text) },
+  ],
+  bequest: [15, { heir: text, held: header, actor: actorCodec, published: uint }],
+  inherited: [16, { heir: text, isTaken: bool }],
+  cursors: [20, { cursors: versionVectorCodec }],
   resend: [21, { publisher: actorCodec, after: uint }],
-  resent: [22, { publisher: actorCodec, dropped: uint, batches: list(messageBatchCodec) }],
+  resent: [22, { publisher: actorCodec, dropped: uint, droppedAgeMs: uint, batches: list(agedBatch) }],
   digest: [
     3,
-    { isReply: bool, generation: uint, proposal: uint, round: uint, weight: uint, version: uint, isQuiet: bool },
+    {
+      isReply: bool,
+      generation: uint,
+      proposal: uint,
+      round: uint,
+      weight: uint,
+      version: uint,
+      isQuiet: bool,
+      wallMs: uint,
+      askedMs: uint,
+    },
   ],
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
   changes: [6, { changes: changesCodec, isComplete: bool }],
   offer: [7, {}],
+  want: [19, {}],
   pull: [8, { id: uint, offset: uint }],
   piece: [9, { id: uint, nonce: uint, offset: uint, total: uint, header: option(header), weight: uint, rows }],
   confirm: [10, { dot: dotCodec, mustFetch: bool }],

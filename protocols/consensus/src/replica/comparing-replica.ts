@@ -12,6 +12,8 @@
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
 
+import { tagOf } from "../admission/disk-ids.ts";
+import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { members } from "../membership/quorum.ts";
 import type { ValueRef } from "../values/value-disk.ts";
@@ -19,6 +21,7 @@ import { areEqual, laterVersionText, NO_QUOTAS, type Quotas, settingsEntry } fro
 import { CommitMark } from "./commit-mark.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
+import { ProgressWatch } from "./external-state.ts";
 import type {
   PieceMessage,
   ReplicaMessage,
@@ -29,6 +32,8 @@ import type {
 } from "./messages.ts";
 import { Replica } from "./replica.ts";
 import { Reports } from "./reports.ts";
+import { RollCalls } from "./roll-calls.ts";
+import { SnapshotTurns } from "./snapshot-turns.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { ValueRepair } from "./value-repair.ts";
 
@@ -40,6 +45,15 @@ const REPORT_MS = 1000;
  * report intervals.
  */
 const DISPUTE_INTERVALS = 3;
+
+/**
+ * Of the entries that a restart skips, this many bytes stay in memory. A member that lags slightly then needs no
+ * snapshot if this one is elected.
+ */
+const SKIPPED_KEEP_BYTES = 2 << 20;
+
+/** The reason why a new disk serves no client until it has a snapshot (replica-S29). This is no failure. */
+export const NEW_DISK = "the disk is new, and has no state yet";
 
 /** A command whose proposal is delayed, because it needs a large value that this member's disk has lost. */
 interface HeldCommand {
@@ -56,11 +70,23 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   private readonly commitMark: CommitMark = new CommitMark();
+  private readonly rollCalls: RollCalls = new RollCalls();
+  private readonly turns: SnapshotTurns = new SnapshotTurns();
+  private readonly progress: ProgressWatch = new ProgressWatch();
   /**
    * Whether the driver has reported that this node is slow. `isReportedSlow` is what this replica last told its log.
    */
   private isSlow = false;
   private isReportedSlow = false;
+  /**
+   * Whether this disk has joined the cluster with a stored state that it must not use, and has no other one on it yet
+   * (replica-S29).
+   */
+  private isNew = false;
+  /** How many commands an external state had been given when this replica first caught up. */
+  private caughtUpAt: number | undefined;
+  /** The bytes of committed entries that were waiting when the machine's present pause began. */
+  private pausedAtBytes: number | undefined;
   /**
    * Set while the voters' state checksums differ and none has a majority. Holds a description, and the number of report
    * intervals that the disagreement has lasted.
@@ -68,6 +94,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
   /** Whether this leader has already proposed new cluster settings since it last sent its periodic report. */
   private hasProposed = false;
+  private startedAt = 0;
   /**
    * Members that needed a snapshot at a time when this replica's own state was unusable, so that it could not send one.
    * The log is told of these failures when the `report` timer next fires.
@@ -91,15 +118,65 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     return leader !== undefined && this.reports.isStalled(leader);
   }
 
+  /** Whether the machine's work outside the replica has made no progress for several seconds (replica-S30). */
+  get isMachineStalled(): boolean {
+    return this.progress.isStalled;
+  }
+
+  /** Whether this is a new disk that still waits for its first snapshot, so that its machine may hold anything. */
+  get hasNoState(): boolean {
+    return this.isNew && this.applied === 0;
+  }
+
+  /** Whether this member can serve clients now, so that it counts in a roll call. */
+  private get isWorking(): boolean {
+    return this.hasCaughtUp && this.fault === "" && this.leader !== undefined && this.isMachineReady;
+  }
+
+  /** False while an external state hangs, or has not yet executed the commands with which this replica has caught up. */
+  private get isMachineReady(): boolean {
+    const { external } = this.machine;
+    if (external === undefined) return true;
+    if (this.hasCaughtUp) this.caughtUpAt ??= external.committed;
+    return !this.isNew && !this.isMachineStalled && external.position >= (this.caughtUpAt ?? Infinity);
+  }
+
   // Handlers.
 
   override recover(record: ReplicaRecord<L>): void {
     if (record.type === "discarded") this.execution.stop = record;
-    else if (record.type === "committed") this.commitMark.index = record.index;
+    else if (record.type === "committed") this.recoverCommitted(record.index);
     else super.recover(record);
   }
 
+  /**
+   * Recovers a commit index. The entries that a stored state contains already are counted and dropped at once, because
+   * the log may be as large as that state, and need not fit into memory (replica-S32).
+   */
+  private recoverCommitted(index: Index): void {
+    this.commitMark.index = index;
+    const { log, execution, machine } = this;
+    const canSkip = (): boolean => machine.external?.isAhead === true && execution.isIdle;
+    // Without a checkpoint, nothing shows that the stored state comes from this log.
+    if (this.applied === 0 || !canSkip()) return;
+    const { checkpoints } = this.compaction;
+    const step = (): number => Math.floor(checkpoints.loggedBytes / SKIPPED_KEEP_BYTES);
+    const before = step();
+    while (this.applied < index && canSkip()) {
+      const entry = log.recoverCommitted?.(this.applied + 1);
+      if (entry === undefined) break;
+      execution.commit(this.applied + 1, [entry]);
+      checkpoints.logged(entry.data.length);
+      execution.applyNext();
+    }
+    // Compacting takes as long as the kept entries are many, so it is not done for each record.
+    if (step() > before) log.compact(log.snapshotMeta(this.applied), SKIPPED_KEEP_BYTES, Infinity);
+  }
+
   override onStart(ctx: Ctx<L, R>): void {
+    this.startedAt = ctx.now;
+    // Only the founders' disks have no tag.
+    this.isNew = this.machine.external?.isStored === true && tagOf(ctx.self) !== "" && this.applied === 0;
     super.onStart(ctx);
     const { index } = this.commitMark;
     if (index > 0) this.report(ctx, { type: "committed", index });
@@ -114,6 +191,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { repair, execution } = this;
     if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
+    // If the machine hangs before it has even begun the snapshot, stay silent, so that the receiver turns to another
+    // member. The snapshot itself may take any time (replica-S30).
+    if (message.type === "pieceRequest" && this.progress.isGivenUp && !this.machine.external!.isTakingSnapshot) return;
+    if (message.type === "turn") return this.turns.onMessage(ctx, from, message);
+    if (message.type === "rollCall") {
+      // Answer without waiting for the disk, because the answer promises nothing.
+      return ctx.sendEagerly(from, { ...message, type: "present", isWorking: this.isWorking });
+    }
+    if (message.type === "present" && message.epoch === this.epoch) return this.rollCalls.onPresent(ctx, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
@@ -125,20 +211,29 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (from === this.leader && message.version > supported) {
       this.execution.stop = { type: "halted", reason: laterVersionText(message.version, supported) };
     }
+    this.limitPromotions();
     this.compare(ctx);
     this.proposeSettings(ctx);
   }
 
   override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
     if (timer === "commitMark") return this.commitMark.onTimer();
-    if (timer === "retry") this.repair.repeat(ctx);
+    if (timer === "retry") {
+      this.repair.repeat(ctx);
+      this.rollCalls.repeat(ctx, this.epoch);
+    }
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
+    this.progress.onInterval(this.machine.external?.progress);
+    if (this.turns.isActive) this.turns.announce(ctx, members(this.log.configuration));
+    execution.digests?.settle();
     // Replicas can compare checksums only if they were taken at the same index. When no new entries arrive, all
     // replicas stop at the same index, so take a checksum there too.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
+    this.limitPromotions();
+    this.isNew &&= this.compaction.checkpoints.lastState?.isStored !== true;
     this.reportHealth(ctx);
     this.dispute &&= { ...this.dispute, intervals: this.dispute.intervals + 1 };
     this.compare(ctx);
@@ -156,6 +251,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
+    if (type === "rollCall") return this.rollCalls.begin(ctx, this.epoch, id, request, this.isWorking);
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);
@@ -171,7 +267,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.repairValues(ctx);
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
-    super.onIdle(ctx);
+    if (this.machine.external?.pausesForSnapshots === true) this.onIdleInTurns(ctx);
+    else super.onIdle(ctx);
     // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
     // checkpoint's state, so it has to be persisted again.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
@@ -179,10 +276,35 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.showFault(ctx);
   }
 
+  /** Runs `onIdle` for a machine that pauses for its snapshots, which the members therefore take in turns (replica-S31). */
+  private onIdleInTurns(ctx: Ctx<L, R>): void {
+    const { compaction, turns, machine, log } = this;
+    this.reportHealth(ctx);
+    compaction.hasTurn = (log.configuration.voters.length === 1 && log.role === "leader") || turns.isOwn(ctx);
+    super.onIdle(ctx);
+    // A machine that hangs would keep its turn for ever.
+    const { isPaused, isTakingSnapshot } = machine.external!;
+    const hangs = isTakingSnapshot ? this.progress.isGivenUp : this.isMachineStalled;
+    // The turn includes writing the checkpoint, which slows this member's log. Two such members would slow the majority.
+    const isWriting = compaction.checkpoints.lastState?.isStored === false && !compaction.wantsTurn;
+    const facts = {
+      isDue: compaction.wantsTurn && !this.isMachineStalled,
+      isPaused: (isPaused || isWriting) && !hangs,
+      isBehind: this.execution.next !== undefined,
+    };
+    if (turns.update(ctx, facts)) turns.announce(ctx, members(log.configuration));
+  }
+
   override output(ctx: Ctx<L, R>, value: LogOutput): void {
+    if (value.type === "committed" && value.index === 1 && this.isNew) {
+      this.execution.stop ??= { type: "discarded", reason: NEW_DISK };
+      ctx.setTimer("report", 0);
+    }
     super.output(ctx, value);
+    if (value.type !== "role" || value.role !== "leader") return;
+    this.limitPromotions();
     // A new leader should propose settings at once. Use a timer, because the log is still in the middle of its step.
-    if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
+    ctx.setTimer("report", 0);
   }
 
   override record(record: L["Record"]): ReplicaRecord<L> {
@@ -246,17 +368,28 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
    * Tells the log whether this node is slow. A follower also counts as slow while it refuses new entries because it has
    * too many left to apply. Its leader then knows that the follower is what holds up commits, and that stepping down
    * would not help (log-L10).
+   *
+   * A machine that hangs, or whose backlog grows during a snapshot, makes the node slow too. As the leader, it would
+   * soon stop all commands (replica-S23), so it hands over before that (replica-S30).
    */
   private reportHealth(ctx: Ctx<L, R>): void {
-    const slow = this.isSlow || this.isCongested;
+    const { queuedBytes } = this.execution;
+    this.pausedAtBytes = this.machine.external?.isPaused === true ? (this.pausedAtBytes ?? queuedBytes) : undefined;
+    const isPilingUp = 4 * (queuedBytes - (this.pausedAtBytes ?? queuedBytes)) > this.config.queuedBytes;
+    const slow = this.isSlow || this.isCongested || this.isMachineStalled || isPilingUp;
     if (slow === this.isReportedSlow) return;
     this.isReportedSlow = slow;
     this.report(ctx, { type: "health", slow });
   }
 
+  /** A member may have the whole log although its machine has no state, or is about to fail. Its vote could then cost the majority. */
+  private limitPromotions(): void {
+    if (this.machine.external !== undefined) this.log.limitPromotions?.(this.reports.sources);
+  }
+
   private get ownReport(): Report {
     const { supported, settings, stop, digests } = this.execution;
-    const isUsable = stop === undefined;
+    const isUsable = stop === undefined && this.isMachineReady;
     return {
       type: "report",
       supported,
@@ -278,9 +411,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // The present settings are part of the state, so a replica that has lost its state does not know them.
     if (this.log.role !== "leader" || this.hasProposed || this.execution.isLost) return;
     const { settings } = this.execution;
-    const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings);
-    if (areEqual(next, settings)) return;
-    this.hasProposed = true;
+    // After a restart, the commands may still be in the log, and the others' reports on their way.
+    const isInformed = this.applied === this.log.lastIndex && ctx.now - this.startedAt >= REPORT_MS;
+    const isUnused = isInformed && this.machine.external?.committed === 0;
+    const next = this.reports.settings([ctx.self, this.ownReport], this.log.configuration, settings, isUnused);
+    this.hasProposed = !areEqual(next, settings);
+    // The data with which an external state was founded needs a checkpoint, and that needs an entry. Only Raft writes
+    // one by itself, so the leader of an empty log repeats the settings (replica-S29).
+    const needsEntry = this.machine.external !== undefined && this.log.lastIndex === 0;
+    if (!this.hasProposed && !needsEntry) return;
     this.report(ctx, { type: "propose", data: settingsEntry(next) });
   }
 
@@ -304,7 +443,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
     }
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
-      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or choose with quorate consensus refresh`;
+      const remedy = this.machine.external ? "recover from the right member" : "choose with quorate consensus refresh";
+      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or ${remedy}`;
     }
     if (fault === this.fault) return;
     this.fault = fault;
@@ -330,7 +470,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
     const { sources } = this.reports;
     if (sources.length === 0 || this.receiver.isReceiving) return;
-    const request = { type: "sendSnapshot", to: ctx.self, atLeast: this.applied } as const;
+    const request = { type: "sendSnapshot", to: ctx.self, atLeast: Math.max(this.applied, 1) } as const;
     // Send without waiting for the disk, because this only asks for data.
     ctx.sendEagerly(sources[ctx.choose(sources.length)]!, request);
   }
@@ -356,7 +496,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    if (this.execution.stop === undefined) return super.sendSnapshot(ctx, to, requestedBy);
+    // A disputed state is not copied, because the copy would then outvote a member that may be right (replica-S16).
+    const isTrusted = this.execution.stop === undefined && this.dispute === undefined;
+    if (isTrusted && !this.hasNoState) return super.sendSnapshot(ctx, to, requestedBy);
     // Report the failure only if this node's log asked for the snapshot. If another node asked, that node gives up
     // after a timeout.
     if (requestedBy === undefined) this.unsent.push(to);
