@@ -22,6 +22,7 @@ import { DocumentClient, SharedDocument } from "quorate/documents";
 import { Mesh } from "quorate/mesh";
 import { Documents, Node } from "quorate/node";
 import { type Context, json, memoryStorage, run, type Vocabulary } from "quorate/process";
+import { createAdapter } from "quorate/socket.io";
 import { Cluster, simulate } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
 
@@ -184,6 +185,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       "DocumentContent.text": (content, options) => content.text("a", options),
       "DocumentContent.versions": (content, options) => content.versions("a", options),
       "DocumentContent.apply": (content, options) => content.apply("a", Uint8Array.of(0, 0), options),
+      "DocumentContent.edit": (content, options) => content.edit("a", (json) => json, options),
       "DocumentContent.write": (content, options) => content.write("a", { text: "a" }, options),
     },
   }),
@@ -194,7 +196,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       keep: (documents, options) => documents.keep("a", "label", options),
       restore: (documents, options) => documents.restore("a", 1, options),
       delete: (documents, options) => documents.delete("a", options),
-      unload: (documents, options) => documents.unload("a", options),
+      replace: (documents, options) => documents.replace("a", {}, options),
       revoke: (documents, options) => documents.revoke("ada", options),
     },
     promptCalls: {
@@ -210,6 +212,11 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       execute: (replica, options) => replica.execute(1, options),
       read: (replica, options) => replica.read(work, options),
       addMember: (replica, options) => replica.addMember("c", "127.0.0.1:1", options),
+      updateMember: (replica, options) => replica.updateMember("b", { isVoter: false, ...options }),
+      snapshot: (replica, options) => replica.snapshot(options),
+      backup: (replica, options) => replica.backup(options),
+      restore: (replica, options) =>
+        replica.restore({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(work) }) }, options),
       removeMember: (replica, options) => replica.removeMember("b", options),
       transferLeadership: (replica, options) => replica.transferLeadership("b", options),
     },
@@ -381,6 +388,14 @@ export function testConventions(): void {
     assert.throws(() => mesh.on("chnage" as "change", work), /TypeError.*did you mean change/);
     assert.throws(() => mesh.counter("a", { ttlMs: 5 } as never), /TypeError.*takes no options/);
     assert.throws(() => mesh.publish("a", 1, { ttlMs: 5 } as never), /TypeError.*takes no options/);
+  });
+  void test("the Socket.IO adapter checks its options", async () => {
+    await using mesh = await OPENERS["Mesh.join"]({});
+    assert.throws(() => createAdapter(mesh, { timeout: 5 } as never), /TypeError.*did you mean timeoutMs/);
+    assert.throws(() => createAdapter(mesh, { timeoutMs: -1 }), RangeError);
+    assert.throws(() => createAdapter(mesh, { key: "" }), TypeError);
+    assert.throws(() => createAdapter(Promise.resolve(mesh) as never), /TypeError.*await/);
+    createAdapter(mesh, { key: undefined, timeoutMs: Infinity });
   });
   for (const [name, each] of Object.entries(OBJECTS)) {
     void test(`${name} follows the conventions`, (t) => {

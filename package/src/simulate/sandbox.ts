@@ -5,14 +5,17 @@
 
 import { createHook } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
-import { format } from "node:util";
+import os from "node:os";
 
 import { KEPT_STORAGE } from "@quorate/calls";
 
 import { patchAbortSignals } from "./abort-signals.ts";
 import { currentProcess, outside, running, stopTracking } from "./app-process.ts";
 import { checkResource, patchEscapes } from "./escapes.ts";
+import { patchFetch } from "./fetch.ts";
+import { patchOutput } from "./output.ts";
 import { mainGlobal, Patches } from "./patches.ts";
+import { adoptCryptoJob, adoptZlib, awaitAddon, isOfAddon, patchThreadPool } from "./thread-pool.ts";
 import { patchClocks, patchRandomness } from "./virtual-clock.ts";
 import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
 
@@ -42,34 +45,28 @@ function install(): void {
   patchAbortSignals(patches);
   patchClocks(patches);
   patchRandomness(patches);
+  patchThreadPool(patches);
+  patchOutput(patches);
   patchEscapes(patches);
-  patchConsole();
+  patchFetch(patches);
+  patches.divert(os, "hostname", ({ name }) => name);
+  for (const each of new Set([process, mainGlobal.process])) patches.divertValue(each, "pid", ({ pid }) => pid);
   catchStrayErrors();
   // This lets named imports, as in `import { readFile } from "node:fs"`, see the patches.
   syncBuiltinESMExports();
   const hook = createHook({
-    init(_id, type, _trigger, resource) {
+    init(asyncId, type, _trigger, resource) {
       const process = type === "PROMISE" ? undefined : currentProcess();
       if (process === undefined) return;
       if (type === "Timeout") adoptTimeout(process, resource);
       else if (type === "Immediate") adoptImmediate(process, resource);
-      else checkResource(process, type);
+      else if (type === "ZLIB") adoptZlib(resource);
+      else if (type.endsWith("REQUEST") && !type.startsWith("HTTP")) adoptCryptoJob(process, resource);
+      else if (isOfAddon(type, resource)) awaitAddon(process, asyncId, type);
+      else checkResource(process, type, resource);
     },
   }).enable();
   patches.onRestore(() => hook.disable());
-}
-
-/** Sends a host's console output to the timeline. Printing it would repeat every line for hundreds of seeds. */
-function patchConsole(): void {
-  for (const name of ["log", "info", "debug", "warn", "error"]) {
-    patches.divert(console, name, ({ world, name: host, isAlive }, args) => {
-      if (world.isTraced && isAlive)
-        world.note(
-          host,
-          outside(() => format(...args)),
-        );
-    });
-  }
 }
 
 /**

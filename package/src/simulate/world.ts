@@ -11,6 +11,7 @@ import timers from "node:timers";
 import { type NodeId, type Process, Random, type Vocabulary } from "@quorate/kernel";
 import { type Action, actionText, Agenda, perform, Simulation, type Spectator } from "@quorate/lab";
 
+import type { HostClock } from "./host-clock.ts";
 import { Latencies } from "./latencies.ts";
 import { type AnyFormat, type Line, Trace } from "./recording.ts";
 
@@ -26,8 +27,10 @@ export interface WorldNode {
   checkpoint?(process: AnyProcess): Iterable<unknown> | undefined;
   /** Whether the node's steps leave promise callbacks behind, which must run before the next step. */
   readonly isAsync?: boolean;
+  /** Set for hosts only. */
+  readonly clock?: HostClock;
   /** Set for hosts only. It says whether the simulator may inject this fault by itself now. */
-  tolerates?(fault: "pause" | "crash"): boolean;
+  tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }
 
 /** How much of a run is recorded. Each level includes the one before it, and is slower. */
@@ -58,6 +61,12 @@ export class World {
   /** The first thing that went wrong. It is wrapped, because JavaScript can also throw `undefined`. */
   failure: { readonly error: unknown; readonly node: NodeId | undefined } | undefined;
   isOver = false;
+  /** The process id for the next start of a host. */
+  nextPid = 1000;
+  /** A hash of which process took a step at what time. Two runs with the same hash differ at most in their values. */
+  schedule = 0;
+  /** Each function releases data that a connection to the cluster is holding back. */
+  readonly heldBack: Set<() => void> = new Set();
 
   /** Returns the cluster's leader, if the test has a cluster and the cluster has a leader. */
   leader: () => NodeId | undefined = () => undefined;
@@ -82,6 +91,8 @@ export class World {
   /** The user's code that must run as soon as the current step has returned. See {@link runAfterStep}. */
   private due: (() => void) | undefined;
   private mustYield = false;
+  /** The real work that must end before the next step. See {@link waitFor}. */
+  private readonly awaited: Promise<unknown>[] = [];
   private stepping: NodeId | undefined;
   private stepsThisMs = 0;
 
@@ -154,6 +165,17 @@ export class World {
     return Math.max(latencyMs, opensAt - this.now);
   }
 
+  countStep(pid: number): void {
+    this.schedule = (Math.imul(Math.imul(this.schedule, 31) + pid, 0x01000193) + this.now) | 0;
+  }
+
+  /** Ends the delay faults: no more messages are delayed, and those that are held back arrive soon. */
+  endDelays(): void {
+    this.latencies.stragglers.length = 0;
+    this.simulation.hasten(this.latencies.longestMs);
+    for (const release of this.heldBack) release();
+  }
+
   /** Performs a fault or a repair that the test has asked for. */
   act(action: FaultAction): void {
     if ("node" in action) this.onTestAction(action.node);
@@ -206,6 +228,11 @@ export class World {
     this.due = task;
   }
 
+  /** Takes no further step until some work in the real world has ended. */
+  waitFor(work: Promise<unknown>): void {
+    this.awaited.push(work.catch(() => {}));
+  }
+
   /**
    * Runs the simulation until it fails or `isDone` returns true.
    * @param stuck - Creates the error for a run that has no more events, or none within `limitMs`.
@@ -213,8 +240,21 @@ export class World {
   run(isDone: () => boolean, limitMs: number, stuck: (isIdle: boolean) => Error): Promise<void> {
     return new Promise((resolve) => {
       let queued = 0;
+      let isWaiting = false;
+      const refill = (): void => {
+        for (; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+      };
+      const resume = (): void => {
+        isWaiting = false;
+        refill();
+      };
       const turn = (): void => {
-        if (this.isOver) return;
+        queued--;
+        if (this.isOver || isWaiting) return;
+        if (this.awaited.length > 0) {
+          isWaiting = true;
+          return void Promise.all(this.awaited.splice(0)).then(resume);
+        }
         if (this.failure !== undefined || isDone()) {
           this.isOver = true;
           return resolve();
@@ -224,10 +264,9 @@ export class World {
         } catch (error) {
           this.fail(error, this.simulation.failed);
         }
-        if (--queued > 0) return;
-        for (queued = 0; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+        if (queued === 0) refill();
       };
-      realSetImmediate(turn);
+      refill();
     });
   }
 

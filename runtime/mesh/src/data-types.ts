@@ -44,6 +44,18 @@ export function checkKey(what: string, key: string): string {
   return checkSize(what, key, KEY_BYTES);
 }
 
+/** The names of Quorate's own data begin with this character. Applications neither see nor change that data. */
+export const RESERVED = "\0";
+
+/**
+ * Validates the name of an application's value, and returns it.
+ * @throws TypeError, or RangeError if it is too long.
+ */
+export function checkName(name: string): string {
+  if (checkKey("a name", name).startsWith(RESERVED)) throw new TypeError("a name must not begin with a NUL character");
+  return name;
+}
+
 /** Validates a key that is only looked up. It may have any length, because it is then simply not found. */
 export function checkString(what: string, key: string): string {
   if (typeof key !== "string") throw new TypeError(`${what} must be a string`);
@@ -85,6 +97,13 @@ export class NamedValue {
     return this.member.node.replica.store;
   }
 
+  /** Whether a read would find anything. A presence entry counts only while the member that tracks it is reachable. */
+  get hasData(): boolean {
+    const { members } = this.member.node;
+    const isListed = typeOf(this.collection) === "presence" ? (actor: string) => members.has(actor) : undefined;
+    return this.store.has(this.collection, Date.now(), isListed);
+  }
+
   /** The keys that have not expired, sorted. */
   get keys(): string[] {
     return this.store.keys(this.collection, Date.now()).toSorted();
@@ -106,8 +125,9 @@ export class NamedValue {
   /** Returns an error if this name already holds data of another type. */
   conflict(): MeshError | undefined {
     const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
-    const [{ store }, nowMs] = [this, Date.now()];
-    const other = DATA_TYPES.find((each) => each !== type && store.has(collectionOf(each, name), nowMs));
+    const other = DATA_TYPES.find(
+      (each) => each !== type && new NamedValue(this.member, collectionOf(each, name)).hasData,
+    );
     if (other === undefined) return undefined;
     return new MeshError("wrongType", `"${name}" is a ${other} and is used as a ${type}: choose another name`);
   }
@@ -118,7 +138,7 @@ export class NamedValue {
    * @throws MeshError `wrongType`
    */
   checkType(): void {
-    const conflict = this.store.has(this.collection, Date.now()) ? undefined : this.conflict();
+    const conflict = this.hasData ? undefined : this.conflict();
     if (conflict !== undefined) throw conflict;
   }
 

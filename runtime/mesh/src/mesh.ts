@@ -7,16 +7,19 @@ import {
   collectionOf,
   DATA_TYPES,
   type DataType,
+  type Found,
   type Member,
   type MeshOutput,
   nameOf,
   ownerOf,
+  type SeedFailure,
   type Tags,
   typeOf,
 } from "@quorate/mesh";
 
 import {
   checkKey,
+  checkName,
   checkString,
   type Json,
   MeshCounter,
@@ -24,6 +27,7 @@ import {
   MeshRegister,
   MeshSet,
   NamedValue,
+  RESERVED,
 } from "./data-types.ts";
 import { MeshError, type Warning } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
@@ -75,6 +79,7 @@ const EVENTS: Readonly<Record<keyof MeshEvents, true>> = {
   pruned: true,
   error: true,
 };
+const JOIN_MS = 30_000;
 const REPLICATE_MS = 10_000;
 /** How long a closing member tries by default to hand over its last writes. */
 const HANDOVER_MS = 5000;
@@ -102,7 +107,15 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * once.
    */
   private readonly conflicts = new Set<string>();
-  private wrongSecret: Warning | undefined;
+  /** The warnings about a wrong secret that have come during the join. */
+  private readonly wrongSecrets: Warning[] = [];
+  /** The Socket.IO adapter's requests that wait for other members' answers. */
+  private readonly requests = new Set<Promise<void>>();
+  /**
+   * These are told when nothing listens at a member's address, which is long before the member counts as failed.
+   * @internal
+   */
+  readonly refusalListeners: Set<(address: string) => void> = new Set();
   private closing: Promise<void> | undefined;
 
   private constructor(settings: MeshSettings) {
@@ -113,16 +126,21 @@ export class Mesh extends EventEmitter<MeshEvents> {
     this.topics = new Topics(settings.logger);
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
+      onRefused: (address) => {
+        for (const listener of this.refusalListeners) listener(address);
+      },
       onWarning: (warning) => this.warn(warning),
       onFailure: (error) => this.later(() => this.reportFailure(error)),
     });
   }
 
   /**
-   * Starts a member, and resolves once it has received another member's data. Without `timeoutMs`, it resolves
-   * with a warning if that takes more than 30 seconds. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
+   * Starts a member. It resolves once each seed has answered or failed, and the member has all data that those seeds
+   * held when they answered. It warns about the seeds that have failed, and keeps trying them. If none answers, it
+   * starts alone.
    * @throws TypeError or RangeError for invalid options, or MeshError `wrongSecret` if a seed has another secret. QuorateError
-   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` after `timeoutMs`, or `cancelled`.
+   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
+   *   within `timeoutMs` (by default 30 s), or `cancelled`.
    *   The port and the directory are then free again.
    * @example
    * const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
@@ -130,7 +148,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   static async join(options: MeshOptions): Promise<Mesh> {
     const mesh = new Mesh(meshSettings(options));
-    const { signal, timeoutMs } = options;
+    const { signal, timeoutMs = JOIN_MS } = options;
     const started = mesh.member.start();
     try {
       await waitFor(
@@ -201,7 +219,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   /**
    * Sends a message to the topic's subscribers on all members, including this one. It returns at once.
    *
-   * Each subscriber receives this member's messages in order and at most once. Lost messages are sent again for up to a
+   * Each subscriber receives this member's messages in order and at most once, and only after this member's earlier
+   * writes have reached the subscriber's member. Lost messages are sent again for up to a
    * minute. A member that still lacks them then gets the `missed` event. If this process crashes right after the call,
    * the message may reach nobody.
    * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
@@ -276,9 +295,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   names(prefix: string = "", ...more: never[]): string[] {
     refuseOptions(more, "it returns all names with the prefix");
-    const { store } = this.member.node.replica;
-    const collections = store.collections(checkKey("a prefix", prefix), Date.now());
-    return [...new Set(collections.map(nameOf))].toSorted();
+    const { member } = this;
+    const all = member.node.replica.store.collections(checkKey("a prefix", prefix));
+    const collections = all.filter((collection) => new NamedValue(member, collection).hasData);
+    return [...new Set(collections.map(nameOf))].filter((name) => !name.startsWith(RESERVED)).toSorted();
   }
 
   /**
@@ -289,7 +309,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
    */
   delete(name: string, ...more: never[]): void {
     refuseOptions(more, "it deletes all data with this name");
-    checkKey("a name", name);
+    checkName(name);
     for (const type of DATA_TYPES) new NamedValue(this.member, collectionOf(type, name)).clear();
   }
 
@@ -321,10 +341,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Hands the last writes over to another member, ends this member's presence, leaves the mesh, and releases the port and the
-   * directory. Later writes throw, but the local data can still be read.
-   * @param options - If no member confirms the writes within `timeoutMs`, by default 5 s, a warning is logged, and they may
-   *   be lost. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
+   * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence, leaves the mesh,
+   * and releases the port and the directory. Later writes throw, but the local data can still be read.
+   * @param options - If no member has taken the data over within `timeoutMs`, by default 5 s, a warning with the reason
+   *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.once("SIGTERM", () => mesh.close());
@@ -343,52 +363,79 @@ export class Mesh extends EventEmitter<MeshEvents> {
     const { member } = this;
     if (member.closed === undefined) await member.updateSeeds();
     if (member.closed !== undefined) throw member.closed;
-    let response = await member.request({ type: "join" });
-    // The protocol gives up after a fixed time, but a caller who has set a timeout waits until that has passed.
-    while (response.type === "incomplete" && this.settings.timeoutMs !== undefined)
-      response = await member.request({ type: "join" });
-    if (response.type === "stopped") throw member.closed!;
-    if (response.type === "incomplete")
-      this.warn({ reason: "timeout", message: "the data of the other members has not arrived yet" });
-    if (response.type !== "alone" || response.failures.length === 0) return;
-    if (this.wrongSecret !== undefined) throw new MeshError("wrongSecret", this.wrongSecret.message);
-    const seeds = response.failures
-      .map(({ address, reason }) => `${address}: ${member.seedFaults.get(address) ?? reason}`)
+    const response = await member.request({ type: "join" });
+    if (response.type !== "joined") throw member.closed!;
+    if (response.failures.length > 0) this.reportSeeds(response.found, response.failures);
+  }
+
+  /** @throws MeshError `wrongSecret` if that is why a seed has failed. */
+  private reportSeeds(found: Found, failures: readonly SeedFailure[]): void {
+    // A seed that accepts our secret but connects with another one only seems silent, because we refuse its answer. A
+    // stranger can cause the same warning, so it counts only if no member of the mesh has answered.
+    const mayHaveRefused = found !== "members" && failures.some(({ reason }) => reason === "no answer in time");
+    const wrong = this.wrongSecrets.find((each) => mayHaveRefused || failures.some((f) => f.address === each.address));
+    if (wrong !== undefined) throw new MeshError("wrongSecret", wrong.message);
+    const seeds = failures
+      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
       .join(", ");
-    this.warn({
-      reason: "unreachable",
-      message: `no seed has answered (${seeds}); this member is alone until one does`,
-    });
+    const message =
+      found === "nobody"
+        ? `no seed has answered (${seeds}); this member is alone until one does`
+        : `some seeds have not answered (${seeds}); if they are running, this member may lack their data until they do`;
+    this.warn({ reason: "unreachable", message });
   }
 
   private async handOver(timeoutMs: number): Promise<void> {
     const { member } = this;
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
-    const replicas = Math.min(2, member.node.members.size);
-    const response = member.replicate(replicas, Infinity);
+    const hadOthers = member.node.members.size > 1;
+    const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
-    const isConfirmed = (await atMost(timeoutMs * HANDOVER_SHARE, response)) && (await response).type !== "pruned";
-    if (!isConfirmed && replicas > 1)
-      this.warn({ reason: "timeout", message: "no other member has confirmed the last writes" });
+    const waitMs = timeoutMs * HANDOVER_SHARE;
+    const [hasEnded] = await Promise.all([atMost(waitMs, response), atMost(waitMs, Promise.all(this.requests))]);
+    const outcome = hasEnded ? (await response).type : "timeout";
+    if (outcome === "timeout" && hadOthers) {
+      const message =
+        "no other member has confirmed in time that it has this member's data and messages, so some may be lost";
+      this.warn({ reason: "lastCopy", message });
+    } else if (outcome !== "done" && outcome !== "stopped" && this.hasVolatileData()) {
+      const message = "no member stays to take over this member's data, so it is lost; to keep it, set dataDir";
+      this.warn({ reason: "lastCopy", message });
+    }
     await atMost(Math.max(0, deadlineMs - performance.now()), member.request({ type: "leave" }));
     await member.stop().catch((error: unknown) => Promise.reject(publicError(error)));
   }
 
+  /** Whether this member has data that is only in memory. Presence does not count, because it ends with its member. */
+  private hasVolatileData(): boolean {
+    const { store } = this.member.node.replica;
+    const isData = (collection: string): boolean =>
+      typeOf(collection) !== "presence" && store.has(collection, Date.now());
+    return this.settings.dataDir === undefined && store.collections("").some(isData);
+  }
+
   private place(type: DataType, name: string): NamedValue {
-    const place = new NamedValue(this.member, collectionOf(type, checkKey("a name", name)));
+    const place = new NamedValue(this.member, collectionOf(type, checkName(name)));
     place.checkType();
     return place;
   }
 
   private onOutput(output: MeshOutput): void {
     if (output.type === "messages") return this.topics.deliver(output.batch);
+    if (output.type === "direct") return this.topics.deliver({ name: output.name, messages: [output] });
     if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
-    if (output.type === "pruned") return this.later(() => this.announce("pruned"));
+    if (output.type === "clock") return this.warn(clockWarning(output.aheadMs));
+    if (output.type === "pruned") {
+      // A new member that has first taken a stale seed's state has nothing of its own to lose.
+      const isNew = this.backlog !== undefined && !this.member.hasRecovered;
+      return isNew ? undefined : this.later(() => this.announce("pruned"));
+    }
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
+    if (name.startsWith(RESERVED)) return;
     const place = new NamedValue(this.member, output.collection);
-    const conflict = place.store.has(output.collection, Date.now()) ? place.conflict() : undefined;
+    const conflict = place.hasData ? place.conflict() : undefined;
     if (conflict !== undefined && !this.conflicts.has(name))
       this.warn({ reason: "wrongType", message: conflict.message });
     if (conflict === undefined) this.conflicts.delete(name);
@@ -415,8 +462,44 @@ export class Mesh extends EventEmitter<MeshEvents> {
     this.warn({ reason: "missed", message: `${count} published messages have not reached this member` });
   }
 
-  private warn(warning: Warning): void {
-    if (warning.reason === "wrongSecret") this.wrongSecret = warning;
+  /** @internal */
+  get isClosed(): boolean {
+    return this.member.closed !== undefined;
+  }
+
+  /**
+   * Makes `close` wait, within its timeout, until the returned function is called.
+   * @internal
+   */
+  delayClose(): () => void {
+    let finish: () => void;
+    const request = new Promise<void>((resolve) => (finish = resolve));
+    this.requests.add(request);
+    return () => {
+      this.requests.delete(request);
+      finish();
+    };
+  }
+
+  /**
+   * Returns a presence list that the application cannot see or delete.
+   * @internal
+   */
+  reservedPresence(name: string): MeshPresence {
+    return new MeshPresence(new NamedValue(this.member, collectionOf("presence", RESERVED + name)));
+  }
+
+  /**
+   * Publishes a message that somebody is waiting for, without pacing. `to` is the address of the only member that needs it.
+   * @internal
+   */
+  express(topic: string, message: Uint8Array, to?: string): void {
+    this.member.write({ type: "express", to, ...publicationOf(topic, message) });
+  }
+
+  /** @internal */
+  warn(warning: Warning): void {
+    if (warning.reason === "wrongSecret" && this.backlog !== undefined) this.wrongSecrets.push(warning);
     this.later(() => this.settings.logger.warn({ reason: warning.reason }, warning.message));
   }
 
@@ -425,6 +508,14 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);
   }
+}
+
+function clockWarning(aheadMs: number): Warning {
+  const distance = `${(Math.abs(aheadMs) / 1000).toFixed(1)} s ${aheadMs > 0 ? "ahead of" : "behind"}`;
+  return {
+    reason: "clock",
+    message: `this member's clock is ${distance} the other members', so data with a ttlMs expires at the wrong time; synchronise the clocks with NTP`,
+  };
 }
 
 /** Makes a method of an emitter reject options such as `{ signal }`, which Node would ignore. */

@@ -3,8 +3,8 @@
  * certificates.
  *
  * A connection carries messages in one direction, and its first message is the sender's address. It is opened when
- * there is something to send and closed when idle, so a member has a few dozen connections at most, however large the
- * mesh is.
+ * there is something to send and closed when idle. The protocol keeps to a few stable neighbours, so a member at rest
+ * has four connections for each: at most 60 in a mesh of 16 members, and about 24 in any larger one.
  *
  * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
@@ -40,10 +40,12 @@ export interface TransportEvents {
   onMessage(from: NodeId, message: MeshMessage): void;
   /** Called when a connection to this address has failed. */
   onUnreachable(address: NodeId): void;
+  /** Called before `onUnreachable` if the host has answered that nothing listens at this address. */
+  onRefused(address: NodeId): void;
   onWarning(warning: Warning): void;
 }
 
-const VERSION = 2;
+const VERSION = 3;
 const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
@@ -155,6 +157,7 @@ export class Transport {
       socket.destroy();
     });
     socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
+      if (code === "ECONNREFUSED") this.events.onRefused(to);
       if (WRONG_KEY.test(code)) this.warnings.warn(to, code);
     });
     socket.once("close", () => {
@@ -194,6 +197,7 @@ export class Transport {
       WRONG_KEY.test(reason)
         ? {
             reason: "wrongSecret",
+            address,
             message: `${address} has a different secret: each member must accept the first secret of every other`,
           }
         : { reason: "unreachable", message: `a connection from ${address} failed: ${reason}` },

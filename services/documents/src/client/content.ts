@@ -19,6 +19,16 @@ export interface ApplyOptions extends CallOptions {
   readonly schema?: number | undefined;
 }
 
+/** A document's content: a property for each root. */
+type Roots = Record<string, Json>;
+
+/** The form `as=editable`, which is read and then written back with another `content`. */
+export interface Editable {
+  /** The whole document as a Yjs update in Base64. Changes are computed on this state, so they name its very items. */
+  readonly base: string;
+  readonly content: Roots;
+}
+
 export interface DocumentVersion {
   /** Time of the version's last edit, in milliseconds since 1970. It also identifies the version. */
   readonly timeMs: number;
@@ -44,7 +54,7 @@ export interface Reply {
 export type SendWithin = (options: CallOptions, ...request: Parameters<Send>) => Promise<Reply>;
 
 /** The options of any call, and the form in which it asks for the document. */
-type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions" };
+type Request = TextOptions & ApplyOptions & { readonly as?: "json" | "text" | "versions" | "editable" };
 
 const VERSION_OPTIONS: OptionNames<VersionOptions> = { signal: true, timeoutMs: true, version: true };
 const TEXT_OPTIONS: OptionNames<TextOptions> = { signal: true, timeoutMs: true, version: true, root: true };
@@ -87,14 +97,16 @@ export class DocumentContent {
   /**
    * Reads the document as an object with a property for each root that has content. An XML fragment becomes ProseMirror's JSON,
    * a text a string, and bytes Base64.
+   * @typeParam T - The form that you expect. It is not checked.
    * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
    *   safe to retry.
    * @example
-   * editor.commands.setContent((await content.json("notes")).default);
+   * const json = await content.json<{ default: JSONContent }>("notes");
+   * if (json) editor.commands.setContent(json.default);
    */
-  async json(name: string, options: VersionOptions = {}): Promise<Record<string, Json> | undefined> {
+  async json<T extends object = Roots>(name: string, options: VersionOptions = {}): Promise<T | undefined> {
     checkCall(options, VERSION_OPTIONS);
-    return this.parsed(name, { ...options, as: "json" });
+    return this.parsed<T>(name, { ...options, as: "json" });
   }
 
   /**
@@ -142,18 +154,48 @@ export class DocumentContent {
   /**
    * Gives the document this content, which has the form that {@link json} returns, and creates the document if necessary.
    * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
+   * To change what you have read, use {@link edit}, because `write` would remove what others have typed since.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
    *   been stored, or may still be stored later, so read the document before you write again.
    * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a limit.
    * @example
-   * await content.write("notes", { ...(await content.json("notes")), title: "Menu" });
+   * await content.write("menu", { title: "Lunch", dishes: ["Soup"] });
    */
-  async write(name: string, content: Readonly<Record<string, Json>>, options: ApplyOptions = {}): Promise<void> {
-    if (typeof content !== "object" || (content as object | null) === null || ArrayBuffer.isView(content)) {
+  async write(name: string, content: Readonly<Roots>, options: ApplyOptions = {}): Promise<void> {
+    if (!isRoots(content)) {
       throw new TypeError("the content must be an object with the roots by name; use apply for a Yjs update");
     }
     checkCall(options, APPLY_OPTIONS);
     await this.call(name, options, JSON.stringify(jsonCopy(content, ["content"])));
+  }
+
+  /**
+   * Reads the document as {@link json} does, passes that to `change`, and applies the difference to what `change` returns.
+   * The difference merges like the edit of a browser that was offline since the read, so what others have typed meanwhile
+   * stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
+   * @typeParam T - The form that you expect. It is not checked.
+   * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return it.
+   * @throws QuorateError like {@link write}. If `change` throws, nothing is written, and its error reaches you unchanged.
+   * @example
+   * await content.edit("notes", (json) => ({ ...json, title: "Menu" }));
+   */
+  async edit<T extends object = Roots>(
+    name: string,
+    change: (json: T) => NoInfer<Readonly<T> | Promise<Readonly<T>>>,
+    options: ApplyOptions = {},
+  ): Promise<void> {
+    if (typeof change !== "function") throw new TypeError("edit needs a function that returns the new content");
+    checkCall(options, APPLY_OPTIONS);
+    const request = { ...options, as: "editable" } as const;
+    const { base, content } = (await this.parsed<Editable>(name, request))!;
+    // The cast is the caller's claim about the document.
+    const changed = await change(content as T);
+    if (!isRoots(changed)) {
+      throw new TypeError("the function must return the new content: an object with the roots by name");
+    }
+    // The signal may have aborted while the function ran.
+    checkCall(options, APPLY_OPTIONS);
+    await this.call(name, request, JSON.stringify({ base, content: jsonCopy(changed, ["content"]) }));
   }
 
   private async parsed<T>(name: string, options: Request, update?: Uint8Array): Promise<T | undefined> {
@@ -194,6 +236,10 @@ export function refusalIn({ status, body }: Reply): { code: string; error: strin
   } catch {
     return other;
   }
+}
+
+function isRoots(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !ArrayBuffer.isView(value);
 }
 
 function stringOf(body: Reply["body"]): string {

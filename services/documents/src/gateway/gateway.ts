@@ -30,7 +30,7 @@ export interface GatewayOptions
     HookCallsOptions,
     AdmissionOptions,
     ChangeFeedOptions,
-    LoadingOptions,
+    Omit<LoadingOptions, "isOpen">,
     DroppingOptions,
     StatelessOptions,
     Pick<ConnectionOptions, "rate"> {
@@ -99,19 +99,21 @@ export class DocumentGateway {
     this.dropping = new Dropping(options, this.calls, this.rooms);
     this.hooks = new HookCalls(options);
     const loading = new Loading(
-      { ...options, onUse: (name) => this.dropping.onUse(name) },
+      { ...options, onUse: (name) => this.dropping.onUse(name), isOpen: (name) => this.rooms.isOpen(name) },
       this.hooks,
       this.calls,
       this.editing,
     );
     this.admission = new Admission(options, this.hooks, this.calls, loading);
-    this.administration = new Administration(documents, this.calls, loading, options.randomId);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(
       { ...options, change: options.change && loading.merging(options.change) },
       this.hooks,
       this.calls,
     );
+    this.administration = new Administration({ ...options, calls: this.calls, loading, feed: this.feed });
+    documents.onAwaited = (name) => this.feed.onAwaited(name);
+    documents.onDelivered = (receipt) => this.feed.onDelivered(receipt);
     documents.onUpdate = (name, update) => {
       this.rooms.onUpdate(name, update);
       this.feed.onChange(name);
@@ -136,7 +138,7 @@ export class DocumentGateway {
       }
       if (type === "restored") this.checkRevoked();
     });
-    const stopRefreshing = loading.startRefreshing((name) => this.rooms.isOpen(name));
+    const stopRefreshing = (): void => loading.close();
     this.stops = [stopListening, stopRefreshing, this.dropping.close, clock.every(TICK_MS, () => this.tick())];
   }
 
@@ -185,7 +187,7 @@ export class DocumentGateway {
     this.dismissClients();
     for (const stop of this.stops) stop();
     this.cancelClosing?.();
-    this.feed.lead(false);
+    this.feed.close();
     this.hooks.close();
     this.calls.close();
     this.rooms.close();
