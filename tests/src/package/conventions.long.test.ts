@@ -8,6 +8,12 @@ test("every public object of the packed package follows the conventions", async 
   const installed = new InstalledPackage();
   t.after(() => installed.remove());
   await installed.install();
+  // The adapter for Socket.IO needs this optional package.
+  fs.symlinkSync(
+    path.join(ROOT, "node_modules/socket.io"),
+    path.join(installed.directory, "node_modules/socket.io"),
+    "junction",
+  );
   const table = fs.readFileSync(path.join(ROOT, "package/dist/entries/conventions.fixture.js"), "utf8");
   installed.write("conventions.mjs", `${table}\ntestConventions();\n`);
   await installed.succeeds("node conventions.mjs");
