@@ -11,8 +11,9 @@ export type Control =
   | { readonly type: "command"; readonly bytes: Uint8Array }
   /** Begins a restore, and ends any earlier attempt. Its result is the attempt's number. */
   | { readonly type: "begin"; readonly version: number }
+  /** Carries the next bytes of the backup. */
   | { readonly type: "piece"; readonly attempt: number; readonly bytes: Uint8Array }
-  /** Makes the pieces the state. `length` is their total size, which shows if one is missing. */
+  /** Ends a restore, so that the machine loads the backup. `length` is the size of all pieces, which reveals a missing one. */
   | ({ readonly type: "end"; readonly attempt: number; readonly length: number } & Contents);
 
 /** Describes the chunks of a backup: first some commands, and then the machine's snapshot. */

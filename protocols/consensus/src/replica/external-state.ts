@@ -32,7 +32,7 @@ export interface ExternalState {
   readonly snapshotBytes: number;
   /** Whether the machine executes no command while it takes a snapshot. */
   readonly pausesForSnapshots: boolean;
-  /** Whether such a snapshot is queued or running now. */
+  /** Whether a snapshot for which the machine pauses is queued or running now. */
   readonly isPaused: boolean;
   /** Whether the machine's queue is waiting for a snapshot that has begun. */
   readonly isTakingSnapshot: boolean;

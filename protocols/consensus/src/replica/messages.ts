@@ -156,7 +156,7 @@ export interface Report extends Quotas {
   readonly digests: readonly Digest[];
 }
 
-/** Asks a member whether it works. The answer repeats `epoch` and `round`. */
+/** Asks a member whether it can serve clients. The answer repeats `epoch` and `round`, so that an old one is not counted. */
 export interface RollCall {
   readonly type: "rollCall";
   readonly epoch: number;

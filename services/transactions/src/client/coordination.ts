@@ -21,7 +21,7 @@ export interface Plan {
   readonly stop: Stop;
 }
 
-/** What a coordinator gives to an attempt that it has begun. */
+/** The result of beginning a transaction at a coordinator: the transaction's name, and the means to read keys in it. */
 export type Begun = Pick<AttemptOptions, "name" | "readKeys">;
 
 export interface Coordination {

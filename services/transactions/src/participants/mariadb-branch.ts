@@ -87,7 +87,7 @@ export class MariaDbBranch implements DatabaseBranch {
   private unit: Entry | undefined;
   /** Whether the unit's savepoint is still to be made. It is undefined if the unit needs none. */
   private needsSavepoint: boolean | undefined;
-  /** The connections that have had a turn. The last one's settings are in the session. */
+  /** The application's connections that have run queries in this branch. The session has the settings of the last one. */
   private readonly guests: Guest[] = [];
   private guest: Guest | undefined;
   private applied: readonly Setting[] = [];

@@ -24,7 +24,7 @@ export type Send<Result> = (branch: never) => Promise<Result>;
 /** A function to call after the commit. */
 export interface Hook {
   call: () => unknown;
-  /** Whether it is dropped if the application's transaction that was open at its registration rolls back. */
+  /** Whether the hook is discarded if the application rolls back the transaction in which it has registered the hook. */
   isRevocable: boolean;
 }
 
