@@ -30,6 +30,7 @@ declare -A recipes=(
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
+  [libraries]="from_project libraries $(git hash-object tests/libraries/package.json)" # Popular packages, which simulate must tolerate.
   [lychee]="from_conda lychee=0.23" # Checks the links of the site.
   [mariadb-newest]="mariadb_from_debian_suite sid"
   [mariadb-oldest]="mariadb_from_debian_suite bullseye"
@@ -49,7 +50,8 @@ declare -A recipes=(
   [postgres-oldest]="from_conda postgresql=10 tzdata"
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
-  [redis]="from_conda redis-server=7" # For bench/.
+  [redis]="from_conda redis-server=7"
+  [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12"
@@ -61,7 +63,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs redis spark windows zookeeper-3.4)
+on_request=(etcd-tests flink hashicorp-raft kubernetes-tests nextjs spark windows zookeeper-3.4)
 on_request+=({mariadb,mysql,postgres}-{oldest,newest})
 
 debian_packages=(

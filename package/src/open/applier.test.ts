@@ -6,6 +6,7 @@ import { test } from "node:test";
 import type { SnapshotSource } from "@quorate/consensus";
 
 import { Applier } from "./applier.ts";
+import { REFUSED, writeControl } from "./control.ts";
 import { Journal, StoredJournal } from "./members.fixture.ts";
 import { memorySpool } from "./spool.ts";
 
@@ -13,8 +14,8 @@ function commit(applier: Applier<Journal>, ...lines: string[]): void {
   for (const line of lines) applier.apply(applier.codec.encode(line));
 }
 
-function transfer(source: SnapshotSource, to: Applier<Journal>): void {
-  const sink = to.receive();
+function transfer(source: SnapshotSource, to: Applier<Journal>, isOwn: boolean = false): void {
+  const sink = to.receive(isOwn);
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
   sink.finish?.();
   to.install(sink);
@@ -22,6 +23,7 @@ function transfer(source: SnapshotSource, to: Applier<Journal>): void {
 
 test("a snapshot of a machine that is ahead of its log makes its receiver skip the commands in between", async () => {
   const ahead = new Applier<Journal>(new StoredJournal(["1", "2", "3"]), memorySpool);
+  await ahead.drained();
   const receiver = new Applier(new Journal(), memorySpool);
   commit(ahead, "1");
   const snapshot = ahead.snapshot();
@@ -75,4 +77,90 @@ test("a snapshot that fails halfway is never ready, and the failure names its ca
   const snapshot = applier.snapshot();
   await assert.rejects(applier.drained(), /in a snapshot: cannot read/);
   assert.equal(snapshot.isReady, false);
+});
+
+test("a piece of a restore that a later one has replaced does not get into that one's state", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const [first, second] = [1, 2].map(() => applier.apply(writeControl({ type: "begin", version: 1 })));
+  const piece = (attempt: number) => applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
+  assert.deepEqual([piece(first!), piece(second!)], [REFUSED, second]);
+});
+
+test("a restore that lacks a piece does not end", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
+  applier.apply(writeControl({ type: "piece", attempt, bytes: new Uint8Array(4) }));
+  const end = writeControl({ type: "end", attempt, length: 8, position: 1, version: 1, commands: 0 });
+  assert.equal(applier.apply(end), REFUSED);
+  assert.ok(applier.isRestoring);
+});
+
+test("a stored state asks for a checkpoint at once, because the log lacks the data that it began with", () => {
+  assert.ok(new Applier(new StoredJournal([]), memorySpool).wantsCheckpoint);
+  assert.ok(!new Applier(new Journal(), memorySpool).wantsCheckpoint);
+});
+
+test("a machine that is ahead of its log gives no digest until the log has caught up", async () => {
+  const applier = new Applier<Journal>(Object.assign(new StoredJournal(["1", "2"]), { digest: () => 7 }), memorySpool);
+  await applier.drained();
+  const digests = ["1", "2"].map((line) => (commit(applier, line), applier.beginDigest()!));
+  await applier.drained();
+  assert.deepEqual(
+    digests.map(({ value }) => typeof value),
+    ["undefined", "number"],
+  );
+});
+
+test("a restore is refused after the first command, and for a backup of a later version", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 2 })), REFUSED);
+  commit(applier, "1");
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
+});
+
+test("a command during a restore is refused", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  applier.apply(writeControl({ type: "begin", version: 1 }));
+  assert.equal(applier.apply(applier.codec.encode("1")), REFUSED);
+});
+
+test("apply gets the version that was in force for its command", async () => {
+  const versions: number[] = [];
+  const apply = (_line: string, _position: number, version: number) => versions.push(version);
+  const applier = new Applier({ version: 2, apply, snapshot: () => [], restore() {} }, memorySpool);
+  for (const version of [1, 2])
+    applier.apply(applier.codec.encode("x"), { index: version, timeMs: 0, term: 1, version });
+  await applier.drained();
+  assert.deepEqual(versions, [1, 2]);
+});
+
+test("another member's snapshot replaces a stored state that has a later position", async () => {
+  const sender = new Applier(new Journal(), memorySpool);
+  const receiver = new Applier<Journal>(new StoredJournal(["foreign", "lines"]), memorySpool);
+  commit(sender, "1");
+  const snapshot = sender.snapshot();
+  await Promise.all([snapshot.ready, receiver.drained()]);
+  transfer(snapshot, receiver);
+  await receiver.drained();
+  assert.deepEqual(receiver.machine.lines, ["1"]);
+});
+
+test("a backup of data without commands counts as one position, so that no second restore replaces it", () => {
+  const applier = new Applier(new Journal(), memorySpool);
+  const attempt = applier.apply(writeControl({ type: "begin", version: 1 }));
+  applier.apply(writeControl({ type: "end", attempt, length: 0, position: 0, version: 1, commands: 0 }));
+  assert.equal(applier.apply(writeControl({ type: "begin", version: 1 })), REFUSED);
+});
+
+test("a machine at position 0 restores its own checkpoint, and only another member's needs a new one", async () => {
+  const founder = new Applier(new Journal(), memorySpool);
+  founder.machine.lines.push("initial");
+  for (const isOwn of [true, false]) {
+    const receiver = new Applier<Journal>(new StoredJournal([]), memorySpool);
+    const snapshot = founder.snapshot();
+    await Promise.all([snapshot.ready, receiver.drained()]);
+    transfer(snapshot, receiver, isOwn);
+    await receiver.drained();
+    assert.deepEqual([receiver.machine.lines, receiver.wantsCheckpoint], [["initial"], !isOwn]);
+  }
 });

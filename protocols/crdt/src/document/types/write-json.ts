@@ -27,7 +27,7 @@ import {
   type TreeNode,
   unitJson,
 } from "./export.ts";
-import { align, canonical, checkedNode, isObject, nodeKeys, type Piece, valueKeys, wordsOf } from "./json-pieces.ts";
+import { align, canonical, checkedNode, isObject, nodePiece, type Piece, valuePiece, wordsOf } from "./json-pieces.ts";
 import { live } from "./json.ts";
 import { SharedArray } from "./list.ts";
 import { SharedMap } from "./map.ts";
@@ -144,19 +144,22 @@ class JsonWriter {
     const array = new SharedArray(this.doc, branch);
     const old = Array.from(live(store, branch)).flatMap((item) =>
       Array.from({ length: store.visible(item) }, (_, offset) => {
-        return { item, keys: valueKeys(unitJson(store, item, offset, 0)) };
+        return { item, ...valuePiece(unitJson(store, item, offset, 0)) };
       }),
     );
-    const wanted = values.map((value) => ({ value, keys: valueKeys(value) }));
+    const wanted = values.map((value) => ({ value, ...valuePiece(value) }));
     const [model] = live(store, like);
+    const surplus: number[] = [];
     let at = 0;
     for (const [from, to] of align(old, wanted)) {
       const child = this.branchIn(from?.item);
       const isKept = to && (from?.keys[0] === to.keys[0] || (child && this.write(child, to.value)));
       if (to && !isKept) array.insert(at, [this.inputOf(to.value, from?.item ?? model)]);
       if (to) at++;
-      if (from && !isKept) array.delete(at);
+      if (from && !isKept) surplus.push(at++);
     }
+    // Elements are deleted last, because one of them may be the model for the new ones.
+    for (const index of surplus.toReversed()) array.delete(index);
   }
 
   /** Gives a key's value new content in place. Returns false if the value has to be replaced instead. */
@@ -196,7 +199,7 @@ class JsonWriter {
 
   private writeChildren(branch: Branch, nodes: readonly TreeNode[], hasMarks: boolean): void {
     const { store } = this;
-    const old = piecesOf(store, branch, (item, offset) => nodeKeys(this.nodeOf(item, offset)));
+    const old = piecesOf(store, branch, (item, offset) => nodePiece(this.nodeOf(item, offset)));
     const { pieces, marks } = newPiecesOf(nodes);
     const parent = branch.isRoot ? undefined : store.sequenceOf(branch.item).branch;
     const isProseMirror = branch.kind === XML_ELEMENT || parent?.kind === XML_ELEMENT;
@@ -276,7 +279,7 @@ function newPiecesOf(nodes: readonly TreeNode[]): { pieces: NewPiece[]; marks: M
   for (const { text, marks: own = [], ...node } of nodes) {
     // Lexical stores a text node in two parts: a map with its attributes, followed by its characters.
     if (text === undefined || node.attrs !== undefined) {
-      parts.push(wordsOf(run), [{ node, keys: nodeKeys(node) }]);
+      parts.push(wordsOf(run), [{ node, ...nodePiece(node) }]);
       marks.push(own);
       run = "";
     }
