@@ -59,9 +59,11 @@ export function arrowsOf(moment: Moment, figures: readonly Figure[]): readonly F
       arches.push({ left, right, level, top: floor - label.height - 8 });
       curve = archOf(route, level, floor - label.height / 2 - 4);
     }
-    const reach = trip.isLost ? reachOf(curve, figures) : 1;
+    // A broken link has no cross, because that could land on the arrow of a message that does arrive.
+    const isLink = trip.label === BROKEN_LINK.label;
+    const reach = trip.isLost && !isLink ? reachOf(curve, figures) : 1;
     // No label may hide the cross at the end of a lost message.
-    if (trip.isLost) taken.push({ ...pointOn(curve, reach), width: 14, height: 14 });
+    if (reach < 1) taken.push({ ...pointOn(curve, reach), width: 14, height: 14 });
     const places = placesOf(label, curve, reach, moment.width);
     // The arches are in the way of a line from above, so its label then goes to its upper end.
     if (from.y !== to.y && arches.length > 0) places.sort((a, b) => Math.abs(a.dy) - Math.abs(b.dy) || a.y - b.y);
@@ -77,7 +79,8 @@ export function arrowsOf(moment: Moment, figures: readonly Figure[]): readonly F
     const corner = { x: rest.x - label.width / 2, y: Math.min(rest.y - label.height / 2, pointOn(curve, 0.5).y) };
     const { x, y } = between(pointOn(curve, Math.min(part * reach, rest.part)), rest, Math.min(1, 2 * part) ** 2);
     const opposite = { x: rest.x + label.width / 2, y: rest.y + label.height / 2 };
-    const arrow = scenery(`arrow ${key}`, corner, opposite, part > 0 && shaft(points, trip.isLost, part));
+    const art = isLink ? strokeOf(points, true) : shaft(points, trip.isLost, part);
+    const arrow = scenery(`arrow ${key}`, corner, opposite, part > 0 && art);
     return part > 0 && hasLabel ? [arrow, { ...label, key, x, y }] : [arrow];
   });
 }
@@ -116,7 +119,7 @@ function routesOf({ beat, frame }: Moment, figures: readonly Figure[]): readonly
       i === beat.trips.findIndex(({ from, to, label }) => from === trip.from && to === trip.to && label === trip.label)
     );
   });
-  // A single broken link looks like a lost message. A node that has lost all its links is behind a wall instead.
+  // A single broken link is drawn as a dashed line. A node that has lost all its links is behind a wall instead.
   const linked = frame.nodes.map(({ id }) => id).filter((id) => !frame.isIsolated(id));
   const broken = linked.flatMap((from, i) => {
     return linked.slice(i + 1).flatMap((to) => {
@@ -189,13 +192,18 @@ function placesOf(label: Sketch, curve: Curve, reach: number, width: number): (P
   });
 }
 
+function strokeOf(points: readonly Point[], isLost: boolean): Sketch["art"] {
+  const path = `M${points.map(({ x, y }) => `${x} ${y}`).join("L")}`;
+  return <Stroke path={path} tone={isLost ? "bad" : "leading"} width={2.5} isDashed={isLost} />;
+}
+
 /** Draws an arrow through some points. That of a lost message is dashed, and ends in a cross. */
 export function shaft(points: readonly Point[], isLost: boolean, part: number): Sketch["art"] {
   const tone = isLost ? "bad" : "leading";
   const tip = points.at(-1)!;
   return (
     <>
-      <Stroke path={`M${points.map(({ x, y }) => `${x} ${y}`).join("L")}`} tone={tone} width={2.5} isDashed={isLost} />
+      {strokeOf(points, isLost)}
       {isLost && part === 1 ? (
         <Badge icon={X} x={tip.x} y={tip.y} size={20} tone="bad" />
       ) : (

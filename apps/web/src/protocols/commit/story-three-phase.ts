@@ -168,12 +168,12 @@ const splitting: Scene<CommitView> = {
       state: { n4: /prepared/ },
     },
     {
-      text: "The car server takes the silence for a crash of all the others, and since it is not pre-committed, it aborts.",
+      text: "The others take the car server's silence for a crash, and commit without it.",
       about: "money",
-      state: { n4: /aborted/ },
+      state: { n2: /status: committed/, n3: /status: committed/, n4: /prepared/ },
     },
     {
-      text: "The others take the car server for crashed and commit without it, so Ada has a flight and a hotel, but no car.",
+      text: "The car server thinks the same of them, and aborts because it is not pre-committed, so Ada has a flight and a hotel, but no car.",
       about: "money",
       state: { n2: /status: committed/, n3: /status: committed/, n4: /aborted/ },
     },
