@@ -64,6 +64,26 @@ test("a run is made up if its leader loses the lock between recording and starti
   assert.deepEqual([states, runs], [["claimed", "returned", "claimed", "ended"], [0]]);
 });
 
+test("a run waits until it is due if the clock is set back while its record is being saved", async (t) => {
+  const q = (await startNode(t)).client();
+  const commit = Etcd.prototype.commit; // oxlint-disable-line typescript/unbound-method
+  const now = Date.now.bind(Date);
+  let behindMs = 0;
+  t.mock.method(Date, "now", () => now() - behindMs);
+  t.mock.method(Etcd.prototype, "commit", async function (this: Etcd, request: Commit) {
+    const result = await commit.call(this, request, undefined);
+    const [change] = request.changes;
+    if (change?.type === "put") behindMs ||= now() - JSON.parse(Buffer.from(change.value).toString()).due + 200;
+    return result;
+  });
+  const wasDue: boolean[] = [];
+  const job = q.every("job", 60_000, ({ due }) => wasDue.push(Date.now() >= due));
+  await until(() => wasDue.length > 0);
+  await q.close();
+  await job;
+  assert.deepEqual(wasDue, [true]);
+});
+
 test("a leader runs what its predecessor returns late, and counts it as missed if a later run is due", async (t) => {
   const q = (await startNode(t)).client();
   const periodMs = 100 * 86_400_000;

@@ -56,6 +56,14 @@ test("an isolated client loses its lock to another, and works again after the ne
   await assert.rejects(cluster.isolate(stranger), { name: "TypeError", message: /this cluster's connect/ });
 });
 
+test("isolate also breaks a connection that is older than the last heal", async (t) => {
+  const { cluster, q } = await start(t, { nodes: 1 });
+  await q.put("a", "1");
+  await cluster.heal();
+  await cluster.isolate(q);
+  await assert.rejects(q.get("a", { timeoutMs: 500 }), { code: "unavailable" });
+});
+
 test("a crashed node is replaced, and comes back with its data and its addresses", async (t) => {
   const { cluster, q } = await start(t);
   await q.put("a", "1");

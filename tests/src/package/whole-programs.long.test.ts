@@ -170,6 +170,21 @@ test("on Ctrl-C, the invoice service closes a connection that stays busy after i
   assert.equal(await service.ended(), 0, service.stderr);
 });
 
+test("an invoice service that was frozen with the lock does not set the counter back", async (t) => {
+  const code = programOf("distributed-lock")
+    .replace("+ 1;", '+ 1; console.log("frozen"); process.kill(process.pid, "SIGSTOP");')
+    .replace("timeoutMs: 5000", "ttlMs: 2000");
+  const service = new Instance(t, code, {});
+  await service.prints(/listening/, COMMAND_MS);
+  const answer = service.ask("POST");
+  await service.prints(/frozen/);
+  await q.lock("invoices", (lock) => lock.put("last-invoice", "100"));
+  service.resume();
+  assert.equal(await answer, "503");
+  await service.stop();
+  assert.equal(await q.get("last-invoice"), "100");
+});
+
 test("the leader sends the mails of all instances, and hands over on SIGTERM", async (t) => {
   // With this lease, only a handover lets the second instance lead before the test gives up.
   const variables = { LEADER_TTL_MS: "3600000" };
@@ -224,6 +239,15 @@ test("the cron job deletes only the expired carts", async (t) => {
     ["carts/new"],
   );
   await worker.stop();
+});
+
+test("the cron job keeps a cart that is renewed after the list was read", async (t) => {
+  await q.put("carts/renewed", "1");
+  const code = programOf("cron-job").replace("// Look again", 'await q.put(key, "Infinity"); //');
+  const worker = new Instance(t, code, { CLEANUP_CRON: "* * * * * *" });
+  await worker.prints(/cleaned up/, COMMAND_MS);
+  await worker.stop();
+  assert.equal(await q.get("carts/renewed"), "Infinity");
 });
 
 test("the semaphore's gateway holds a permit while it asks the slow service", async (t) => {

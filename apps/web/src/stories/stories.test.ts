@@ -126,6 +126,13 @@ test("the money leaves Ada's account, waits, and then reaches Bob's or returns",
   );
 });
 
+test("Bob's account shows the money only after the commit", async () => {
+  const balancesAt = async (words: string) =>
+    (await drawn("two-phase", words, "account")).flatMap(({ art }) => wordsIn(art));
+  assert.deepEqual(await balancesAt("In phase one"), ["Ada: on hold", "Bob: $0"]);
+  assert.deepEqual(await balancesAt("In phase two"), ["Ada: $0", "Bob: $10"]);
+});
+
 test("a fork is drawn as two blocks of the same height, one below the other", async () => {
   const [one, other] = (await drawn("blockchain", "*fork*", "block")).filter(({ art }) =>
     wordsIn(art).includes("block 2"),
