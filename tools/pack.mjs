@@ -125,7 +125,12 @@ function packedManifest() {
     // files, because `dist` and `types` each have a package.json that declares CommonJS.
     type: "module",
     bin: { quorate: "dist/quorate.js" },
-    exports: { ...Object.fromEntries(exported), "./package.json": "./package.json" },
+    exports: {
+      ...Object.fromEntries(exported),
+      // With the `declaration` option, the compiler must be able to name each type that it infers, such as a CRDT schema's.
+      "./types/*.js": { types: "./types/*.d.ts" },
+      "./package.json": "./package.json",
+    },
     // For tools that do not read `exports`, such as TypeScript 5 with its default settings for CommonJS.
     main: "./dist/index.js",
     types: "./types/index.d.ts",

@@ -44,7 +44,7 @@ test("the README's code runs on the README's cluster, and prints what its commen
 test("the README names every entry point", () => {
   for (const subpath of Object.keys(JSON.parse(read("package.json")).exports)) {
     const name = `\`quorate${subpath.slice(1)}\``;
-    assert.ok(subpath === "./package.json" || read("README.md").includes(name), name);
+    assert.ok(["./package.json", "./types/*.js"].includes(subpath) || read("README.md").includes(name), name);
   }
 });
 

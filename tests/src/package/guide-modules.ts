@@ -29,6 +29,7 @@ export const PAGES: readonly string[] = [
 export const COMPILER_OPTIONS: Readonly<Record<string, unknown>> = {
   module: "nodenext",
   target: "esnext",
+  declaration: true,
   strict: true,
   noUncheckedIndexedAccess: true,
   exactOptionalPropertyTypes: true,

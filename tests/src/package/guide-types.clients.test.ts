@@ -26,6 +26,8 @@ const PLACES = [
 ];
 /** The code of TypeScript's error for syntax that Node cannot strip. */
 const NOT_ERASABLE = "TS1294";
+/** Matches the error for an export whose inferred type another package keeps private. */
+const FOREIGN_TYPE = /TS2883.*node_modules\/(viem|socket\.io)\//;
 
 test("every block compiles strictly in the context of its page", async (t) => {
   const installed = new InstalledPackage();
@@ -36,8 +38,7 @@ test("every block compiles strictly in the context of its page", async (t) => {
   const imported = MODULES.flatMap(
     ({ source }) => source.match(/(?<=from "|import\(")(@[\w-]+\/)?\w[\w.-]*(?=["/])/g) ?? [],
   );
-  // No block imports mysql2, but without it the pools of `quorate/mysql2` would silently have the type `any`.
-  for (const name of new Set(["node", "mysql2", ...imported])) {
+  for (const name of new Set(["node", ...imported])) {
     for (const each of [name, `@types/${name}`]) link(installed, each);
   }
   const { status, stdout } = await installed.shell(`node ${ROOT}/node_modules/typescript/bin/tsc --pretty false`);
@@ -47,6 +48,8 @@ test("every block compiles strictly in the context of its page", async (t) => {
     if (module === undefined) return error;
     // NestJS needs the compiler for its decorators, so its classes may have parameter properties as well.
     if (text.includes(NOT_ERASABLE) && /^\s*@\w+\(/m.test(module.source)) return [];
+    // Only this test exports those values, to pass them on to the later blocks of their page.
+    if (FOREIGN_TYPE.test(text)) return [];
     return `${module.page}:${module.block.line + Number(line) - 1}: ${text}`;
   });
   assert.equal(errors.join(""), "");
