@@ -197,6 +197,16 @@ test("hovering over a name shows its type and its docstring, also in a block tha
   await popup.waitFor({ state: "hidden" });
 });
 
+test("no popup is in the way while the mouse selects code", async (t) => {
+  const page = await open(t, "guides/distributed-lock.html");
+  const names = page.locator("pre [data-type]");
+  await names.first().hover();
+  await page.mouse.down();
+  assert.ok(await page.getByRole("tooltip").isHidden());
+  await names.nth(3).hover();
+  assert.ok(await page.getByRole("tooltip").isHidden());
+});
+
 test("each protocol of the lab runs within a page under Protocols", async (t) => {
   const page = await open(t, "protocols/raft.html");
   const shown = new Set();

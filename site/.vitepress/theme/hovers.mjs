@@ -14,12 +14,16 @@ if (!import.meta.env.SSR) {
   const hide = () => (popup.hidden = true);
   let name = null;
   document.body.append(popup);
-  document.addEventListener("pointerover", ({ target }) => {
+  document.addEventListener("pointerover", ({ target, buttons, pointerType }) => {
     // The popup stays while the pointer is on it, so that its text can be selected.
     if (popup.contains(target)) return;
     name = target.closest("pre [data-type]");
-    if (name === null) hide();
+    // While the mouse selects code, a popup under it would extend the selection to the end of the page.
+    if (name === null || (pointerType === "mouse" && buttons !== 0)) hide();
     else show(popup, name);
+  });
+  document.addEventListener("pointerdown", ({ target, pointerType }) => {
+    if (pointerType === "mouse" && !popup.contains(target)) hide();
   });
   document.addEventListener("keydown", hide);
   document.addEventListener("scroll", () => (popup.hidden || !name.isConnected ? hide() : show(popup, name)), true);
