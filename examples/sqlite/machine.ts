@@ -6,10 +6,13 @@ import { crc32 } from "node:zlib";
 import Database from "better-sqlite3";
 import { Refusal } from "quorate/consensus";
 
-export type Statement = { sql: string; args?: unknown[] };
+export type Statement = { name: string; args: unknown[] };
 
-// Other statements, such as PRAGMA or ATTACH, would change the connection, and so how later commands turn out.
-const ALLOWED = /^\s*(SELECT|WITH|INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER|DROP)\b/i;
+// Every member runs each statement itself, so its effect must depend only on its arguments and on the tables.
+const STATEMENTS = new Map([
+  ["book", "INSERT INTO seats VALUES (?, ?) RETURNING *"],
+  ["cancel", "DELETE FROM seats WHERE seat = ? RETURNING *"],
+]);
 
 export class SqliteMachine {
   readonly file: string;
@@ -20,10 +23,11 @@ export class SqliteMachine {
     this.db = this.connect();
   }
 
-  connect() {
+  connect(): Database.Database {
     return new Database(this.file).exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
+      CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
       CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`);
   }
 
@@ -32,40 +36,33 @@ export class SqliteMachine {
     return Number(this.db.prepare("SELECT position FROM _replica").pluck().get());
   }
 
-  // Members compare this checksum of all writes and their results, and so notice if one of them computes something else.
+  // Members compare this checksum of all rows that were written, and so notice if one of them computes something else.
   digest() {
     return Number(this.db.prepare("SELECT digest FROM _replica").pluck().get());
   }
 
-  prepare(sql: string) {
-    if (!ALLOWED.test(sql)) throw new Refusal("a statement must begin with a word such as SELECT, INSERT or CREATE");
-    return this.db.prepare(sql);
-  }
-
   // The position is stored in the same transaction as the changes, so no command is applied twice.
-  apply({ sql, args = [] }: Statement, position: number) {
+  apply({ name, args }: Statement, position: number) {
+    const sql = STATEMENTS.get(name);
+    if (sql === undefined) throw new Refusal("there is no such statement");
     const transaction = this.db.transaction(() => {
-      const statement = this.prepare(sql);
-      const result = statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
-      const digest = crc32(JSON.stringify([sql, args, statement.readonly || result]), this.digest());
+      const rows = this.db.prepare(sql).all(args);
+      const digest = crc32(JSON.stringify([name, rows]), this.digest());
       this.db.prepare("UPDATE _replica SET position = ?, digest = ?").run(position, digest);
-      return result;
+      return rows;
     });
     try {
       return transaction();
     } catch (error) {
-      // A wrong statement fails on every member alike. Any other error, such as a full disk, stops this member.
-      const isWrong =
-        error instanceof Database.SqliteError && /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG)/.test(error.code);
+      // These errors happen on every member alike. Any other one, such as a full disk, stops this member.
+      const breaksConstraint = error instanceof Database.SqliteError && error.code.startsWith("SQLITE_CONSTRAINT");
       const hasWrongArguments = error instanceof TypeError || error instanceof RangeError;
-      throw isWrong || hasWrongArguments ? new Refusal(error.message) : error;
+      throw breaksConstraint || hasWrongArguments ? new Refusal(error.message) : error;
     }
   }
 
-  all(sql: string, args: unknown[] = []) {
-    const statement = this.prepare(sql);
-    if (!statement.readonly) throw new Error("a query must not change the database");
-    return statement.all(args);
+  seats() {
+    return this.db.prepare("SELECT * FROM seats ORDER BY seat").all();
   }
 
   // No command is applied while the stream is read, so the database file itself can serve as the snapshot.

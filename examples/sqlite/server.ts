@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 
 import { open, QuorateError } from "quorate/consensus";
 
-import { SqliteMachine, type Statement } from "./machine.ts";
+import { SqliteMachine } from "./machine.ts";
 
 const [name = "a", port = "8001"] = process.argv.slice(2);
 const { HOST = "127.0.0.1", CLUSTER = "seats", MEMBERS, CLUSTER_SECRET } = process.env;
@@ -28,8 +28,8 @@ async function resultOf(request: IncomingMessage) {
   if (request.url === "/status") return replica.status();
   if (request.url === "/snapshot") return replica.snapshot();
   if (request.url === "/restore") return replica.restore(request.iterator({ destroyOnReturn: false }));
-  const { sql, args = [] }: Statement = JSON.parse(await text(request));
-  return request.url === "/execute" ? replica.execute({ sql, args }) : replica.read((db) => db.all(sql, args));
+  if (request.url === "/seats") return replica.read((db) => db.seats());
+  return replica.execute({ name: request.url?.slice(1) ?? "", args: JSON.parse(await text(request)) });
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse) {

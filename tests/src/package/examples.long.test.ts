@@ -82,7 +82,7 @@ test("the whole program of the guide to transactions works in an empty folder", 
   const service = start("orders.mts", exampleOf("Without a framework", guide));
   await service.prints(/listening/, COMMAND_MS);
   const order = async (id: number) => (await fetch(`http://${variables.HOST}:3000/${id}`, { method: "PUT" })).status;
-  assert.deepEqual([await order(1), await order(1), await order(2)], [200, 200, 500], service.stderr);
+  assert.deepEqual([await order(1), await order(1), await order(2)], [200, 200, 409], service.stderr);
   assert.equal(await service.terminate(), 0);
   const [[counts], { rows }] = [await stock.query("SELECT count FROM stock"), await orders.query("TABLE orders")];
   assert.deepEqual([counts, rows], [[{ count: 0 }], [{ item: "lamp" }]]);

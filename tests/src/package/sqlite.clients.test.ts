@@ -19,8 +19,8 @@ const GUIDE = "docs/guides/state-machine.md";
 const OPERATIONS = "docs/guides/state-machine-operations.md";
 const NAMES = ["a", "b", "c"];
 const KEYS = ["k", "l", "m"];
-/** Appending is not idempotent, so a command that was applied twice shows in every later read. */
-const APPEND = "INSERT INTO lists VALUES (?, ?) ON CONFLICT DO UPDATE SET items = items || excluded.items";
+/** A statement that the test adds. Appending is not idempotent, so a command that was applied twice shows in every later read. */
+const APPEND = "INSERT INTO seats VALUES (?, ?) ON CONFLICT DO UPDATE SET guest = guest || excluded.guest RETURNING *";
 const HOST = ownAddress();
 
 const installed = new InstalledPackage();
@@ -50,8 +50,8 @@ function portOf(name: string): number {
   return 8001 + NAMES.indexOf(name);
 }
 
-async function send(name: string, route: string, sql: string, args: readonly unknown[] = []) {
-  const request = { method: "POST", body: JSON.stringify({ sql, args }) };
+async function send(name: string, route: string, args: unknown = []) {
+  const request = { method: "POST", body: JSON.stringify(args) };
   const response = await fetch(`http://${HOST}:${portOf(name)}/${route}`, request);
   return { status: response.status, body: JSON.parse(await response.text()) };
 }
@@ -86,15 +86,17 @@ class Clients {
         isRead ? { type: "get", key } : { type: "append", key, value },
         ++this.clock,
       );
-      const sent = isRead
-        ? send(name, "query", "SELECT items FROM lists WHERE key = ?", [key])
-        : send(name, "execute", APPEND, [key, value]);
+      const sent = isRead ? send(name, "seats") : send(name, "append", [key, value]);
       const { status, body } = await sent.catch((error) => {
         return { status: 503, body: { outcome: error.cause?.code === "ECONNREFUSED" ? "never" : "unknown" } };
       });
       assert.notEqual(status, 400, body.error);
       if (status === 200) {
-        recorder.complete(token, ++this.clock, isRead ? { value: body[0]?.items ?? null } : {});
+        recorder.complete(
+          token,
+          ++this.clock,
+          isRead ? { value: body.find(({ seat }: { seat: string }) => seat === key)?.guest ?? null } : {},
+        );
         this.done.set(name, this.done.get(name)! + 1);
       } else if (body.outcome === "never") recorder.fail(token, ++this.clock);
       else recorder.info(token);
@@ -106,17 +108,18 @@ test("the guide's database is linearizable while members are killed and lose the
   for (const file of ["machine.ts", "server.ts"]) {
     const code = filesOf(GUIDE).get(file);
     assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/sqlite", file), "utf8"));
-    installed.write(file, code);
+    installed.write(file, code.replace("new Map([", `new Map([["append", "${APPEND}"],`));
   }
   atEnd(t, () => Promise.all(Array.from(programs.values(), (program) => program.killed())));
   await Promise.all(NAMES.map(start));
-  const create = "CREATE TABLE IF NOT EXISTS lists (key TEXT PRIMARY KEY, items TEXT)";
-  await until(async () => (await send("a", "execute", create)).status === 200);
-  const wrong = await send("b", "execute", "INSERT INTO nowhere VALUES (1)");
-  assert.deepEqual(wrong, { status: 400, body: { error: "no such table: nowhere" } });
-  for (const route of ["execute", "query"]) assert.equal((await send("b", route, "PRAGMA query_only = 1")).status, 400);
+  await until(async () => (await send("a", "cancel", ["1A"])).status === 200);
+  assert.deepEqual(await send("a", "book", ["1A", "Ada"]), { status: 200, body: [{ seat: "1A", guest: "Ada" }] });
+  assert.deepEqual(await send("b", "steal"), { status: 400, body: { error: "there is no such statement" } });
+  for (const args of [["1A", "Bob"], ["1B"], [null, "Bob"], ["1B", {}], ["1B", true], null]) {
+    assert.equal((await send("b", "book", args)).status, 400);
+  }
   // Grow the log until a checkpoint is taken, so that the member that loses its disk will need a snapshot.
-  for (let i = 0; i < 18; i++) await send("a", "execute", "SELECT length(?)", ["x".repeat(4 << 20)]);
+  for (let i = 0; i < 18; i++) await send("a", "cancel", ["x".repeat(4 << 20)]);
   const filesIn = (name: string) => fs.readdirSync(path.join(installed.directory, name), { recursive: true });
   await until(() => NAMES.every((name) => filesIn(name).some((file) => String(file).endsWith(".ckpt"))));
 
@@ -148,16 +151,16 @@ test("the guide's database goes through a release, a backup, the loss of two dis
     await Promise.all(Array.from(programs.values(), (program) => program.killed()));
     for (const name of NAMES) fs.rmSync(inFolder(name), { recursive: true, force: true });
   };
-  const seats = async (name: string) => (await send(name, "query", "SELECT seat FROM seats")).body;
-  const book = (name: string, seat: string) => send(name, "execute", "INSERT INTO seats VALUES (?)", [seat]);
-  const cancel = async () => (await send("a", "execute", "DELETE FROM seats WHERE seat = 'none'")).status;
+  const seats = async (name: string) => (await send(name, "seats")).body;
+  const book = (name: string, seat: string) => send(name, "book", [seat, "Ada"]);
+  const cancel = async () => (await send("a", "cancel", ["none"])).status;
   atEnd(t, reset);
   await reset();
   const server = fs.readFileSync(path.join(ROOT, "examples/sqlite/server.ts"), "utf8");
   installed.write("machine.ts", fs.readFileSync(path.join(ROOT, "examples/sqlite/machine.ts"), "utf8"));
   installed.write("server.ts", server);
   await Promise.all(NAMES.map(start));
-  await until(async () => (await send("a", "execute", "CREATE TABLE IF NOT EXISTS seats (seat)")).status === 200);
+  await until(async () => (await cancel()) === 200);
   await book("a", "1A");
 
   installed.write("machine-2.ts", filesOf(OPERATIONS).get("machine-2.ts")!);
@@ -168,7 +171,7 @@ test("the guide's database goes through a release, a backup, the loss of two dis
     await start(name);
     await seats(name);
   }
-  await until(async () => (await send("a", "status", "")).body.version === 2);
+  await until(async () => (await send("a", "status")).body.version === 2);
   assert.equal(await cancel(), 400);
   await follow("/snapshot");
   await follow("/backup");
@@ -189,7 +192,7 @@ test("the guide's database goes through a release, a backup, the loss of two dis
     for (const name of NAMES)
       assert.deepEqual(
         await seats(name),
-        [...expected, "3C"].map((seat) => ({ seat })),
+        [...expected, "3C"].map((seat) => ({ seat, guest: "Ada" })),
       );
     await assert.rejects(follow("/restore"), /has a state already/);
     fs.copyFileSync(inFolder("earlier.backup"), inFolder("seats.backup"));

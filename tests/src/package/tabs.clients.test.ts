@@ -1,9 +1,9 @@
-/** The packed package in Chromium: the example of three tabs, built from its guide, and the conformance suites. */
+/** The packed package in Chromium: the example of three tabs, built from its guide, offline sync, and the conformance suites. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { after, before, test, type TestContext } from "node:test";
@@ -17,8 +17,8 @@ import { build } from "esbuild";
 import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
 import { WebSocketServer } from "ws";
 
-import { exampleOf } from "./documented-code.ts";
-import { InstalledPackage, ROOT } from "./installed-package.ts";
+import { exampleOf, filesOf } from "./documented-code.ts";
+import { InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/browser-tabs.md";
 const NAMES = ["a", "b", "c"];
@@ -216,4 +216,59 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   assert.ok(titles.length > 40);
   for (const [i, title] of titles.entries()) await t.test(title, () => page.evaluate(`cases[${i}].run()`));
   await assert.rejects(page.evaluate("runOnTcp()"), /a browser has neither TCP nor files: pass both/);
+});
+
+test("the CRDT guide's devices converge through its server, and keep their edits and actors across restarts", async (t) => {
+  for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
+  const cwd = installed.directory;
+  fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(cwd, "node_modules/ws"));
+  await build({ absWorkingDir: cwd, entryPoints: ["device.ts"], outfile: "device.js", bundle: true, format: "esm" });
+  const startServer = async (SAVE_MS: string): Promise<Program> => {
+    const variables = { HOST: host, SAVE_MS, NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+    const program = new Program(process.execPath, ["sync-server.ts"], variables, { cwd });
+    t.after(() => program.killed());
+    await program.prints(/listening/);
+    return program;
+  };
+  /** Opens a tab, and adds one item in it. */
+  const edit = async (profile: BrowserContext): Promise<Page> => {
+    const page = await profile.newPage();
+    await page.goto(`http://${host}:8000/package.json`);
+    await page.evaluate(`import("/device.js").then(({ connect, replica }) => {
+      window.replica = replica;
+      connect("ws://${host}:8080");
+      replica.mutate(({ todos }) => todos.push().done.enable());
+    })`);
+    return page;
+  };
+  const has = (page: Page, items: number) =>
+    until(() => page.evaluate<boolean>(`replica.value.todos.length === ${items}`));
+
+  const first = await startServer("3600000");
+  const phone = await newProfile(t);
+  const [staying, leaving] = [await edit(phone), await edit(phone)];
+  await has(staying, 2);
+  const actor = await leaving.evaluate("replica.actor");
+  assert.notEqual(await staying.evaluate("replica.actor"), actor);
+  await leaving.close();
+  await until(() => staying.evaluate<boolean>("navigator.locks.query().then(({ held }) => held.length === 1)"));
+  assert.equal(await (await edit(phone)).evaluate("replica.actor"), actor);
+  await has(staying, 3);
+  await phone.close();
+  // A connection that never says anything must not hold up the shutdown.
+  await once(
+    connect(8080, host).on("error", () => {}),
+    "connect",
+  );
+  assert.equal(await first.terminate(), 0);
+
+  const laptop = await newProfile(t);
+  await edit(laptop);
+  const offline = await edit(laptop);
+  await has(offline, 2);
+  const savedBytes = () => fs.statSync(path.join(cwd, "todos.bin")).size;
+  const atShutdown = savedBytes();
+  await startServer("50");
+  await has(offline, 5);
+  await until("the server saves while it runs", () => savedBytes() > atShutdown);
 });

@@ -1,6 +1,7 @@
 /**
  * Runs the whole program of each task page as it is printed, from the packed package. Each must do its work, and then exit with
- * status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and `sqlite.clients.test.ts`.
+ * status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and `sqlite.clients.test.ts`, and those
+ * that need a browser are in `tabs.clients.test.ts`.
  */
 
 import assert from "node:assert/strict";
@@ -31,7 +32,7 @@ let q: Quorate;
 
 before(async () => {
   await installed.install();
-  for (const name of ["socket.io", "socket.io-adapter", "ws"]) {
+  for (const name of ["socket.io", "socket.io-adapter"]) {
     fs.symlinkSync(path.join(ROOT, "node_modules", name), path.join(installed.directory, "node_modules", name));
   }
   cluster = await Cluster.start({ nodes: 1 });
@@ -66,8 +67,8 @@ class Instance extends Program {
   }
 
   /** Opens a connection, sends `bytes`, and then neither reads nor writes, like a client that has gone to sleep. */
-  async connectAsleep(t: TestContext, bytes = "", port = 3000): Promise<Socket> {
-    const socket = connect(port, new URL(this.url).hostname).on("error", () => {});
+  async connectAsleep(t: TestContext, bytes = ""): Promise<Socket> {
+    const socket = connect(3000, new URL(this.url).hostname).on("error", () => {});
     atEnd(t, () => socket.destroy());
     await once(socket, "connect");
     if (bytes !== "") socket.write(bytes);
@@ -358,9 +359,21 @@ test("a Socket.IO broadcast reaches the clients of another instance", async (t) 
   for (const instance of instances) await instance.stop();
 });
 
-test("a seat is sold once, also after a restart", async (t) => {
+function soleMember(t: TestContext): Variables {
   const HOST = ownAddress();
-  const variables = { HOST, DATA_DIR: temporaryDirectory(t), MEMBERS: JSON.stringify({ n1: `${HOST}:7501` }) };
+  return { HOST, INSTANCE: "n1", DATA_DIR: temporaryDirectory(t), MEMBERS: JSON.stringify({ n1: `${HOST}:7501` }) };
+}
+
+test("an instance without its list of members founds no cluster of its own", async (t) => {
+  for (const page of ["replicated-state", "documents"]) {
+    const instance = new Instance(t, programOf(page), { INSTANCE: "n2", ACCESS_URL: "unused" });
+    assert.equal(await instance.ended(), 1);
+    assert.match(instance.stderr, /set INSTANCE and MEMBERS/);
+  }
+});
+
+test("a seat is sold once, also after a restart", async (t) => {
+  const variables = soleMember(t);
   for (const [guest, status] of [
     ["Ada", "200"],
     ["Bob", "409"],
@@ -375,7 +388,7 @@ test("the server for documents stores the edits of a user whom the application a
   const grant = JSON.stringify({ user: "ann", access: "write" });
   const statuses: Record<string, number> = { secret: 200, expired: 401, stranger: 403 };
   const ACCESS_URL = await serve(t, async (body) => [statuses[JSON.parse(body).token]!, grant]);
-  const server = await start(t, "documents", { ACCESS_URL, DATA_DIR: temporaryDirectory(t) });
+  const server = await start(t, "documents", { ACCESS_URL, ...soleMember(t) });
   const doc = new Doc({ client: 1 });
   const notes = new SharedDocument({ endpoints: [server.url], name: "notes", doc, token: "secret" });
   atEnd(t, () => notes.close());
@@ -386,33 +399,4 @@ test("the server for documents stores the edits of a user whom the application a
     await assert.rejects(reading, { code: "refused" });
   }
   await server.stop();
-});
-
-test("the CRDT guide's devices converge through its server, which keeps their edits across a restart", async (t) => {
-  const variables = { HOST: ownAddress(), DATA_FILE: path.join(temporaryDirectory(t), "todos.bin") };
-  const blocks = codeOf("docs/guides/crdts.md");
-  /** Starts a device with the guide's one item. It prints how many items it has after each merge. */
-  const startDevice = (): Instance => {
-    const code = `import { WebSocket } from "ws";
-      ${blocks[0]}
-      ${blocks.find((each) => each.includes("function connect"))}
-      phone.observe(() => console.log(phone.value.todos.length, "items"));
-      connect(phone, "ws://${variables.HOST}:8080");`;
-    return new Instance(t, code, {});
-  };
-  const first = await start(t, "crdts", variables);
-  const [leaving, staying] = [startDevice(), startDevice()];
-  for (const device of [leaving, staying]) await device.prints(/2 items/, COMMAND_MS);
-  await first.connectAsleep(t, "", 8080);
-  await first.stop();
-  await leaving.killed();
-  staying.pause();
-
-  const savedBytes = fs.statSync(variables.DATA_FILE).size;
-  const second = await start(t, "crdts", { ...variables, SAVE_MS: "50" });
-  await startDevice().prints(/3 items/, COMMAND_MS);
-  staying.resume();
-  await staying.prints(/3 items/);
-  await until("the server saves while it runs", () => fs.statSync(variables.DATA_FILE).size > savedBytes);
-  await second.stop();
 });
