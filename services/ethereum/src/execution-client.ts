@@ -305,6 +305,25 @@ export class ExecutionClient {
     await this.chain.adopt(head.hash, { safe: head.hash, finalized: head.hash });
   }
 
+  /** Finds a transaction in the canonical chain or in the pool, even while it moves from one to the other. */
+  async findTransaction(
+    hash: Hex,
+  ): Promise<{ tx: TypedTransaction; place?: { executed: ExecutedBlock; index: number } } | undefined> {
+    const { chain, pool } = this;
+    // Look in the pool first, because the transaction may be mined while the disk is being read.
+    const waiting = pool.get(hash);
+    const found = await chain.find(hash);
+    if (found !== undefined) {
+      const { block: executed, index } = found;
+      return { tx: executed.block.transactions[index]!, place: { executed, index } };
+    }
+    if (waiting !== undefined) return { tx: waiting };
+    // A reorganisation removes a transaction from the disk before it returns it to the pool.
+    await chain.settled();
+    const returned = pool.get(hash);
+    return returned && { tx: returned };
+  }
+
   /** Transactions for the next block, in the pool's order. */
   candidates(): readonly TypedTransaction[] {
     return this.pool.executable(this.baseFee);

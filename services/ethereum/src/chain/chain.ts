@@ -249,6 +249,11 @@ export class Chain {
     });
   }
 
+  /** Resolves once the changes of the head that are under way have reached the listeners. */
+  settled(): Promise<void> {
+    return this.changes.run(() => Promise.resolve());
+  }
+
   private async pathTo(head: ExecutedBlock): Promise<HeadChange> {
     const removed: ExecutedBlock[] = [];
     const added: ExecutedBlock[] = [];

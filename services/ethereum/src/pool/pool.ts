@@ -201,6 +201,11 @@ export class TransactionPool {
     return next;
   }
 
+  /** Like {@link nextNonce}, but reads the account itself, so that a block which arrives meanwhile is counted too. */
+  async pendingNonce(address: Address): Promise<bigint> {
+    return this.nextNonce(address, (await this.currentAccount(address)).nonce);
+  }
+
   /** Returns all transactions by sender. Those in `queued` cannot run yet, because a lower nonce is missing. */
   content(): ReadonlyMap<
     string,

@@ -12,7 +12,7 @@ import { address, bytes, hash, quantity, required } from "./parameters.ts";
 import { sentTransaction } from "./sent-transaction.ts";
 
 export function chainMethods({ client, version, peers, catchUp }: RpcNode): Methods {
-  const { chain, pool, rules } = client;
+  const { chain, rules } = client;
   const byHash = (params: readonly unknown[]) => chain.get(hash(required(params, 0), "block hash"));
   const byNumber = (params: readonly unknown[]) => findBlock(client, required(params, 0));
   return {
@@ -42,11 +42,8 @@ export function chainMethods({ client, version, peers, catchUp }: RpcNode): Meth
     eth_getUncleByBlockHashAndIndex: () => null,
     eth_getUncleByBlockNumberAndIndex: () => null,
     eth_getTransactionByHash: async (params) => {
-      const key = hash(required(params, 0), "transaction hash");
-      const found = await chain.find(key);
-      if (found !== undefined) return at(found.block, found.index);
-      const waiting = pool.get(key);
-      return waiting === undefined ? null : formatTransaction(waiting);
+      const found = await client.findTransaction(hash(required(params, 0), "transaction hash"));
+      return found === undefined ? null : formatTransaction(found.tx, found.place);
     },
     eth_getTransactionBySenderAndNonce: ([sender, nonce]) => {
       return sentTransaction(client, address(sender, "address"), quantity(nonce, "nonce"));

@@ -15,8 +15,7 @@ import { suggestedTip } from "./suggested-tip.ts";
 export async function complete(client: ExecutionClient, message: Message): Promise<TypedTransaction> {
   const { from, type, hasBlobs } = message;
   if (hasBlobs === true) throw refused("the node cannot complete a transaction with blobs: sign it in the client");
-  const state = client.stateAfter(client.chain.head);
-  const next = client.pool.nextNonce(from, (await state.account(from)).nonce);
+  const next = await client.pool.pendingNonce(from);
   const gas = message.gas ?? (await estimate(client, message, []));
   const filled = { ...message, ...feesOf(client, message), nonce: message.nonce ?? next };
   if (type === 1n) filled.accessList ??= [];

@@ -12,17 +12,15 @@ import type { Methods, RpcNode } from "./method.ts";
 import { hash, quantity, required } from "./parameters.ts";
 
 export function rawMethods({ client }: RpcNode): Methods {
-  const { chain, pool } = client;
+  const { chain } = client;
   const known = async (params: readonly unknown[]): Promise<ExecutedBlock> => {
     const block = await findBlock(client, required(params, 0));
     if (block === undefined) throw refused(`block ${String(params[0])} not found`);
     return block;
   };
   const rawTransaction = async (params: readonly unknown[]) => {
-    const key = hash(required(params, 0), "transaction hash");
-    const found = await chain.find(key);
-    const tx = found?.block.block.transactions[found.index] ?? pool.get(key);
-    return tx === undefined ? null : bytesToHex(tx.serialize());
+    const found = await client.findTransaction(hash(required(params, 0), "transaction hash"));
+    return found === undefined ? null : bytesToHex(found.tx.serialize());
   };
   return {
     debug_getRawBlock: async (params) => bytesToHex((await known(params)).block.serialize()),

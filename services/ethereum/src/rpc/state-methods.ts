@@ -30,8 +30,7 @@ export function stateMethods({ client }: RpcNode): Methods {
       if (params[1] !== "pending") {
         return hex((await (await state(params[1])).account(owner)).nonce);
       }
-      const { nonce } = await (await state("latest")).account(owner);
-      return hex(client.pool.nextNonce(owner, nonce));
+      return hex(await client.pool.pendingNonce(owner));
     },
     eth_getCode: async (params) => {
       const owner = address(required(params, 0), "address");
