@@ -49,7 +49,7 @@ async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
 }
 
 test("random programs end as in the library alone, also at their gas limit", async () => {
-  const options = { rules, isTraced: () => false, onDestination: () => undefined };
+  const options = { rules, isTraced: () => false, onProgress: () => undefined };
   const own = await createEVM({ common: rules, customOpcodes: instructionRuns(options) });
   const plain = await createEVM({ common: rules });
   const random = new Random(1);

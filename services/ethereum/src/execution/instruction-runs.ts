@@ -20,8 +20,11 @@ export interface RunOptions {
   readonly rules: Common;
   /** Whether a tracer is watching, in which case each instruction must be a separate step. */
   readonly isTraced: () => boolean;
-  /** Called at each jump destination. If it returns a promise, execution waits for it. */
-  readonly onDestination: () => Promise<void> | undefined;
+  /**
+   * Called at each jump destination, and before each run of simple instructions. If it returns a promise, execution waits
+   * for it.
+   */
+  readonly onProgress: (gasLeft: bigint) => Promise<void> | undefined;
 }
 
 interface Analysis {
@@ -48,9 +51,10 @@ const analyses = new WeakMap<Uint8Array, Analysis>();
 /**
  * Returns replacements for the library's instructions. They have the same names, gas prices and effects.
  */
-export function instructionRuns({ rules, isTraced, onDestination }: RunOptions): Opcode[] {
+export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Opcode[] {
   const opcodeMap = watchedInstructions(rules);
-  const own: Readonly<Record<number, Handler>> = { [MLOAD]: loadWord, [MSTORE]: storeWord, [JUMPDEST]: onDestination };
+  const report: Handler = ({ interpreter }) => onProgress(interpreter.getGasLeft());
+  const own: Readonly<Record<number, Handler>> = { [MLOAD]: loadWord, [MSTORE]: storeWord, [JUMPDEST]: report };
   const instructions = opcodeMap.map(({ opcodeInfo, opHandler, gasHandler }, opcode) => {
     const { name, fee, dynamicGas, isAsync, isInvalid } = opcodeInfo;
     if (isAsync || isInvalid) return undefined;
@@ -92,7 +96,9 @@ export function instructionRuns({ rules, isTraced, onDestination }: RunOptions):
     if (isInvalid) return [];
     const execute = instructions[opcode]?.execute;
     const logicFunction: Handler =
-      execute === undefined ? opHandler : (frame) => execute(frame, rules) ?? (isTraced() ? undefined : run(frame));
+      execute === undefined
+        ? opHandler
+        : (frame) => execute(frame, rules) ?? report(frame, rules) ?? (isTraced() ? undefined : run(frame));
     const gas = dynamicGas && { gasFunction: gasHandler };
     return [{ opcode, opcodeName: name, baseFee: fee, logicFunction, ...gas }];
   });

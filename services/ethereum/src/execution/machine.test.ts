@@ -29,6 +29,16 @@ test("calls without a loop are aborted at the time limit, too", async () => {
   await assert.rejects(run, ExecutionTimeout);
 });
 
+test("expensive instructions are aborted at the time limit, although they make few jumps or none", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 20));
+  const hashing = "6110005f2050"; // Hashes 4 KiB of memory.
+  for (const code of [`5b${hashing}5f56`, hashing.repeat(100)]) {
+    const work = (vm: VM) => vm.evm.runCode({ code: hexToBytes(`0x${code}`), gasLimit: 100_000n });
+    await assert.rejects(create({ limitMs: 10 }).run(base, work), ExecutionTimeout);
+  }
+});
+
 test("a signal ends a loop, and the machine runs further work", async () => {
   const controller = new AbortController();
   const machine = create({ pause: () => Promise.resolve(controller.abort(new Error("enough"))) });

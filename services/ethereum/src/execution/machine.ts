@@ -3,7 +3,7 @@
  *
  * - It runs one piece of work at a time. Changes last only if the work computes a new state root.
  * - A long execution yields to the event loop, and can be given a time limit. Progress is counted at jump destinations
- *   and calls, because every loop passes through one of them.
+ *   and calls, because every loop passes through one of them, and after each instruction that may be slow.
  * - After an error the library may have stopped halfway, so the underlying VM is replaced.
  */
 
@@ -59,8 +59,10 @@ export class ExecutionTimeout extends Error {
  * in the contract.
  */
 const UNITS = 20_000;
-/** If execution has not yielded to the event loop for this long, it yields at the next contract call. */
+/** If execution has not yielded to the event loop for this long, it yields when the clock is next read. */
 const SLICE_MS = 10;
+/** The clock is read at each contract call, and whenever a call has used this much more gas. */
+const CLOCK_GAS = 20_000;
 /**
  * One contract call counts as this many units of work, because it costs about as much as this many iterations of an
  * empty loop.
@@ -78,6 +80,8 @@ export class Machine {
   private running: Running | undefined;
   private head: Hex = "0x";
   private units = 0;
+  /** The gas that the running call had left when the clock was last read. */
+  private gasAtClock = 0;
   private work = new Stopwatch();
   private isLate = false;
   /** The time limit of the current run, which {@link within} can lower for a while. */
@@ -138,7 +142,7 @@ export class Machine {
     const customOpcodes = instructionRuns({
       rules: common,
       isTraced: (): boolean => vm.evm.events!.listenerCount("step") > 0,
-      onDestination: () => this.count(1),
+      onProgress: (gasLeft) => this.onProgress(Number(gasLeft)),
     });
     const vm = await createVM({
       common,
@@ -167,6 +171,13 @@ export class Machine {
     };
     const blockchain = { getBlock, putBlock: () => Promise.resolve(), shallowCopy: () => blockchain };
     return blockchain;
+  }
+
+  /** One pass of a loop can take any time, so the count of passes alone would not enforce the time limit. */
+  private onProgress(gasLeft: number): Promise<void> | undefined {
+    if (Math.abs(gasLeft - this.gasAtClock) < CLOCK_GAS) return this.count(1);
+    this.gasAtClock = gasLeft;
+    return this.count(this.work.sliceMs > SLICE_MS ? UNITS : 1);
   }
 
   /**

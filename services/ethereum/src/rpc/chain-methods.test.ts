@@ -33,7 +33,7 @@ for (const name of ["eth_getTransactionByHash", "eth_getRawTransactionByHash"]) 
   test(`${name} finds a transaction that is mined during the call`, async (t) => {
     const { client, methods, hash, mine } = await beforeMining();
     const find = client.chain.find.bind(client.chain);
-    t.mock.method(client.chain, "find", () => find(hash).finally(mine));
+    t.mock.method(client.chain, "find", () => find(hash).then((found) => mine().then(() => found)));
     assert.notEqual(await methods[name]!([hash]), null);
   });
 
