@@ -49,3 +49,16 @@ test("any number of strangers neither delay the request to a peer nor make the n
   for (let i = 0; i < 1000; i++) sources.add(i === 500 ? "a" : `stranger${i}`, BLOCK, isKnown);
   assert.deepEqual(askedAfter(sources, 0), ["a"]);
 });
+
+test("neighbours with ever new names do not shut out a node that was slow once", () => {
+  const sources = new BlockSources(5000);
+  const [offer, always] = [{ hash: "h", height: 9 }, () => true];
+  sources.add("honest", offer, always);
+  sources.answered("honest", "none");
+  const asked = Array.from({ length: 10 }, (_, i) => {
+    sources.add(`new ${i}`, offer, always);
+    sources.expire();
+    return sources.take(0, always, always)?.node;
+  });
+  assert.ok(asked.includes("honest"));
+});

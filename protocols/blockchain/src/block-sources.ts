@@ -30,6 +30,8 @@ interface Source {
   isSlow: boolean;
   /** Whether the node's last answer was a full batch of new blocks. */
   isStreaming: boolean;
+  /** How many other nodes have been asked since this one made its offer. */
+  passedOver: number;
 }
 
 interface Turn {
@@ -40,6 +42,8 @@ interface Turn {
 }
 
 const SOURCES_MAX = 256;
+/** A slow node is asked after this many others at the latest. Neighbours with ever new names could otherwise shut it out. */
+const PASSED_OVER_MAX = 8;
 
 export class BlockSources {
   /** The nodes that have offered blocks. The one that has waited longest for its turn comes first. */
@@ -58,7 +62,14 @@ export class BlockSources {
    * the middle of fetching several batches from it.
    */
   add(node: NodeId, offer: Offer, isKnown: (node: NodeId) => boolean): void {
-    const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false, isStreaming: false };
+    const source = this.sources.get(node) ?? {
+      offer,
+      askedAt: undefined,
+      isSlow: false,
+      isStreaming: false,
+      passedOver: 0,
+    };
+    if (source.offer === undefined) source.passedOver = 0;
     if (source.offer?.from === undefined) source.offer = offer;
     this.sources.set(node, source);
     if (this.sources.size <= SOURCES_MAX) return;
@@ -68,7 +79,7 @@ export class BlockSources {
   /**
    * Picks the announced block to fetch next, if there is one, and removes it. If the result's `isAwaited` is true, the
    * caller must set a timeout that calls {@link expire}.
-   * @param isKnown - Whether a node is a peer or a neighbour.
+   * @param isKnown - Whether a node is a peer, a neighbour or a contact.
    */
   take(now: number, isMissing: (offer: Offer) => boolean, isKnown: (node: NodeId) => boolean): Turn | undefined {
     if (this.awaited !== undefined) return undefined;
@@ -77,16 +88,19 @@ export class BlockSources {
       return source.offer !== undefined && now >= (source.askedAt ?? -Infinity) + this.retryMs;
     });
     const prompt = ready.filter(([node, { isSlow }]) => !isSlow && isKnown(node));
-    const best = prompt.find(([, { isStreaming }]) => isStreaming) ?? prompt[0] ?? ready[0];
+    const overdue = ready.find(([node, { passedOver }]) => passedOver >= PASSED_OVER_MAX && isKnown(node));
+    const best = prompt.find(([, { isStreaming }]) => isStreaming) ?? overdue ?? prompt[0] ?? ready[0];
     if (best === undefined) return undefined;
+    for (const [, other] of ready) other.passedOver++;
     const [node, source] = best;
     const offer = source.offer!;
     source.offer = undefined;
     source.askedAt = now;
     this.sources.delete(node);
     this.sources.set(node, source);
-    if (prompt.length > 0) this.awaited = node;
-    return { node, offer, isAwaited: prompt.length > 0, isStreaming: source.isStreaming };
+    const isAwaited = prompt.includes(best);
+    if (isAwaited) this.awaited = node;
+    return { node, offer, isAwaited, isStreaming: source.isStreaming };
   }
 
   isAsked(node: NodeId): boolean {

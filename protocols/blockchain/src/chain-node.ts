@@ -55,6 +55,8 @@ const INVALID_MAX = 1_024;
  * allowance is enough for the square of this number times `batchBlocks`.
  */
 const BATCHES_PER_SECOND = 4;
+/** A follower whose head is older than this asks its contacts for theirs, in case its neighbours withhold blocks. */
+const STALE_MS = 5_000;
 
 export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig> implements Engine {
   protected readonly config: C;
@@ -64,6 +66,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private readonly invalid: BoundedMap<Hash, true> = new BoundedMap(INVALID_MAX);
   /** Unix time in milliseconds when `ctx.now` was 0. Undefined until the execution layer has sent the time. */
   private epochMs: number | undefined;
+  /** The value of `ctx.now` when this node got its present head. */
+  private headSince = 0;
 
   /** The node that sent each block, so that it can be blamed if the execution layer rejects the block. */
   private readonly senders: BoundedMap<Hash, NodeId> = new BoundedMap(INVALID_MAX);
@@ -72,6 +76,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   protected peers: readonly NodeId[];
   /** The gossip neighbours that are not also peers, each with the last head that it announced. */
   private neighbours: Map<NodeId, Hash | undefined> = new Map();
+  /** The nodes that a follower's operator has named. Unlike neighbours, no stranger can displace them. */
+  private contacts: readonly NodeId[] = [];
   private readonly sources: BlockSources;
   /** The nodes that have asked for old blocks, which the execution layer is still reading from its archive. */
   private readonly reading: Set<NodeId> = new Set();
@@ -168,6 +174,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "neighbours": {
         const nodes = request.neighbours.filter((node) => !this.peers.includes(node));
         this.neighbours = new Map(nodes.map((node) => [node, this.neighbours.get(node)]));
+        this.contacts = request.contacts ?? [];
         return "done";
       }
       case "wanted":
@@ -301,6 +308,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     ctx: Ctx,
     change: Pick<Extract<EngineOutput, { readonly type: "head" }>, "removed" | "added">,
   ): void {
+    this.headSince = ctx.now;
     ctx.output({ type: "head", head: this.head, finalized: this.finalized, ...change });
   }
 
@@ -315,14 +323,14 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
    * an idle chain, that period is `emptyPeriodMs`.
    *
-   * The wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new
+   * The wait ends at most one period after the head arrived, in case its proposer had a fast clock. That cap is lifted if the new
    * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
   protected untilNext(ctx: Ctx, periodMs: number): number {
     const { emptyPeriodMs = periodMs } = this;
     const gapMs = this.isBlockWanted ? periodMs : Math.max(periodMs, emptyPeriodMs);
     const waitMs = this.tree.head.block.timestamp * 1000 + gapMs - this.unixMs(ctx)!;
-    return Math.max(0, Math.min(gapMs, waitMs), waitMs - this.config.maxAheadMs);
+    return Math.max(0, Math.min(this.headSince + gapMs - ctx.now, waitMs), waitMs - this.config.maxAheadMs);
   }
 
   /** How long an idle chain waits for the next block, or undefined if it does not slow down. */
@@ -466,6 +474,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "status": {
         const others = [...this.neighbours].filter(([, hash]) => hash !== this.head.hash);
         this.sendStatus(ctx, [...this.peers, ...others.map(([node]) => node)]);
+        this.askContact(ctx);
         this.wakePeers(ctx);
         for (const [node, from] of new Map(this.postponed)) this.onFetch(ctx, node, from);
         return ctx.setTimer("status", this.config.statusMs, this.config.statusMs);
@@ -491,8 +500,17 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     for (const node of nodes) ctx.send(node, { type: "status", head: this.head });
   }
 
+  /** Sends a follower's old head to one of its contacts, which answers if it has a later one (blockchain-L2). */
+  private askContact(ctx: Ctx): void {
+    const { contacts, peers, tree } = this;
+    const isStale = (this.unixMs(ctx) ?? 0) > tree.head.block.timestamp * 1000 + STALE_MS;
+    if (isStale && peers.length === 0 && contacts.length > 0)
+      this.sendStatus(ctx, [contacts[ctx.choose(contacts.length)]!]);
+  }
+
   private onStatus(ctx: Ctx, from: NodeId, head: BlockId): void {
     if (this.neighbours.has(from)) this.neighbours.set(from, head.hash);
+    else if (head.height < this.head.height && !this.peers.includes(from)) this.sendStatus(ctx, [from]);
     if (!this.lacks(head)) return;
     this.offer(from, head);
     this.fetch(ctx);
@@ -503,7 +521,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   private isKnown(node: NodeId): boolean {
-    return this.neighbours.has(node) || this.peers.includes(node);
+    return this.neighbours.has(node) || this.peers.includes(node) || this.contacts.includes(node);
   }
 
   private lacks({ hash, height }: BlockId): boolean {

@@ -101,9 +101,10 @@ export type EngineRequest =
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
   /**
    * Replaces the list of additional nodes to which new heads are announced. Pass the `neighbours` output of
-   * `ChainGossip` here. The list is empty after a restart.
+   * `ChainGossip` here. The list is empty after a restart. A node without peers also asks its `contacts` for their heads
+   * whenever its own is old.
    */
-  | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
+  | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[]; readonly contacts?: readonly NodeId[] }
   /**
    * Stops or resumes signing. A node that abstains follows the chain, but proposes no block and casts no vote. Use it
    * for a validator that has lost its log, because it no longer knows what it has signed. Send it before `clock`, and

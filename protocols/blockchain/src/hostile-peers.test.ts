@@ -236,3 +236,28 @@ test("an engine refuses a signer whose signatures no other node would accept", (
   const signer = { address: "a", sign: () => LONG };
   assert.throws(() => new ProofOfStake({ crypto: fakeCrypto, signer, genesis: GENESIS, peers: [] }), /at most 256/);
 });
+
+test("a block that is dated ahead delays the next one by one period, however often the clock is set", () => {
+  const { engine, ctx, receive, validated } = victim();
+  receive("a", { type: "block", block: committed(blockAfter(engine, { timestamp: 1_010 })) });
+  engine.onRequest(ctx, 0, { type: "verdict", hash: validated()[0]!, isValid: true });
+  const timers: unknown[] = [];
+  const later: Ctx = { ...ctx, now: 600, setTimer: (name, ms) => void timers.push([name, ms]) };
+  engine.onRequest(later, 0, { type: "clock", unixMs: 1_000_600 });
+  assert.deepEqual(timers, [["propose", 400]]);
+});
+
+test("a follower whose neighbours are all silent gets its blocks from a contact", () => {
+  const { engine, ctx, receive, validated, sent } = victim();
+  receive("a", { type: "block", block: committed(blockAfter(engine)) });
+  engine.onRequest(ctx, 0, { type: "verdict", hash: validated()[0]!, isValid: true });
+  const follower = new ProofOfStake({ crypto: fakeCrypto, genesis: GENESIS, peers: [] });
+  const send = (to: string, message: Message): void => void (to === "d" && receive("follower", message));
+  const own: Ctx = { ...ctx, send, sendEagerly: send };
+  follower.onRequest(own, 0, { type: "clock", unixMs: 1_000_000 });
+  follower.onRequest(own, 0, { type: "neighbours", neighbours: ["x", "y"], contacts: ["d"] });
+  sent.length = 0;
+  follower.onTimer(own, "status");
+  for (const message of sent) follower.onMessage(own, "d", message);
+  assert.notEqual(follower.tree.get(engine.head.hash), undefined);
+});

@@ -284,6 +284,10 @@ async function attackLinks(network: Consortium, transfers: Transfers): Promise<v
   const blockNumber = BigInt((await padding.prints(/proposed (\d+)/))[1]!);
   assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, await addressOf(network, "n4"));
 
+  const flooding = await turnHostile(network, "relayed-gossip");
+  await until("the chain outlasts the flood", () => flooding.stdout.split("flooded").length > 12, CHAIN_MS);
+  await transfers.goOn();
+
   await (await turnHostile(network, "false-heights")).prints(/flooded/, CHAIN_MS);
   await transfers.goOn();
   // Only while the attacker runs can a node hear its claims, but they must not outlast it either.

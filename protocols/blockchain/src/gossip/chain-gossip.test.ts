@@ -75,8 +75,8 @@ test("a transaction reaches all nodes although a fifth of them announce and with
 test("a transaction that pools refuse spreads no further, and is offered to them again later", () => {
   const { simulation, spread } = start();
   for (let i = 0; i < 2; i++) {
-    const neighbours = simulation.process("n17")!.neighbours.all.toSorted();
-    assert.deepEqual(spread("n17", Uint8Array.of(0)), neighbours);
+    const { all, contacts } = simulation.process("n17")!.neighbours;
+    assert.deepEqual(spread("n17", Uint8Array.of(0)), [...new Set([...all, ...contacts])].toSorted());
     simulation.runFor(6000);
   }
 });
@@ -107,6 +107,7 @@ function alone() {
   // The cast is safe because the tests cause no other effects.
   const ctx = {
     now: 0,
+    choose: () => 0,
     sendEagerly,
     setTimer: ignore,
     replyEagerly: ignore,
@@ -116,7 +117,7 @@ function alone() {
   const flush = (): readonly GossipMessage[] => (gossip.onIdle(ctx), sent.splice(0));
   const deliver = (from: NodeId, message: GossipMessage) => (gossip.onMessage(ctx, from, message), flush());
   const spread = (transaction: Uint8Array) => gossip.onRequest(ctx, 0, { type: "spread", transaction });
-  return { deliver, spread, flush };
+  return { gossip, ctx, deliver, spread, flush };
 }
 
 const ANNOUNCED: GossipMessage = { type: "announce", hashes: [fakeCrypto.hash(VALID)] };
@@ -148,4 +149,21 @@ test("many small transactions are sent in messages that the decoder accepts", ()
   const { spread, flush } = alone();
   for (let i = 0; i < 5000; i++) spread(Uint8Array.of(i >> 8, i));
   assert.equal(flush().length, 10);
+});
+
+test("a long shuffle is cut down before it is forwarded", () => {
+  const { gossip, ctx, deliver } = alone();
+  gossip.onRequest(ctx, 0, { type: "contacts", self: "self", contacts: [] });
+  for (const node of ["a", "b"]) deliver(node, { type: "join" });
+  const shuffle = { type: "shuffle", origin: "x", nodes: NODES, ttl: 3 } as const;
+  assert.deepEqual(deliver("x", shuffle), [{ ...shuffle, nodes: NODES.slice(0, 7), ttl: 2 }]);
+});
+
+test("a follower announces its clients' transactions to a contact that is no longer its neighbour", () => {
+  const { gossip, ctx, deliver, spread, flush } = alone();
+  gossip.onRequest(ctx, 0, { type: "peers", peers: [] });
+  gossip.onRequest(ctx, 0, { type: "contacts", self: "self", contacts: ["a"] });
+  deliver("a", { type: "disconnect" });
+  spread(VALID);
+  assert.deepEqual(flush(), [ANNOUNCED]);
 });

@@ -134,7 +134,9 @@ export class ChainGossip implements Process<GossipVocabulary> {
     const hash = this.crypto.hash(transaction);
     this.remember(ctx, hash, transaction);
     const neighbours = this.neighbours.all.filter((node) => node !== from && !peers.includes(node));
-    for (const node of neighbours) this.batchFor(node).announce.push(hash);
+    // A follower tells its contacts of its own clients' transactions, because all its neighbours may be hostile.
+    const contacts = from === undefined && peers.length === 0 ? this.neighbours.contacts : [];
+    for (const node of new Set([...neighbours, ...contacts])) this.batchFor(node).announce.push(hash);
     if (from !== undefined && peers.includes(from)) return;
     for (const peer of peers) {
       if (from === undefined) this.batchFor(peer).transactions.push(transaction);

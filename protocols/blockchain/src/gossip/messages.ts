@@ -40,7 +40,7 @@ export type GossipRequest =
 
 type GossipOutput =
   /** The neighbours have changed. Pass this output on to the engine, which accepts it as a request. */
-  | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
+  | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[]; readonly contacts: readonly NodeId[] }
   /**
    * Transactions received from another node. Offer them to the local transaction pool. They are not gossiped further
    * until you send a `spread` request for them.

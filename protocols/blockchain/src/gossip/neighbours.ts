@@ -32,7 +32,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   private readonly view: HyParView = new HyParView(VIEW);
   /** The name by which other nodes reach this one. Undefined until `setContacts` is called. */
   private self: NodeId | undefined;
-  private contacts: readonly NodeId[] = [];
+  contacts: readonly NodeId[] = [];
 
   get all(): readonly NodeId[] {
     return [...this.view.active.keys()];
@@ -97,7 +97,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   // The `Embedding` methods, which translate HyParView's effects into those of this process.
 
   output(ctx: Ctx): void {
-    ctx.outputEagerly({ type: "neighbours", neighbours: this.all });
+    ctx.outputEagerly({ type: "neighbours", neighbours: this.all, contacts: this.contacts });
   }
 
   message(message: ViewMessage): ViewMessage {

@@ -19,8 +19,6 @@ type Ctx = Context<ViewVocabulary>;
 
 /** Number of keep-alive intervals without a message after which a neighbour has failed. */
 const MISSED_INTERVALS = 3;
-/** Maximum number of nodes taken from a received list. The rest are ignored. */
-const LIST_MAX = 64;
 
 export class HyParView implements Process<ViewVocabulary> {
   private readonly config: ViewConfig;
@@ -70,7 +68,7 @@ export class HyParView implements Process<ViewVocabulary> {
       case "shuffle":
         return this.onShuffle(ctx, from, message);
       case "shuffleReply":
-        for (const node of message.nodes.slice(0, LIST_MAX)) this.addPassive(ctx, node);
+        for (const node of this.trimmed(message.nodes)) this.addPassive(ctx, node);
         return;
       case "keepAlive":
         // The sender regards this node as its neighbour, but not the other way round. Links must be symmetric, so
@@ -143,13 +141,19 @@ export class HyParView implements Process<ViewVocabulary> {
   }
 
   private onShuffle(ctx: Ctx, from: NodeId, message: ViewMessage & { type: "shuffle" }): void {
-    const { origin, nodes } = message;
+    const { origin } = message;
+    const nodes = this.trimmed(message.nodes);
     const ttl = Math.min(message.ttl, this.config.activeWalk) - 1;
     const next = ttl > 0 && this.active.size > 1 ? this.randomNeighbour(ctx, from, origin) : undefined;
-    if (next !== undefined) return ctx.sendEagerly(next, { ...message, ttl });
+    if (next !== undefined) return ctx.sendEagerly(next, { ...message, nodes, ttl });
     const reply = sample(ctx, [...this.passive], nodes.length);
     if (origin !== ctx.self) ctx.sendEagerly(origin, { type: "shuffleReply", nodes: reply });
-    for (const node of [...nodes.slice(0, LIST_MAX), origin]) this.addPassive(ctx, node);
+    for (const node of [...nodes, origin]) this.addPassive(ctx, node);
+  }
+
+  /** Cuts a received list down to the size of this node's own, so that it neither keeps nor forwards a longer one. */
+  private trimmed(nodes: readonly NodeId[]): readonly NodeId[] {
+    return nodes.slice(0, this.config.shuffleActive + this.config.shufflePassive);
   }
 
   private shuffle(ctx: Ctx): void {

@@ -128,3 +128,19 @@ test("a node learns the schedules of validators and listed peers, but keeps no s
   await a.overlay.close();
   await until("the claim ends with the link", () => a.overlay.claims.size === 0);
 });
+
+test("however much gossip a validator has to pass on, only a little of it is ahead of its next vote", async (t) => {
+  const a = await start(t, A, []);
+  const { overlay } = await start(t, B, [a]);
+  const to = validatorName(A.address);
+  await until("it is linked", () => overlay.peers.get(to));
+  const now = performance.now();
+  const clock = t.mock.method(performance, "now", () => now);
+  for (const message of [{ type: "disconnect" }, { type: "announce", hashes: [] }] as const) {
+    for (let i = 0; i < 3000; i++) overlay.send(to, { type: "gossip", message });
+  }
+  clock.mock.restore();
+  overlay.send(to, { type: "engine", message: { type: "votes", height: 2, votes: [] } });
+  await until("the vote arrives", () => a.received.length > 0);
+  assert.ok(a.others.length > 2000 && a.others.length < 2200, `${a.others.length} were sent`);
+});

@@ -21,6 +21,7 @@ import { type Codec, decode, demand, encode, type NodeId, text, union } from "@q
 import { type Address, formatAddress, type PortTls } from "@quorate/net";
 
 import { itemCount } from "../execution/decoding.ts";
+import type { Gossip } from "../peers/connection.ts";
 import { Founding, type FoundingOptions } from "../peers/founding.ts";
 import type { ListedPeer } from "../peers/listed-peer.ts";
 import { PeerLinks, type Sender, validatorName } from "../peers/peer-links.ts";
@@ -94,8 +95,8 @@ const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]
 /** The types of gossip messages that concern transactions. All others maintain the neighbours. */
 const OF_TRANSACTIONS: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
 /**
- * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because it
- * would otherwise flood the other validators on the sender's behalf, and its own votes would wait behind that flood (links-B2).
+ * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because each
+ * can make several nodes open connections.
  */
 const FORWARDED: ReadonlySet<string> = new Set(["join", "forwardJoin", "shuffle"]);
 const FORWARDED_PER_SECOND = 10;
@@ -313,7 +314,9 @@ export class Overlay {
     // The names of other nodes contain a colon, and members' names cannot.
     if (!to.includes(":")) return false;
     // Two peers may also be neighbours. They tell each other about blocks and transactions only once, as peers.
-    if (this.goesByAddress(packet, to) || this.nameAt(to) === to) this.links?.send(to, () => encode(PACKET, packet));
+    if (this.goesByAddress(packet, to) || this.nameAt(to) === to) {
+      this.links?.send(to, () => encode(PACKET, packet), gossipIn(packet));
+    }
     return true;
   }
 
@@ -362,7 +365,7 @@ export class Overlay {
   /** Whether a packet names the other node by its address even if that is a peer, as neighbours and sources do. */
   private goesByAddress(packet: Packet, address: NodeId): boolean {
     if (packet.type === "download") return this.contacts.includes(address);
-    return packet.type === "gossip" && !OF_TRANSACTIONS.has(packet.message.type);
+    return gossipIn(packet) === "neighbours";
   }
 
   private mayVote({ validator }: Sender): boolean {
@@ -387,6 +390,11 @@ type Routed = Exclude<Packet, { readonly claim: string }>;
 function isWellFormed(packet: Packet): boolean {
   if (packet.type !== "engine" || packet.message.type !== "votes") return true;
   return packet.message.votes.every(({ hash }) => /^(0x[0-9a-f]{64})?$/.test(hash));
+}
+
+function gossipIn(packet: Packet): Gossip | undefined {
+  if (packet.type !== "gossip") return undefined;
+  return OF_TRANSACTIONS.has(packet.message.type) ? "transactions" : "neighbours";
 }
 
 function laterWorkOf(packet: Routed): number {

@@ -68,6 +68,13 @@ export const ATTACKS = {
       { type: "gossip", message: { type: "announce", hashes: times(1000, anyHash) } },
     ],
   },
+  "relayed-gossip": {
+    flood: () => {
+      const nodes = times(1024, (i) => String(i).padEnd(300, "x"));
+      return [{ type: "gossip", message: { type: "shuffle", origin: "nobody", nodes, ttl: 5 } }];
+    },
+    strangers: 2,
+  },
   strangers: { flood: (view) => [...requests(view), proposal(view, 0, 15 * MIB)], strangers: 16 },
 } as const satisfies Readonly<Record<string, Attack>>;
 

@@ -8,6 +8,7 @@
 
 import type { Socket } from "node:net";
 
+import { Allowances } from "@quorate/blockchain";
 import { demand } from "@quorate/kernel";
 
 import type { Budget } from "./budget.ts";
@@ -24,6 +25,12 @@ export interface Receiver {
 const PREFIX_BYTES = 4;
 /** The pieces of an incomplete message are joined at this number, because each takes memory however short it is. */
 const CHUNKS_MAX = 1024;
+/** How many bytes of each kind of gossip a connection sends in a second. It is a quarter of what the other side will read. */
+const GOSSIP_PER_SECOND = 2 << 20;
+/** A message counts as this many bytes more, which allows 1,024 a second about transactions, and 32 about neighbours. */
+const GOSSIP_BYTES = { transactions: 2 << 10, neighbours: 64 << 10 };
+
+export type Gossip = "transactions" | "neighbours";
 
 export class Connection {
   readonly socket: Socket;
@@ -31,6 +38,7 @@ export class Connection {
   hasReceived = false;
   /** The name under which this connection takes turns in its budget. */
   private readonly client: string;
+  private readonly gossip = new Allowances(GOSSIP_PER_SECOND);
   private receiver: Receiver;
   private chunks: Buffer[] = [];
   private receivedBytes = 0;
@@ -70,6 +78,18 @@ export class Connection {
     socket.write(prefix);
     socket.write(message);
     this.receiver.budget.chargeBytes(message.length);
+  }
+
+  /**
+   * Sends gossip, or drops it if there is too much. Strangers can provoke any amount of it. Without this limit, it would use
+   * up this node's budget at the other end, and this node's votes would wait behind it (links-B2).
+   */
+  sendGossip(kind: Gossip, encode: () => Uint8Array): void {
+    const now = performance.now();
+    if (this.gossip.waitMs(now, kind) > 0) return;
+    const message = encode();
+    this.gossip.spend(now, kind, GOSSIP_BYTES[kind] + message.length);
+    this.send(message);
   }
 
   private readonly read = (): void => this.receiver.budget.run(this.client, this.step);

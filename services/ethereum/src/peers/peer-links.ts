@@ -13,6 +13,7 @@ import { MalformedInput, type NodeId } from "@quorate/kernel";
 import { type Address, formatAddress } from "@quorate/net";
 
 import { Budget } from "./budget.ts";
+import type { Gossip } from "./connection.ts";
 import type { Refusal } from "./handshake.ts";
 import { isHostAndPort, type ListedPeer } from "./listed-peer.ts";
 import { type Credentials, type Link, PeerPort, type PeerPortOptions, remoteOf } from "./peer-port.ts";
@@ -51,7 +52,7 @@ const MESSAGE_BYTES = 16 << 20;
 const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
 const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
 const STRANGERS_MAX = 256;
-/** Messages to a stranger are dropped while it has this many unsent bytes. A validator may have a whole message more. */
+/** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
 const UNSENT_BYTES = 1 << 20;
 /** The memory for all strangers' incomplete and unsent messages. Beyond it, those that hold the most are disconnected. */
 const HELD_BYTES = 32 << 20;
@@ -141,13 +142,18 @@ export class PeerLinks {
     return new Map(failed.map((peer) => [peer, this.failures.get(peer.address)!]));
   }
 
-  /** Sends a message to a validator or to an address, which is dialled if necessary. Delivery is not guaranteed. */
-  send(to: NodeId, encode: Encode): void {
+  /**
+   * Sends a message to a validator or to an address, which is dialled if necessary. Delivery is not guaranteed.
+   * @param gossip - What the message is about, if it is gossip, which gets only a share of the link.
+   */
+  send(to: NodeId, encode: Encode, gossip?: Gossip): void {
     const link = this.routes.get(to);
     if (link === undefined) return to.startsWith(VALIDATOR) ? undefined : this.dial(to, encode);
     const { connection } = link;
-    const mostBytes = UNSENT_BYTES + (this.senderOf(link).validator === undefined ? 0 : MESSAGE_BYTES);
-    if (connection.socket.writableLength < mostBytes) connection.send(encode());
+    const isVital = gossip === undefined && this.senderOf(link).validator !== undefined;
+    if (connection.socket.writableLength >= UNSENT_BYTES + (isVital ? MESSAGE_BYTES : 0)) return;
+    if (gossip === undefined) connection.send(encode());
+    else connection.sendGossip(gossip, encode);
   }
 
   async close(): Promise<void> {
