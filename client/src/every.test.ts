@@ -73,7 +73,8 @@ test("a run waits until it is due if the clock is set back while its record is b
   t.mock.method(Etcd.prototype, "commit", async function (this: Etcd, request: Commit) {
     const result = await commit.call(this, request, undefined);
     const [change] = request.changes;
-    if (change?.type === "put") behindMs ||= now() - JSON.parse(Buffer.from(change.value).toString()).due + 200;
+    // The step is longer than one pause of the schedule, so that the run has to wait more than once.
+    if (change?.type === "put") behindMs ||= now() - JSON.parse(Buffer.from(change.value).toString()).due + 1300;
     return result;
   });
   const wasDue: boolean[] = [];

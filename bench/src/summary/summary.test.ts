@@ -31,6 +31,13 @@ test("the front page counts all wins and losses, and samples them evenly from th
   assert.deepEqual(shown, ["1,300", "1,100", "100", "70", "50", "30", "10"]);
 });
 
+test("the front page shows the worst loss, however many rows the table has", () => {
+  for (let length = 1; length < 25; length++) {
+    const comparisons = [WORST, ...Array.from({ length }, () => WIN)];
+    assert.match(frontPage([{ ...RESULT, comparisons }]), /4\.0× worse/);
+  }
+});
+
 test("a win and a loss by the same factor are bars of the same length on opposite sides", () => {
   const [win, , loss] = Array.from(
     plot([RESULT]).matchAll(/<rect class="look.*? x="(\d+)".*? width="(\d+)"/g),

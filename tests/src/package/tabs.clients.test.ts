@@ -272,3 +272,34 @@ test("the CRDT guide's devices converge through its server, and keep their edits
   await has(offline, 5);
   await until("the server saves while it runs", () => savedBytes() > atShutdown);
 });
+
+/** Opens a tab with the CRDT guide's module as `device`. The tab has no connection yet. */
+async function openDevice(profile: BrowserContext): Promise<Page> {
+  const stdin = { contents: filesOf("docs/guides/crdts.md").get("device.ts")!, resolveDir: installed.directory };
+  const outfile = path.join(installed.directory, "device.js");
+  await build({ stdin: { ...stdin, loader: "ts" }, outfile, bundle: true, format: "esm" });
+  const page = await profile.newPage();
+  await page.goto(`http://${host}:8000/package.json`);
+  await page.evaluate(`import("/device.js").then((device) => void (window.device = device))`);
+  return page;
+}
+
+test("the CRDT guide's device stores an edit that it makes offline", async (t) => {
+  const profile = await newProfile(t);
+  await (await openDevice(profile)).evaluate("void device.replica.mutate(({ todos }) => todos.push().done.enable())");
+  assert.equal(await (await openDevice(profile)).evaluate("device.replica.value.todos.length"), 1);
+});
+
+test("the CRDT guide's device sends nothing while it cannot save", async (t) => {
+  const page = await openDevice(await newProfile(t));
+  const outcome = await page.evaluate(`new Promise((resolve) => {
+    IDBObjectStore.prototype.put = function () { this.transaction.abort(); };
+    window.WebSocket = class extends EventTarget {
+      opening = setTimeout(() => this.onopen());
+      send() { resolve("sent"); }
+      close() { resolve("closed"); }
+    };
+    device.connect("unused");
+  })`);
+  assert.equal(outcome, "closed");
+});
