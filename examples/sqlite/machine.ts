@@ -1,5 +1,5 @@
 // machine.ts: a SQLite database as a state machine.
-import { createReadStream, createWriteStream, renameSync } from "node:fs";
+import { createReadStream, createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { crc32 } from "node:zlib";
 
@@ -14,17 +14,19 @@ const STATEMENTS = new Map([
   ["cancel", "DELETE FROM seats WHERE seat = ? RETURNING *"],
 ]);
 
+// Use SQLite's backup, and never copy or replace the file itself, because the latest rows may be in its write-ahead log.
+async function copy(from: Database.Database, to: string) {
+  const { totalPages } = await from.backup(to);
+  if (totalPages === 0) throw new Error(`another program has locked ${to}`);
+}
+
 export class SqliteMachine {
   readonly file: string;
-  db: Database.Database;
+  readonly db: Database.Database;
 
   constructor(file: string) {
     this.file = file;
-    this.db = this.connect();
-  }
-
-  connect(): Database.Database {
-    return new Database(this.file).exec(`
+    this.db = new Database(file).exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
       CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
@@ -65,17 +67,16 @@ export class SqliteMachine {
     return this.db.prepare("SELECT * FROM seats ORDER BY seat").all();
   }
 
-  // No command is applied while the stream is read, so the database file itself can serve as the snapshot.
-  snapshot() {
-    this.db.pragma("wal_checkpoint(TRUNCATE)");
-    return createReadStream(this.file);
+  async snapshot() {
+    await copy(this.db, `${this.file}.out`);
+    return createReadStream(`${this.file}.out`);
   }
 
-  // The new file has its own position, and replaces the old one in a single step.
+  // The snapshot has its own position, and replaces all tables in a single transaction.
   async restore(chunks: AsyncIterable<Uint8Array>) {
-    await pipeline(chunks, createWriteStream(`${this.file}.new`, { flush: true }));
-    this.db.close();
-    renameSync(`${this.file}.new`, this.file);
-    this.db = this.connect();
+    await pipeline(chunks, createWriteStream(`${this.file}.in`));
+    const snapshot = new Database(`${this.file}.in`);
+    await copy(snapshot, this.file);
+    snapshot.close();
   }
 }

@@ -199,6 +199,30 @@ test("the guide's database goes through a release, a backup, the loss of two dis
   }
 });
 
+test("a snapshot has all rows, and is restored, while other connections are reading both databases", async () => {
+  installed.write("machine.ts", filesOf(GUIDE).get("machine.ts")!);
+  installed.write(
+    "readers.ts",
+    `import Database from "better-sqlite3";
+    import { SqliteMachine } from "./machine.ts";
+    const [source, target] = ["source", "target"].map((name) => new SqliteMachine(name + ".sqlite"));
+    const readers = [source, target].map(({ file }) => new Database(file).exec("BEGIN; SELECT * FROM seats"));
+    target.apply({ name: "book", args: ["9Z", "Bob"] }, 1);
+    for (const position of [1, 2]) {
+      source.apply({ name: "book", args: [position + "A", "Ada"] }, position);
+      await target.restore(await source.snapshot());
+    }
+    console.log(target.position(), target.seats().map(({ seat }) => seat).join());
+    readers[1].exec("COMMIT; BEGIN IMMEDIATE");
+    await target.restore(await source.snapshot()).catch((error) => console.log(error.message));
+    for (const reader of readers) reader.close();`,
+  );
+  assert.equal(
+    await installed.succeeds(`${WITH_TYPESCRIPT} node readers.ts`),
+    "2 1A,2A\nanother program has locked target.sqlite\n",
+  );
+});
+
 test("the guide's typed machine runs", async () => {
   installed.write(
     "account.ts",

@@ -37,6 +37,14 @@ before(async () => {
     assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"), `the guide shows ${file}`);
     installed.write(file, code);
   }
+  for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
+  await build({
+    absWorkingDir: installed.directory,
+    entryPoints: ["device.ts"],
+    outfile: "device.js",
+    bundle: true,
+    format: "esm",
+  });
   const [, , ...flags] = exampleOf("Run it", GUIDE).trim().replace("127.0.0.1", host).split(" ");
   server = new Program(path.join(ROOT, "node_modules/.bin/esbuild"), flags, {}, { cwd: installed.directory });
   await server.until("esbuild serves", async () => (await fetch(`http://${host}:8000/page.js`)).ok);
@@ -218,11 +226,31 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   await assert.rejects(page.evaluate("runOnTcp()"), /a browser has neither TCP nor files: pass both/);
 });
 
+/** Opens a tab with the exports of the CRDT guide's module as globals. The tab has no connection yet. */
+async function openDevice(profile: BrowserContext): Promise<Page> {
+  const page = await profile.newPage();
+  await page.goto(`http://${host}:8000/package.json`);
+  await page.evaluate(`import("/device.js").then((device) => void Object.assign(window, device))`);
+  return page;
+}
+
+const ADD_ITEM = "replica.mutate(({ todos }) => todos.push().done.enable())";
+/** Connects a tab to a socket that opens, and then says nothing. `calls` records what the tab does with it. */
+const CONNECT_TO_SILENCE = `window.calls = [];
+  window.WebSocket = class extends EventTarget {
+    opening = queueMicrotask(() => this.onopen());
+    send() { calls.push("send"); }
+    close() { calls.push("close"); }
+  };
+  connect("unused")`;
+
+function has(page: Page, items: number): Promise<boolean> {
+  return until(() => page.evaluate<boolean>(`replica.value.todos.length === ${items}`));
+}
+
 test("the CRDT guide's devices converge through its server, and keep their edits and actors across restarts", async (t) => {
-  for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
   const cwd = installed.directory;
   fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(cwd, "node_modules/ws"));
-  await build({ absWorkingDir: cwd, entryPoints: ["device.ts"], outfile: "device.js", bundle: true, format: "esm" });
   const startServer = async (SAVE_MS: string): Promise<Program> => {
     const variables = { HOST: host, SAVE_MS, NODE_OPTIONS: TYPESCRIPT_OPTIONS };
     const program = new Program(process.execPath, ["sync-server.ts"], variables, { cwd });
@@ -232,17 +260,10 @@ test("the CRDT guide's devices converge through its server, and keep their edits
   };
   /** Opens a tab, and adds one item in it. */
   const edit = async (profile: BrowserContext): Promise<Page> => {
-    const page = await profile.newPage();
-    await page.goto(`http://${host}:8000/package.json`);
-    await page.evaluate(`import("/device.js").then(({ connect, replica }) => {
-      window.replica = replica;
-      connect("ws://${host}:8080");
-      replica.mutate(({ todos }) => todos.push().done.enable());
-    })`);
+    const page = await openDevice(profile);
+    await page.evaluate(`connect("ws://${host}:8080"); ${ADD_ITEM}`);
     return page;
   };
-  const has = (page: Page, items: number) =>
-    until(() => page.evaluate<boolean>(`replica.value.todos.length === ${items}`));
 
   const first = await startServer("3600000");
   const phone = await newProfile(t);
@@ -273,33 +294,26 @@ test("the CRDT guide's devices converge through its server, and keep their edits
   await until("the server saves while it runs", () => savedBytes() > atShutdown);
 });
 
-/** Opens a tab with the CRDT guide's module as `device`. The tab has no connection yet. */
-async function openDevice(profile: BrowserContext): Promise<Page> {
-  const stdin = { contents: filesOf("docs/guides/crdts.md").get("device.ts")!, resolveDir: installed.directory };
-  const outfile = path.join(installed.directory, "device.js");
-  await build({ stdin: { ...stdin, loader: "ts" }, outfile, bundle: true, format: "esm" });
-  const page = await profile.newPage();
-  await page.goto(`http://${host}:8000/package.json`);
-  await page.evaluate(`import("/device.js").then((device) => void (window.device = device))`);
-  return page;
-}
-
-test("the CRDT guide's device stores an edit that it makes offline", async (t) => {
+test("the CRDT guide's device takes over another tab's offline edit, and gives up a silent connection", async (t) => {
   const profile = await newProfile(t);
-  await (await openDevice(profile)).evaluate("void device.replica.mutate(({ todos }) => todos.push().done.enable())");
-  assert.equal(await (await openDevice(profile)).evaluate("device.replica.value.todos.length"), 1);
+  await profile.clock.install();
+  const staying = await openDevice(profile);
+  await (await openDevice(profile)).evaluate(ADD_ITEM);
+  await has(await openDevice(profile), 1);
+  await staying.evaluate(CONNECT_TO_SILENCE);
+  await has(staying, 1);
+  await profile.clock.runFor(70_000);
+  assert.ok(await staying.evaluate("calls.includes('close')"));
 });
 
-test("the CRDT guide's device sends nothing while it cannot save", async (t) => {
-  const page = await openDevice(await newProfile(t));
-  const outcome = await page.evaluate(`new Promise((resolve) => {
-    IDBObjectStore.prototype.put = function () { this.transaction.abort(); };
-    window.WebSocket = class extends EventTarget {
-      opening = setTimeout(() => this.onopen());
-      send() { resolve("sent"); }
-      close() { resolve("closed"); }
-    };
-    device.connect("unused");
-  })`);
-  assert.equal(outcome, "closed");
+test("the CRDT guide's device sends nothing while it cannot save, and reloads when its data is cleared", async (t) => {
+  const profile = await newProfile(t);
+  const page = await openDevice(profile);
+  await page.evaluate(
+    `IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; ${CONNECT_TO_SILENCE}`,
+  );
+  assert.equal(await until(() => page.evaluate<string | undefined>("calls[0]")), "close");
+  const session = await profile.newCDPSession(page);
+  const cleared = { origin: `http://${host}:8000`, storageTypes: "indexeddb" };
+  await Promise.all([page.waitForEvent("load"), session.send("Storage.clearDataForOrigin", cleared)]);
 });
