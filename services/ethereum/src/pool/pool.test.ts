@@ -199,3 +199,11 @@ test("transactions behind one that cannot pay for its blobs are not offered for 
   await pool.add(honest);
   assert.deepEqual(pool.executable(0n), [honest]);
 });
+
+test("with free gas, transactions that ask for exactly one block's gas all keep their places", async () => {
+  const pool = await poolOf(10, true);
+  const half = Number((await open()).gasLimit / 2n);
+  const arrived = [free(0, 0, half), free(0, 1, half), free(1, 0, 21_000)];
+  for (const tx of arrived) await pool.add(tx);
+  assert.deepEqual(pool.executable(0n), arrived);
+});

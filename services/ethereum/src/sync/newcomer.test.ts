@@ -104,3 +104,24 @@ test("the trusted block's payload is worthless in a block of another history", a
     assert.match(payloadFault({ ...forged, payload }, trusted)!, /does not belong to it/);
   }
 });
+
+test("a trusted block ends a conflict between a new node's sources", async (t) => {
+  const { honest, forger, trusted } = await histories(t);
+  const options = { signer: "other", sources: [honest, forger] };
+  const first = await start(t, options);
+  await until("it has noticed", () => first.sync.fault.includes("has proven another"));
+  await first.close();
+  const node = await start(t, { ...options, store: first.store, trusted });
+  assert.doesNotMatch(node.sync.fault, /has proven another/);
+  await until("it serves", () => node.sync.fault === "");
+  assert.equal(node.client.chain.head.hash, trusted.hash);
+});
+
+test("a node that needs no download still serves only once it has reached the trusted block", async (t) => {
+  const { honest, trusted } = await histories(t, 2);
+  const node = await start(t, { signer: "other", trusted });
+  await until("it has started", () => node.sync.isReady);
+  assert.match(node.sync.fault, /has not yet reached --trusted-block 6/);
+  await node.follow(honest);
+  await until("it serves", () => node.sync.fault === "");
+});

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { MemoryStore } from "../storage/store.ts";
+import { backupPieces, restartFault } from "./backup.ts";
+import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
+
+test("a restored validator may sign only if a restart is declared for the block after its backup", async () => {
+  const store = new MemoryStore();
+  await store.write([[RESTORED, Buffer.from("10")]]);
+  const faultWith = (block: number) => restartFault(store, 10, [{ block, restart: "x" }]);
+  assert.equal(await faultWith(11), "");
+  for (const block of [10, 12]) assert.match(await faultWith(block), /"block": 11/);
+});
+
+test("a backup leaves out the record that allows a validator's key to sign", async () => {
+  const value = Uint8Array.of(1);
+  const batches = [["mkept", `${GUARD_PREFIX}validator`].map((key) => ({ key, value }))];
+  const entries = { next: () => Promise.resolve(batches.pop() ?? []), close: () => Promise.resolve() };
+  const founding = { flags: "", genesisFile: "", isConsortium: true };
+  let saved = "";
+  for await (const piece of backupPieces(founding, entries, ["mcheckpoint", value])) {
+    saved += Buffer.from(piece).toString();
+  }
+  assert.match(saved, /mkept/);
+  assert.doesNotMatch(saved, /validator/);
+});
