@@ -458,17 +458,17 @@ test("four organisations found a network, withstand and expel a hostile validato
   await transfers.stop();
   await network.kill("n1", "n3", "n5");
   const members = ["n1", "n2", "n3", "n5"] as const;
-  for (const name of members) {
-    const printed = await network.run(asOther(commands("Restore a backup"), name));
-    assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
-    assert.ok(printed.includes(`{ "block": ${block}, "restart": "NAME" }`), printed);
-  }
+  const printed = await network.run(commands("Restore a backup"));
+  assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
+  const entry = JSON.parse(/\{ "block".*?\}/.exec(printed)![0]);
+  assert.equal(entry.block, block);
   const restart = commands("Restore a backup", 1);
   await network.start("n1", restart);
   assert.match(await network.refusalOf(`chain resume --endpoints ${HOST}:7500`), /was restored from a backup/);
+  const trusted = `--trusted-block ${block - 1}:${(await clientOf("n1").getBlock()).hash}`;
   await network.kill("n1");
-  await addTransition(network, { block, restart: "2027-03-01" });
-  await Promise.all(members.map((name) => network.start(name, asOther(restart, name))));
+  await addTransition(network, entry);
+  await Promise.all(members.map((name) => network.start(name, `${asOther(restart, name).trim()} ${trusted}`)));
   for (const name of members) await hasHistory(name, saved);
   await network.hasValidators(...members);
   for (const name of members) {

@@ -7,9 +7,10 @@ import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
 
 test("a restored validator may sign only if a restart is declared for the block after its backup", async () => {
   const store = new MemoryStore();
-  await store.write([[RESTORED, Buffer.from("10")]]);
+  await store.write([[RESTORED, Buffer.from("10 x")]]);
   const faultWith = (block: number) => restartFault(store, 10, [{ block, restart: "x" }]);
   assert.equal(await faultWith(11), "");
+  assert.match(await restartFault(store, 10, [{ block: 11, restart: "earlier" }]), /"restart": "x"/);
   for (const block of [10, 12]) assert.match(await faultWith(block), /"block": 11/);
 });
 

@@ -1,11 +1,14 @@
 /**
  * Writes the chain into a backup, and restores it. The backup is a copy of the chain's store at one block: all blocks,
  * receipts and states that the node has. So a restored node executes nothing again, and serves the same history.
+ * Nothing in it is verified, so in a consortium only the organisation that took a backup restores it. The others download
+ * the chain from that node, which does verify it.
  *
  * The data is a sequence of sections. The first describes the chain's settings, and each later one has a batch of the
  * store's entries. A section is cut into pieces, each of which begins with a byte that says whether more follow.
  */
 
+import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 
@@ -87,13 +90,15 @@ export async function restore(
   const store = await LevelStore.open(directory);
   let founding: Founding | undefined;
   let height: number;
+  // Each restore gets a new name, because the same backup may have been restored before.
+  const name = randomBytes(8).toString("hex");
   try {
     for await (const section of sectionsOf(pieces)) {
       if (founding === undefined) founding = decode(FOUNDING, section);
       else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
     }
     height = (await storedCheckpoint(store))!.block.height;
-    if (founding?.isConsortium === true) await store.write([[RESTORED, Buffer.from(String(height))]]);
+    if (founding?.isConsortium === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
   } finally {
     await store.close();
   }
@@ -105,7 +110,9 @@ export async function restore(
   }
   if (isConsortium) {
     advice.push(
-      `If all validators continue from this backup, ${restartAdvice(height)}. Then run quorate chain resume at each after its start.`,
+      "Go on only if your own organisation took this backup, because its blocks and balances are not verified.",
+      `If no node has the chain any more, ${restartAdvice(height, name)}.`,
+      "The other organisations then start on empty directories, and each runs quorate chain resume.",
     );
   }
   return advice.join(" ");
@@ -122,15 +129,16 @@ export async function restartFault(
 ): Promise<string> {
   const restored = await store.get(RESTORED);
   if (restored === undefined) return "";
+  const [last, name = ""] = Buffer.from(restored).toString().split(" ");
   // The head may be beyond the backup, because any node can send this one some of the undone blocks.
-  const last = Number(Buffer.from(restored).toString());
-  if (transitions.some(({ block, restart }) => block > last && block <= head + 1 && restart !== undefined)) return "";
-  return `this node was restored from a backup, so its key may have signed later blocks: ${restartAdvice(head)}, and restart the nodes`;
+  if (transitions.some(({ block, restart }) => block > Number(last) && block <= head + 1 && restart === name))
+    return "";
+  return `this node was restored from a backup, so its key may have signed later blocks: ${restartAdvice(head, name)}, and restart the nodes`;
 }
 
-function restartAdvice(height: number): string {
-  const entry = `{ "block": ${height + 1}, "restart": "NAME" }`;
-  return `add ${entry} to config.transitions.qbft in each node's genesis file, with a NAME that no earlier restore has used`;
+function restartAdvice(height: number, name: string): string {
+  const entry = `{ "block": ${height + 1}, "restart": "${name}" }`;
+  return `add ${entry} to config.transitions.qbft in each node's genesis file, or set that name in the entry which this block has already`;
 }
 
 function* piecesOf(section: Uint8Array): Generator<Uint8Array, void> {

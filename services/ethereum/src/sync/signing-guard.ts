@@ -14,7 +14,7 @@ import type { Store } from "../storage/store.ts";
 
 /** The prefix of the guard's keys in the store. Backups leave them out, because they describe one disk and one key. */
 export const GUARD_PREFIX = "g";
-/** The key under which a consortium's restored node stores the height of the backup's last block, until it may sign. */
+/** The key under which a consortium's restored node stores the height of the backup's last block and the restart's name, until it may sign. */
 export const RESTORED: string = `${GUARD_PREFIX}restored`;
 /** The stored value once the key may sign. Until then, the value is the time of the first start. */
 const RELEASED = "released";
