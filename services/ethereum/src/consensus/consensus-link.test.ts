@@ -8,6 +8,7 @@ import { addresses, genesis, settings, transfer } from "../execution-client.fixt
 import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { checkOrigin, ConsensusLink } from "./consensus-link.ts";
+import { storedBlock } from "./engine-blocks.ts";
 
 /** Starts a `ConsensusLink` for which the test plays the consensus engine. */
 async function start(t: TestContext) {
@@ -123,6 +124,24 @@ test("each decided block is stored with its signatures, also if the heads arrive
     answer.blocks.map(({ proof }) => proof.signatures),
     [signatures, signatures],
   );
+});
+
+test("a block keeps its signatures if it was proposed twice, and another one after it", async (t) => {
+  const { store, asked, output } = await start(t);
+  const validate = async (i: number, signatures: Block["proof"]["signatures"] = []): Promise<void> => {
+    const place = { parent: "first", height: 1, timestamp: genesis.timestamp + 1, proposer: addresses[i]!.toString() };
+    await output({ type: "build", ...place, offenders: [] });
+    const built = asked.at(-1);
+    assert.ok(built?.type === "built");
+    const rest = { payloadHash: "", stateHash: "", payload: built.payload, proof: { round: 0, signatures } };
+    const block: Block = { ...place, ...rest, seal: { type: "work", bits: 0, nonce: 0 } };
+    await output({ type: "validate", hash: `by ${i}`, block, offenders: [] });
+  };
+  for (const i of [1, 1, 2]) await validate(i);
+  await validate(1, [{ signer: "a", signature: "b" }]);
+  const head = { hash: "by 1", height: 1 };
+  await output({ type: "head", head, finalized: head, removed: [], added: [head.hash] });
+  assert.equal((await storedBlock(store, 1))?.proof.signatures.length, 1);
 });
 
 test("a miner continues with a payload that has new transactions", async (t) => {

@@ -183,9 +183,9 @@ export class ConsensusLink {
     const { ask, onInvalid } = this.options;
     const { client } = await this.options.execution;
     if (this.valid?.hash === hash) {
-      // This block was already validated as a proposal, and the validators have now committed it. Store it again, with
-      // their signatures.
-      this.later = [...this.later, storing(hash, block, this.valid.block.hash)];
+      // This block was already validated as a proposal. If the validators have now committed it, store it again with their
+      // signatures. If it is only proposed once more, store nothing, because that copy could overwrite a signed one.
+      if (block.proof.signatures.length > 0) this.later = [...this.later, storing(hash, block, this.valid.block.hash)];
       return ask(accepted(this.valid));
     }
     const proposer = addressOf(block.proposer);

@@ -111,7 +111,8 @@ export class Oversight {
 
   get conduct(): Conduct {
     const { openVotes, doubleVotes, differing } = this;
-    const turns = Object.fromEntries(this.options.engine.state.admitted.map((key) => [key, this.history.turnsOf(key)]));
+    const { admitted, expelled } = this.options.engine.state;
+    const turns = Object.fromEntries([...admitted, ...expelled].map((key) => [key, this.history.turnsOf(key)]));
     return { turns, openVotes, doubleVotes, differing };
   }
 
@@ -149,8 +150,11 @@ export class Oversight {
       "quorate_ethereum_double_voted",
       "1 for a validator of which this node has proof of a double vote, and 0 for the others",
       (report) => {
-        const offenders = new Set(this.doubleVotes.map(({ first }) => first.voter));
-        for (const validator of this.validators) report(Number(offenders.has(validator)), { validator });
+        // Under proof of stake an offender is expelled within a block, which no scrape would catch. So it stays listed.
+        const { expelled } = this.options.engine.state;
+        const offenders = new Set([...expelled, ...this.doubleVotes.map(({ first }) => first.voter)]);
+        for (const validator of new Set([...this.validators, ...expelled]))
+          report(Number(offenders.has(validator)), { validator });
       },
       ["validator"],
     );

@@ -207,3 +207,13 @@ test("with free gas, transactions that ask for exactly one block's gas all keep 
   for (const tx of arrived) await pool.add(tx);
   assert.deepEqual(pool.executable(0n), arrived);
 });
+
+test("with free gas, an account gains no places by replacing small transactions with large ones", async () => {
+  const { gasLimit } = await open();
+  const pool = await poolOf(10, true);
+  const large = [0, 1, 2, 3].map((nonce) => free(0, nonce, Number(gasLimit / 2n)));
+  for (const nonce of large.keys()) await pool.add(free(0, nonce, 21_000));
+  const other = free(1, 0, 21_000);
+  for (const tx of [...large.toReversed(), other]) await pool.add(tx);
+  assert.equal(pool.executable(0n).indexOf(other), 2);
+});

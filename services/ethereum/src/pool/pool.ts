@@ -378,8 +378,9 @@ export class TransactionPool {
     if (this.options.freeGas !== true) return;
     let gasLeft = this.options.gasLimit();
     for (const tx of consecutive(queue)) {
-      if ((gasLeft -= tx.gasLimit) < 0n) return;
-      if (this.places.get(tx)! >= OUT_OF_LINE) this.places.set(tx, this.nextPlace++);
+      // A transaction can also lose its place, if an earlier one is replaced by a larger one.
+      const [isInShare, isInLine] = [(gasLeft -= tx.gasLimit) >= 0n, this.places.get(tx)! < OUT_OF_LINE];
+      if (isInShare !== isInLine) this.places.set(tx, this.nextPlace++ + (isInShare ? 0n : OUT_OF_LINE));
     }
   }
 
