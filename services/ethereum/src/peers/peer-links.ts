@@ -51,6 +51,11 @@ const MESSAGE_BYTES = 16 << 20;
 /** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
 const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
 const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
+/**
+ * A validator's malformed message counts as this many times its size, so that it cannot send one huge vote after another.
+ * Strangers are exempt, because correct followers share their budget.
+ */
+const MALFORMED_WEIGHT = 16;
 const STRANGERS_MAX = 256;
 /** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
 const UNSENT_BYTES = 1 << 20;
@@ -241,6 +246,7 @@ export class PeerLinks {
         } catch (error) {
           if (error instanceof MalformedInput) warnings.warn(link.address, `disconnected: ${error.message}`);
           else onError(error);
+          if (budget !== this.strangers) budget.chargeBytes(MALFORMED_WEIGHT * message.length);
           this.destroy((other) => other === link);
         }
       },
