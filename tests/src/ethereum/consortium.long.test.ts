@@ -276,13 +276,16 @@ async function attackLinks(network: Consortium, transfers: Transfers): Promise<v
   }
   await transfers.goOn();
 
-  const padding = await turnHostile(network, "padded-headers");
+  const before = await clientOf("n1").getBlockNumber();
+  await turnHostile(network, "padded-headers");
   for (const name of honest) {
     await until(`${name} refuses a header`, async () => (await statsOf(name))["blocksRejected"], CHAIN_MS);
   }
   await transfers.goOn();
-  const blockNumber = BigInt((await padding.prints(/proposed (\d+)/))[1]!);
-  assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, await addressOf(network, "n4"));
+  const hostile = await addressOf(network, "n4");
+  for (let blockNumber = await clientOf("n1").getBlockNumber(); blockNumber > before; blockNumber--) {
+    assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, hostile);
+  }
 
   const flooding = await turnHostile(network, "relayed-gossip");
   await until("the chain outlasts the flood", () => flooding.stdout.split("flooded").length > 12, CHAIN_MS);
