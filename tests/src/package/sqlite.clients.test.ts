@@ -223,6 +223,22 @@ test("a snapshot has all rows, and is restored, while other connections are read
   );
 });
 
+test("the digest still shows a difference after a later command has written the same row everywhere", async () => {
+  installed.write("machine.ts", filesOf(GUIDE).get("machine.ts")!);
+  installed.write(
+    "digests.ts",
+    `import { SqliteMachine } from "./machine.ts";
+    const [first, same, other] = ["Ada", "Ada", "Bob"].map((guest) => {
+      const machine = new SqliteMachine(":memory:");
+      machine.apply({ name: "book", args: ["1A", guest] }, 1);
+      machine.apply({ name: "book", args: ["2A", "Eve"] }, 2);
+      return machine.digest();
+    });
+    console.log([first === same, first === other].join());`,
+  );
+  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node digests.ts`), "true,false\n");
+});
+
 test("the guide's typed machine runs", async () => {
   installed.write(
     "account.ts",

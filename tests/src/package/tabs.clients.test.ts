@@ -29,6 +29,7 @@ let server: Program | undefined;
 
 before(async () => {
   await installed.install();
+  fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(installed.directory, "node_modules/ws"));
   for (const [file, heading] of [
     ["index.html", "The page"],
     ["page.ts", "The member"],
@@ -250,7 +251,6 @@ function has(page: Page, items: number): Promise<boolean> {
 
 test("the CRDT guide's devices converge through its server, and keep their edits and actors across restarts", async (t) => {
   const cwd = installed.directory;
-  fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(cwd, "node_modules/ws"));
   const startServer = async (SAVE_MS: string): Promise<Program> => {
     const variables = { HOST: host, SAVE_MS, NODE_OPTIONS: TYPESCRIPT_OPTIONS };
     const program = new Program(process.execPath, ["sync-server.ts"], variables, { cwd });
@@ -316,4 +316,31 @@ test("the CRDT guide's device sends nothing while it cannot save, and reloads wh
   const session = await profile.newCDPSession(page);
   const cleared = { origin: `http://${host}:8000`, storageTypes: "indexeddb" };
   await Promise.all([page.waitForEvent("load"), session.send("Storage.clearDataForOrigin", cleared)]);
+});
+
+test("the CRDT guide's server sends heartbeats, which keep an idle device connected", async (t) => {
+  const code = filesOf("docs/guides/crdts.md").get("sync-server.ts")!;
+  const file = installed.write("hurried-server.ts", code.replace("15_000", "50"));
+  const variables = { HOST: host, DATA_FILE: "idle.bin", NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+  const program = new Program(process.execPath, [file], variables, { cwd: installed.directory });
+  t.after(() => program.killed());
+  await program.prints(/listening/);
+  const profile = await newProfile(t);
+  await profile.clock.install();
+  const page = await openDevice(profile);
+  const errors: Error[] = [];
+  page.on("pageerror", (error) => errors.push(error));
+  await page.evaluate(`window.heard = window.closes = 0;
+    window.WebSocket = class extends WebSocket {
+      listening = this.addEventListener("message", () => heard++);
+      close() { closes++; }
+    };
+    connect("ws://${host}:8080")`);
+  for (let round = 0; round < 5; round++) {
+    await page.evaluate("heard = 0");
+    await until("a heartbeat arrives", () => page.evaluate<boolean>("heard > 0"));
+    await profile.clock.runFor(20_000);
+  }
+  assert.equal(await page.evaluate("closes"), 0);
+  assert.deepEqual(errors, []);
 });
