@@ -85,3 +85,16 @@ test("a message that has been handled frees its room among the waiting ones", as
   await incoming.receive(client, "a", [transfer(0, 0, addresses[1]!).serialize()]);
   assert.equal(client.pool.size, 1);
 });
+
+test("a peer's transactions are taken although strangers have filled the room for waiting ones", async () => {
+  const client = await open();
+  const senders: string[] = [];
+  const incoming = new IncomingTransactions((_transaction, from) => senders.push(from));
+  const large = new Uint8Array((4 << 20) - 512);
+  await Promise.all([
+    ...Array.from({ length: 8 }, (_, i) => incoming.receive(client, `stranger${i}`, [large])),
+    incoming.receive(client, "stranger8", [transfer(0, 0, addresses[1]!).serialize()]),
+    incoming.receive(client, "peer", [transfer(1, 0, addresses[1]!).serialize()], true),
+  ]);
+  assert.deepEqual(senders, ["peer"]);
+});

@@ -119,3 +119,22 @@ test("a node that restarts after every block prunes, and keeps the state of a fo
   }
   for (const kept of [fork!, ...blocks.slice(KEPT - 1)]) assert.ok(await has(kept), `block ${numberOf(kept)}`);
 });
+
+test("after a run without pruning, a node waits before it prunes, because it does not know that run's forks", async (t) => {
+  const store = new MemoryStore();
+  const pruning = { ...settings, history: { blocks: KEPT, onError: (error: unknown) => assert.fail(String(error)) } };
+  const prunesWithin = async (blocks: number, chosen: typeof settings) => {
+    const client = await ExecutionClient.open(store, chosen);
+    const forget = t.mock.method(client.chain, "forgetStates");
+    for (let i = 0; i < blocks; i++) {
+      const { hash } = await extend(client, client.chain.head);
+      await client.chain.adopt(hash, { safe: hash, finalized: hash });
+    }
+    await client.close();
+    return forget.mock.callCount() > 0;
+  };
+  await prunesWithin(1, pruning);
+  await prunesWithin(2 * KEPT, settings);
+  assert.equal(await prunesWithin(1, pruning), false);
+  assert.equal(await prunesWithin(KEPT, pruning), true);
+});

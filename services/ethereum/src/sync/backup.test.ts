@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+
+import { checkpointing } from "../consensus/engine-blocks.ts";
+import { createEngine } from "../consensus/engines.ts";
 import { MemoryStore } from "../storage/store.ts";
-import { backupPieces, restartFault } from "./backup.ts";
+import { backupPieces, restartFault, restore } from "./backup.ts";
 import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
 
 test("a restored validator may sign only if a restart is declared for the block after its backup", async () => {
@@ -25,4 +29,17 @@ test("a backup leaves out the record that allows a validator's key to sign", asy
   }
   assert.match(saved, /mkept/);
   assert.doesNotMatch(saved, /validator/);
+});
+
+test("two restores of one backup name different restarts", async (t) => {
+  const first = { timestamp: 0, payload: new Uint8Array() };
+  const { genesis, byzantineState } = createEngine({ kind: "bft", validators: ["a"], signer: undefined, first });
+  const checkpoint = checkpointing({ block: genesis, state: byzantineState(), updates: [] });
+  const entries = { next: () => Promise.resolve([]), close: () => Promise.resolve() };
+  const founding = { flags: "", genesisFile: "", isConsortium: true };
+  const restoredName = async () => {
+    const advice = await restore(temporaryDirectory(t), backupPieces(founding, entries, checkpoint));
+    return /"block": 1, "restart": "(\w+)"/.exec(advice)?.[1];
+  };
+  assert.notEqual(await restoredName(), await restoredName());
 });
