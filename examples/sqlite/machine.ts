@@ -8,11 +8,18 @@ import { Refusal } from "quorate/consensus";
 
 export type Statement = { name: string; args: unknown[] };
 
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
+  CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`;
+
 // Every member runs each statement itself, so its effect must depend only on its arguments and on the tables.
-const STATEMENTS = new Map([
-  ["book", "INSERT INTO seats VALUES (?, ?) RETURNING *"],
-  ["cancel", "DELETE FROM seats WHERE seat = ? RETURNING *"],
-]);
+// Each inner list is one release. Put new statements into a new list, and never change those that are deployed.
+const RELEASES = [
+  [
+    { name: "book", sql: "INSERT INTO seats VALUES (?, ?) RETURNING *" },
+    { name: "cancel", sql: "DELETE FROM seats WHERE seat = ? RETURNING *" },
+  ],
+];
 
 // Use SQLite's backup, and never copy or replace the file itself, because the latest rows may be in its write-ahead log.
 async function copy(from: Database.Database, to: string) {
@@ -21,6 +28,7 @@ async function copy(from: Database.Database, to: string) {
 }
 
 export class SqliteMachine {
+  readonly version = RELEASES.length;
   readonly file: string;
   readonly db: Database.Database;
 
@@ -29,8 +37,7 @@ export class SqliteMachine {
     this.db = new Database(file).exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
-      CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
-      CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`);
+      ${SCHEMA}`);
   }
 
   // After a restart, the replica continues with the command after this one.
@@ -44,8 +51,10 @@ export class SqliteMachine {
   }
 
   // The position is stored in the same transaction as the changes, so no command is applied twice.
-  apply({ name, args }: Statement, position: number) {
-    const sql = STATEMENTS.get(name);
+  apply({ name, args }: Statement, position: number, version: number) {
+    // `version` is the latest release that all members run, so they all accept a new statement from the same command on.
+    const statements = RELEASES.slice(0, version).flat();
+    const sql = statements.find((each) => each.name === name)?.sql;
     if (sql === undefined) throw new Refusal("there is no such statement");
     const transaction = this.db.transaction(() => {
       const rows = this.db.prepare(sql).all(args);
@@ -78,5 +87,6 @@ export class SqliteMachine {
     const snapshot = new Database(`${this.file}.in`);
     await copy(snapshot, this.file);
     snapshot.close();
+    this.db.exec(SCHEMA); // A snapshot from an earlier release lacks the newer tables.
   }
 }

@@ -108,7 +108,7 @@ test("the guide's database is linearizable while members are killed and lose the
   for (const file of ["machine.ts", "server.ts"]) {
     const code = filesOf(GUIDE).get(file);
     assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/sqlite", file), "utf8"));
-    installed.write(file, code.replace("new Map([", `new Map([["append", "${APPEND}"],`));
+    installed.write(file, code.replace('{ name: "book"', `{ name: "append", sql: "${APPEND}" }, $&`));
   }
   atEnd(t, () => Promise.all(Array.from(programs.values(), (program) => program.killed())));
   await Promise.all(NAMES.map(start));
@@ -237,6 +237,24 @@ test("the digest still shows a difference after a later command has written the 
     console.log([first === same, first === other].join());`,
   );
   assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node digests.ts`), "true,false\n");
+});
+
+test("a new release's statement waits for the cluster's version, and works after an older snapshot", async () => {
+  const first = filesOf(GUIDE).get("machine.ts")!;
+  const second = first
+    .replace("STRICT;", "$& CREATE TABLE IF NOT EXISTS meals (meal);")
+    .replace(/^\];/m, '[{ name: "feed", sql: "INSERT INTO meals VALUES (?) RETURNING *" }]];');
+  installed.write("machine.ts", first);
+  installed.write(
+    "release.ts",
+    `import { SqliteMachine as First } from "./machine.ts";
+    ${second}
+    const machine = new SqliteMachine("second.sqlite");
+    await machine.restore(await new First("first.sqlite").snapshot());
+    const feed = (version) => machine.apply({ name: "feed", args: ["soup"] }, 1, version);
+    try { feed(1); } catch (error) { console.log(error instanceof Refusal, feed(machine.version)[0].meal); }`,
+  );
+  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node release.ts`), "true soup\n");
 });
 
 test("the guide's typed machine runs", async () => {

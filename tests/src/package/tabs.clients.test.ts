@@ -239,7 +239,7 @@ const ADD_ITEM = "replica.mutate(({ todos }) => todos.push().done.enable())";
 /** Connects a tab to a socket that opens, and then says nothing. `calls` records what the tab does with it. */
 const CONNECT_TO_SILENCE = `window.calls = [];
   window.WebSocket = class extends EventTarget {
-    opening = queueMicrotask(() => this.onopen());
+    opening = queueMicrotask(() => (window.lastSocket = this).onopen());
     send() { calls.push("send"); }
     close() { calls.push("close"); }
   };
@@ -304,6 +304,9 @@ test("the CRDT guide's device takes over another tab's offline edit, and gives u
   await has(staying, 1);
   await profile.clock.runFor(70_000);
   assert.ok(await staying.evaluate("calls.includes('close')"));
+  await staying.evaluate("calls.length = 0; lastSocket.onclose({})");
+  await profile.clock.runFor(70_000);
+  assert.ok(await staying.evaluate("!calls.includes('close')"), "the next connection gets more time");
 });
 
 test("the CRDT guide's device sends nothing while it cannot save, and reloads when its data is cleared", async (t) => {
