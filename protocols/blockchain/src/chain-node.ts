@@ -533,7 +533,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * validated.
    */
   private fetch(ctx: Ctx): void {
-    if (this.tree.isWaiting) return;
+    // A node that does not know the time accepts no block, so it would fetch the same ones again and again.
+    if (this.tree.isWaiting || this.epochMs === undefined) return;
     const isKnown = (node: NodeId) => this.isKnown(node);
     const next = this.sources.take(ctx.now, (offer) => this.lacks(offer), isKnown);
     if (next === undefined) return;

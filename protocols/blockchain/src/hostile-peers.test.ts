@@ -261,3 +261,10 @@ test("a follower whose neighbours are all silent gets its blocks from a contact"
   for (const message of sent) follower.onMessage(own, "d", message);
   assert.notEqual(follower.tree.get(engine.head.hash), undefined);
 });
+
+test("a node fetches no blocks before it knows the time", () => {
+  const { ctx, sent } = victim();
+  const follower = new ProofOfStake({ crypto: fakeCrypto, genesis: GENESIS, peers: [] });
+  follower.onMessage(ctx, "a", { type: "status", head: { hash: "h", height: 9 } });
+  assert.deepEqual(sent, []);
+});

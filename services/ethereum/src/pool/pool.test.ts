@@ -217,3 +217,14 @@ test("with free gas, an account gains no places by replacing small transactions 
   for (const tx of [...large.toReversed(), other]) await pool.add(tx);
   assert.equal(pool.executable(0n).indexOf(other), 2);
 });
+
+test("a replacement that evicts the transaction which it replaces frees that room only once", async () => {
+  const pool = await poolOf(3);
+  const large = { maxFeePerGas: 10n ** 10n, maxPriorityFeePerGas: 5, data: new Uint8Array(5000) };
+  const [first, replacement] = [transfer(0, 0, addresses[9]!, 9n), free(0, 1, 100_000, large)];
+  for (const tx of [first, transfer(0, 1, addresses[9]!), transfer(1, 0, addresses[9]!, 2n), replacement]) {
+    await pool.add(tx);
+  }
+  assert.deepEqual(pool.executable(0n), [first, replacement]);
+  await assert.rejects(pool.add(transfer(2, 0, addresses[9]!)), /txpool is full/);
+});

@@ -166,7 +166,8 @@ export class TransactionPool {
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
     const rank = isNext && this.paysForBlobs(tx) ? this.rankOfNew(tx) : LOWEST_RANK;
     this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), rank);
-    if (old !== undefined) this.remove(old, replaced(hash));
+    // Making room may have evicted the old transaction itself. Then removing it frees nothing more.
+    if (old !== undefined && !this.drop(hashOf(old), replaced(hash))) this.makeRoom(slotsOf(tx), rank);
     this.lineUp(this.insert(tx, account.nonce));
     for (const listener of this.listeners) listener(tx);
     return hash;
