@@ -89,6 +89,16 @@ test("an advertised address never becomes a link between validators", async (t) 
   assert.ok(!isLinked(a, B) && !isLinked(b, A));
 });
 
+test("an answer returns on its request's link, also if the validator has dialled the follower before", async (t) => {
+  const a = await startLinks(t, A, { acceptsFollowers: true });
+  const follower = await startLinks(t, undefined, { listed: [a], acceptsFollowers: true });
+  a.send(follower.address, "gossip");
+  await senderOf(follower, "gossip");
+  follower.send(a.address, "request");
+  a.send((await senderOf(a, "request")).address, "answer");
+  assert.equal((await senderOf(follower, "answer")).address, a.address);
+});
+
 test("without followers, a node dials only its list", async (t) => {
   const a = await startLinks(t, A, { acceptsFollowers: true });
   const b = await startLinks(t, B);

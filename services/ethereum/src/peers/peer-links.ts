@@ -221,12 +221,17 @@ export class PeerLinks {
     this.route();
   }
 
-  /** An address that is listed with a key belongs to that key, whatever an accepted node says about itself. */
+  /**
+   * An address that is listed with a key belongs to that key, whatever an accepted node says about itself. And one that this
+   * node has dialled belongs to that link. Answers would otherwise go out on it, where the receiver cannot tell whose they are.
+   */
   private addressOf({ address, key, isDialled, connection }: Link): NodeId {
     if (isDialled) return address;
     const pinned = this.listed.filter((peer) => peer.key !== undefined);
     const own = pinned.find((peer) => peer.key === key);
-    return own?.address ?? (pinned.some((peer) => peer.address === address) ? remoteOf(connection.socket) : address);
+    const isOwnLink = this.dialling.has(address) || this.routes.get(address)?.isDialled === true;
+    const isTaken = isOwnLink || pinned.some((peer) => peer.address === address);
+    return own?.address ?? (isTaken ? remoteOf(connection.socket) : address);
   }
 
   private senderOf({ address, key }: Link): Sender {
