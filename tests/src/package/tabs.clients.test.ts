@@ -1,9 +1,9 @@
-/** The packed package in Chromium: the example of three tabs, built from its guide, and the conformance suites. */
+/** The packed package in Chromium: the example of three tabs, built from its guide, offline sync, and the conformance suites. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { after, before, test, type TestContext } from "node:test";
@@ -17,8 +17,8 @@ import { build } from "esbuild";
 import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
 import { WebSocketServer } from "ws";
 
-import { exampleOf } from "./documented-code.ts";
-import { InstalledPackage, ROOT } from "./installed-package.ts";
+import { exampleOf, filesOf } from "./documented-code.ts";
+import { InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/browser-tabs.md";
 const NAMES = ["a", "b", "c"];
@@ -29,6 +29,7 @@ let server: Program | undefined;
 
 before(async () => {
   await installed.install();
+  fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(installed.directory, "node_modules/ws"));
   for (const [file, heading] of [
     ["index.html", "The page"],
     ["page.ts", "The member"],
@@ -37,6 +38,14 @@ before(async () => {
     assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"), `the guide shows ${file}`);
     installed.write(file, code);
   }
+  for (const [file, code] of filesOf("docs/guides/crdts.md")) installed.write(file, code);
+  await build({
+    absWorkingDir: installed.directory,
+    entryPoints: ["device.ts"],
+    outfile: "device.js",
+    bundle: true,
+    format: "esm",
+  });
   const [, , ...flags] = exampleOf("Run it", GUIDE).trim().replace("127.0.0.1", host).split(" ");
   server = new Program(path.join(ROOT, "node_modules/.bin/esbuild"), flags, {}, { cwd: installed.directory });
   await server.until("esbuild serves", async () => (await fetch(`http://${host}:8000/page.js`)).ok);
@@ -216,4 +225,125 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   assert.ok(titles.length > 40);
   for (const [i, title] of titles.entries()) await t.test(title, () => page.evaluate(`cases[${i}].run()`));
   await assert.rejects(page.evaluate("runOnTcp()"), /a browser has neither TCP nor files: pass both/);
+});
+
+/** Opens a tab with the exports of the CRDT guide's module as globals. The tab has no connection yet. */
+async function openDevice(profile: BrowserContext): Promise<Page> {
+  const page = await profile.newPage();
+  await page.goto(`http://${host}:8000/package.json`);
+  await page.evaluate(`import("/device.js").then((device) => void Object.assign(window, device))`);
+  return page;
+}
+
+const ADD_ITEM = "replica.mutate(({ todos }) => todos.push().done.enable())";
+/** Connects a tab to a socket that opens, and then says nothing. `calls` records what the tab does with it. */
+const CONNECT_TO_SILENCE = `window.calls = [];
+  window.WebSocket = class extends EventTarget {
+    opening = queueMicrotask(() => (window.lastSocket = this).onopen());
+    send() { calls.push("send"); }
+    close() { calls.push("close"); }
+  };
+  connect("unused")`;
+
+function has(page: Page, items: number): Promise<boolean> {
+  return until(() => page.evaluate<boolean>(`replica.value.todos.length === ${items}`));
+}
+
+test("the CRDT guide's devices converge through its server, and keep their edits and actors across restarts", async (t) => {
+  const cwd = installed.directory;
+  const startServer = async (SAVE_MS: string): Promise<Program> => {
+    const variables = { HOST: host, SAVE_MS, NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+    const program = new Program(process.execPath, ["sync-server.ts"], variables, { cwd });
+    t.after(() => program.killed());
+    await program.prints(/listening/);
+    return program;
+  };
+  /** Opens a tab, and adds one item in it. */
+  const edit = async (profile: BrowserContext): Promise<Page> => {
+    const page = await openDevice(profile);
+    await page.evaluate(`connect("ws://${host}:8080"); ${ADD_ITEM}`);
+    return page;
+  };
+
+  const first = await startServer("3600000");
+  const phone = await newProfile(t);
+  const [staying, leaving] = [await edit(phone), await edit(phone)];
+  await has(staying, 2);
+  const actor = await leaving.evaluate("replica.actor");
+  assert.notEqual(await staying.evaluate("replica.actor"), actor);
+  await leaving.close();
+  await until(() => staying.evaluate<boolean>("navigator.locks.query().then(({ held }) => held.length === 1)"));
+  assert.equal(await (await edit(phone)).evaluate("replica.actor"), actor);
+  await has(staying, 3);
+  await phone.close();
+  // A connection that never says anything must not hold up the shutdown.
+  await once(
+    connect(8080, host).on("error", () => {}),
+    "connect",
+  );
+  assert.equal(await first.terminate(), 0);
+
+  const laptop = await newProfile(t);
+  await edit(laptop);
+  const offline = await edit(laptop);
+  await has(offline, 2);
+  const savedBytes = () => fs.statSync(path.join(cwd, "todos.bin")).size;
+  const atShutdown = savedBytes();
+  await startServer("50");
+  await has(offline, 5);
+  await until("the server saves while it runs", () => savedBytes() > atShutdown);
+});
+
+test("the CRDT guide's device takes over another tab's offline edit, and gives up a silent connection", async (t) => {
+  const profile = await newProfile(t);
+  await profile.clock.install();
+  const staying = await openDevice(profile);
+  await (await openDevice(profile)).evaluate(ADD_ITEM);
+  await has(await openDevice(profile), 1);
+  await staying.evaluate(CONNECT_TO_SILENCE);
+  await has(staying, 1);
+  await profile.clock.runFor(70_000);
+  assert.ok(await staying.evaluate("calls.includes('close')"));
+  await staying.evaluate("calls.length = 0; lastSocket.onclose({})");
+  await profile.clock.runFor(70_000);
+  assert.ok(await staying.evaluate("!calls.includes('close')"), "the next connection gets more time");
+});
+
+test("the CRDT guide's device sends nothing while it cannot save, and reloads when its data is cleared", async (t) => {
+  const profile = await newProfile(t);
+  const page = await openDevice(profile);
+  await page.evaluate(
+    `IDBObjectStore.prototype.put = function () { this.transaction.abort(); }; ${CONNECT_TO_SILENCE}`,
+  );
+  assert.equal(await until(() => page.evaluate<string | undefined>("calls[0]")), "close");
+  const session = await profile.newCDPSession(page);
+  const cleared = { origin: `http://${host}:8000`, storageTypes: "indexeddb" };
+  await Promise.all([page.waitForEvent("load"), session.send("Storage.clearDataForOrigin", cleared)]);
+});
+
+test("the CRDT guide's server sends heartbeats, which keep an idle device connected", async (t) => {
+  const code = filesOf("docs/guides/crdts.md").get("sync-server.ts")!;
+  const file = installed.write("hurried-server.ts", code.replace("15_000", "50"));
+  const variables = { HOST: host, DATA_FILE: "idle.bin", NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+  const program = new Program(process.execPath, [file], variables, { cwd: installed.directory });
+  t.after(() => program.killed());
+  await program.prints(/listening/);
+  const profile = await newProfile(t);
+  await profile.clock.install();
+  const page = await openDevice(profile);
+  const errors: Error[] = [];
+  page.on("pageerror", (error) => errors.push(error));
+  await page.evaluate(`window.heard = window.closes = 0;
+    window.WebSocket = class extends WebSocket {
+      listening = this.addEventListener("message", () => heard++);
+      close() { closes++; }
+    };
+    connect("ws://${host}:8080")`);
+  for (let round = 0; round < 5; round++) {
+    await page.evaluate("heard = 0");
+    await until("a heartbeat arrives", () => page.evaluate<boolean>("heard > 0"));
+    await profile.clock.runFor(20_000);
+  }
+  assert.equal(await page.evaluate("closes"), 0);
+  assert.deepEqual(errors, []);
 });

@@ -13,6 +13,7 @@ import { MalformedInput, type NodeId } from "@quorate/kernel";
 import { type Address, formatAddress } from "@quorate/net";
 
 import { Budget } from "./budget.ts";
+import type { Gossip } from "./connection.ts";
 import type { Refusal } from "./handshake.ts";
 import { isHostAndPort, type ListedPeer } from "./listed-peer.ts";
 import { type Credentials, type Link, PeerPort, type PeerPortOptions, remoteOf } from "./peer-port.ts";
@@ -50,8 +51,13 @@ const MESSAGE_BYTES = 16 << 20;
 /** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
 const OF_VALIDATOR = { share: 0.1, bytesPerSecond: 8 << 20 };
 const OF_STRANGERS = { share: 0.25, bytesPerSecond: 8 << 20 };
+/**
+ * A validator's malformed message counts as this many times its size, so that it cannot send one huge vote after another.
+ * Strangers are exempt, because correct followers share their budget.
+ */
+const MALFORMED_WEIGHT = 16;
 const STRANGERS_MAX = 256;
-/** Messages to a stranger are dropped while it has this many unsent bytes. A validator may have a whole message more. */
+/** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
 const UNSENT_BYTES = 1 << 20;
 /** The memory for all strangers' incomplete and unsent messages. Beyond it, those that hold the most are disconnected. */
 const HELD_BYTES = 32 << 20;
@@ -141,13 +147,18 @@ export class PeerLinks {
     return new Map(failed.map((peer) => [peer, this.failures.get(peer.address)!]));
   }
 
-  /** Sends a message to a validator or to an address, which is dialled if necessary. Delivery is not guaranteed. */
-  send(to: NodeId, encode: Encode): void {
+  /**
+   * Sends a message to a validator or to an address, which is dialled if necessary. Delivery is not guaranteed.
+   * @param gossip - What the message is about, if it is gossip, which gets only a share of the link.
+   */
+  send(to: NodeId, encode: Encode, gossip?: Gossip): void {
     const link = this.routes.get(to);
     if (link === undefined) return to.startsWith(VALIDATOR) ? undefined : this.dial(to, encode);
     const { connection } = link;
-    const mostBytes = UNSENT_BYTES + (this.senderOf(link).validator === undefined ? 0 : MESSAGE_BYTES);
-    if (connection.socket.writableLength < mostBytes) connection.send(encode());
+    const isVital = gossip === undefined && this.senderOf(link).validator !== undefined;
+    if (connection.socket.writableLength >= UNSENT_BYTES + (isVital ? MESSAGE_BYTES : 0)) return;
+    if (gossip === undefined) connection.send(encode());
+    else connection.sendGossip(gossip, encode);
   }
 
   async close(): Promise<void> {
@@ -210,12 +221,17 @@ export class PeerLinks {
     this.route();
   }
 
-  /** An address that is listed with a key belongs to that key, whatever an accepted node says about itself. */
+  /**
+   * An address that is listed with a key belongs to that key, whatever an accepted node says about itself. And one that this
+   * node has dialled belongs to that link. Answers would otherwise go out on it, where the receiver cannot tell whose they are.
+   */
   private addressOf({ address, key, isDialled, connection }: Link): NodeId {
     if (isDialled) return address;
     const pinned = this.listed.filter((peer) => peer.key !== undefined);
     const own = pinned.find((peer) => peer.key === key);
-    return own?.address ?? (pinned.some((peer) => peer.address === address) ? remoteOf(connection.socket) : address);
+    const isOwnLink = this.dialling.has(address) || this.routes.get(address)?.isDialled === true;
+    const isTaken = isOwnLink || pinned.some((peer) => peer.address === address);
+    return own?.address ?? (isTaken ? remoteOf(connection.socket) : address);
   }
 
   private senderOf({ address, key }: Link): Sender {
@@ -235,6 +251,7 @@ export class PeerLinks {
         } catch (error) {
           if (error instanceof MalformedInput) warnings.warn(link.address, `disconnected: ${error.message}`);
           else onError(error);
+          if (budget !== this.strangers) budget.chargeBytes(MALFORMED_WEIGHT * message.length);
           this.destroy((other) => other === link);
         }
       },
