@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 
 import { readEtcdOptions, translate } from "@quorate/etcd/compat";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { openLog } from "./log.ts";
 import { RotatingFile } from "./rotating-file.ts";
@@ -16,10 +16,21 @@ async function translated(...args: readonly string[]) {
   return translate((await readEtcdOptions(["--enable-log-rotation", ...args], {}))!, () => false);
 }
 
+/**
+ * Returns a temporary folder for one log. A member keeps its log open until it exits, but Windows cannot remove a folder
+ * with an open file. So the file that was last opened for appending is closed when the test ends.
+ */
+function logFolder(t: TestContext): string {
+  const folder = temporaryDirectory(t);
+  const { mock } = t.mock.method(fs, "openSync");
+  atEnd(t, () => fs.closeSync(mock.calls.findLast((call) => call.arguments[1] === "a")!.result!));
+  return folder;
+}
+
 /** Writes a line on each of five days to a file that holds only one, and returns the files that are left. */
 async function writeDays(t: TestContext, config: object): Promise<Record<string, string>> {
   t.mock.timers.enable({ apis: ["Date"], now: Date.UTC(2026, 0, 1, 3, 4, 5, 678) });
-  const folder = temporaryDirectory(t);
+  const folder = logFolder(t);
   fs.writeFileSync(path.join(folder, "etcd-notes.log"), "not a backup");
   const { logRotation } = await translated("--log-outputs=a", `--log-rotation-config-json=${JSON.stringify(config)}`);
   const file = new RotatingFile(path.join(folder, "etcd.log"), { ...logRotation!, maxBytes: 8 });
@@ -54,7 +65,7 @@ test("backups are compressed, and deleted when they are too old", async (t) => {
 });
 
 test("the member's log is rotated at the given megabytes, counting what the file held before", async (t) => {
-  const file = path.join(temporaryDirectory(t), "etcd.log");
+  const file = path.join(logFolder(t), "etcd.log");
   fs.writeFileSync(file, "x".repeat(2 ** 20));
   openLog(await translated(`--log-outputs=${file}`, '--log-rotation-config-json={"maxsize":1}')).info("first");
   assert.match(fs.readFileSync(file, "utf8"), /^\{"level":"info".*"first"\}\n$/);
@@ -69,7 +80,7 @@ test("rotation is refused without exactly one file, or with a malformed configur
 });
 
 test("the new log and the compressed backup keep the log's permissions", async (t) => {
-  const folder = temporaryDirectory(t);
+  const folder = logFolder(t);
   const log = path.join(folder, "etcd.log");
   fs.writeFileSync(log, "private", { mode: 0o600 });
   const { mode } = fs.statSync(log);
