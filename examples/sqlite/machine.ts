@@ -1,30 +1,43 @@
 // machine.ts: a SQLite database as a state machine.
-import { createReadStream, createWriteStream, renameSync } from "node:fs";
+import { createReadStream, createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { crc32 } from "node:zlib";
 
 import Database from "better-sqlite3";
 import { Refusal } from "quorate/consensus";
 
-export type Statement = { sql: string; args?: unknown[] };
+export type Statement = { name: string; args: unknown[] };
 
-// Other statements, such as PRAGMA or ATTACH, would change the connection, and so how later commands turn out.
-const ALLOWED = /^\s*(SELECT|WITH|INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER|DROP)\b/i;
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS seats (seat TEXT PRIMARY KEY, guest TEXT NOT NULL) STRICT;
+  CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`;
+
+// Every member runs each statement itself, so its effect must depend only on its arguments and on the tables.
+// Each inner list is one release. Put new statements into a new list, and never change those that are deployed.
+const RELEASES = [
+  [
+    { name: "book", sql: "INSERT INTO seats VALUES (?, ?) RETURNING *" },
+    { name: "cancel", sql: "DELETE FROM seats WHERE seat = ? RETURNING *" },
+  ],
+];
+
+// Use SQLite's backup, and never copy or replace the file itself, because the latest rows may be in its write-ahead log.
+async function copy(from: Database.Database, to: string) {
+  const { totalPages } = await from.backup(to);
+  if (totalPages === 0) throw new Error(`another program has locked ${to}`);
+}
 
 export class SqliteMachine {
+  readonly version = RELEASES.length;
   readonly file: string;
-  db: Database.Database;
+  readonly db: Database.Database;
 
   constructor(file: string) {
     this.file = file;
-    this.db = this.connect();
-  }
-
-  connect() {
-    return new Database(this.file).exec(`
+    this.db = new Database(file).exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
-      CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position, 0 AS digest`);
+      ${SCHEMA}`);
   }
 
   // After a restart, the replica continues with the command after this one.
@@ -32,53 +45,48 @@ export class SqliteMachine {
     return Number(this.db.prepare("SELECT position FROM _replica").pluck().get());
   }
 
-  // Members compare this checksum of all writes and their results, and so notice if one of them computes something else.
+  // Members compare this checksum of all rows that were written, and so notice if one of them computes something else.
   digest() {
     return Number(this.db.prepare("SELECT digest FROM _replica").pluck().get());
   }
 
-  prepare(sql: string) {
-    if (!ALLOWED.test(sql)) throw new Refusal("a statement must begin with a word such as SELECT, INSERT or CREATE");
-    return this.db.prepare(sql);
-  }
-
   // The position is stored in the same transaction as the changes, so no command is applied twice.
-  apply({ sql, args = [] }: Statement, position: number) {
+  apply({ name, args }: Statement, position: number, version: number) {
+    // `version` is the latest release that all members run, so they all accept a new statement from the same command on.
+    const statements = RELEASES.slice(0, version).flat();
+    const sql = statements.find((each) => each.name === name)?.sql;
+    if (sql === undefined) throw new Refusal("there is no such statement");
     const transaction = this.db.transaction(() => {
-      const statement = this.prepare(sql);
-      const result = statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
-      const digest = crc32(JSON.stringify([sql, args, statement.readonly || result]), this.digest());
+      const rows = this.db.prepare(sql).all(args);
+      const digest = crc32(JSON.stringify([name, rows]), this.digest());
       this.db.prepare("UPDATE _replica SET position = ?, digest = ?").run(position, digest);
-      return result;
+      return rows;
     });
     try {
       return transaction();
     } catch (error) {
-      // A wrong statement fails on every member alike. Any other error, such as a full disk, stops this member.
-      const isWrong =
-        error instanceof Database.SqliteError && /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG)/.test(error.code);
+      // These errors happen on every member alike. Any other one, such as a full disk, stops this member.
+      const breaksConstraint = error instanceof Database.SqliteError && error.code.startsWith("SQLITE_CONSTRAINT");
       const hasWrongArguments = error instanceof TypeError || error instanceof RangeError;
-      throw isWrong || hasWrongArguments ? new Refusal(error.message) : error;
+      throw breaksConstraint || hasWrongArguments ? new Refusal(error.message) : error;
     }
   }
 
-  all(sql: string, args: unknown[] = []) {
-    const statement = this.prepare(sql);
-    if (!statement.readonly) throw new Error("a query must not change the database");
-    return statement.all(args);
+  seats() {
+    return this.db.prepare("SELECT * FROM seats ORDER BY seat").all();
   }
 
-  // No command is applied while the stream is read, so the database file itself can serve as the snapshot.
-  snapshot() {
-    this.db.pragma("wal_checkpoint(TRUNCATE)");
-    return createReadStream(this.file);
+  async snapshot() {
+    await copy(this.db, `${this.file}.out`);
+    return createReadStream(`${this.file}.out`);
   }
 
-  // The new file has its own position, and replaces the old one in a single step.
+  // The snapshot has its own position, and replaces all tables in a single transaction.
   async restore(chunks: AsyncIterable<Uint8Array>) {
-    await pipeline(chunks, createWriteStream(`${this.file}.new`, { flush: true }));
-    this.db.close();
-    renameSync(`${this.file}.new`, this.file);
-    this.db = this.connect();
+    await pipeline(chunks, createWriteStream(`${this.file}.in`));
+    const snapshot = new Database(`${this.file}.in`);
+    await copy(snapshot, this.file);
+    snapshot.close();
+    this.db.exec(SCHEMA); // A snapshot from an earlier release lacks the newer tables.
   }
 }

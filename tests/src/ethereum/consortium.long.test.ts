@@ -276,13 +276,20 @@ async function attackLinks(network: Consortium, transfers: Transfers): Promise<v
   }
   await transfers.goOn();
 
-  const padding = await turnHostile(network, "padded-headers");
+  const before = await clientOf("n1").getBlockNumber();
+  await turnHostile(network, "padded-headers");
   for (const name of honest) {
     await until(`${name} refuses a header`, async () => (await statsOf(name))["blocksRejected"], CHAIN_MS);
   }
   await transfers.goOn();
-  const blockNumber = BigInt((await padding.prints(/proposed (\d+)/))[1]!);
-  assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, await addressOf(network, "n4"));
+  const hostile = await addressOf(network, "n4");
+  for (let blockNumber = await clientOf("n1").getBlockNumber(); blockNumber > before; blockNumber--) {
+    assert.notEqual((await clientOf("n1").getBlock({ blockNumber })).miner, hostile);
+  }
+
+  const flooding = await turnHostile(network, "relayed-gossip");
+  await until("the chain outlasts the flood", () => flooding.stdout.split("flooded").length > 12, CHAIN_MS);
+  await transfers.goOn();
 
   await (await turnHostile(network, "false-heights")).prints(/flooded/, CHAIN_MS);
   await transfers.goOn();
@@ -454,17 +461,17 @@ test("four organisations found a network, withstand and expel a hostile validato
   await transfers.stop();
   await network.kill("n1", "n3", "n5");
   const members = ["n1", "n2", "n3", "n5"] as const;
-  for (const name of members) {
-    const printed = await network.run(asOther(commands("Restore a backup"), name));
-    assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
-    assert.ok(printed.includes(`{ "block": ${block}, "restart": "NAME" }`), printed);
-  }
+  const printed = await network.run(commands("Restore a backup"));
+  assert.match(printed, /needs --chain bft --chain-id 4242 --validators 0x.*--genesis-file/);
+  const entry = JSON.parse(/\{ "block".*?\}/.exec(printed)![0]);
+  assert.equal(entry.block, block);
   const restart = commands("Restore a backup", 1);
   await network.start("n1", restart);
   assert.match(await network.refusalOf(`chain resume --endpoints ${HOST}:7500`), /was restored from a backup/);
+  const trusted = `--trusted-block ${block - 1}:${(await clientOf("n1").getBlock()).hash}`;
   await network.kill("n1");
-  await addTransition(network, { block, restart: "2027-03-01" });
-  await Promise.all(members.map((name) => network.start(name, asOther(restart, name))));
+  await addTransition(network, entry);
+  await Promise.all(members.map((name) => network.start(name, `${asOther(restart, name).trim()} ${trusted}`)));
   for (const name of members) await hasHistory(name, saved);
   await network.hasValidators(...members);
   for (const name of members) {

@@ -1,6 +1,7 @@
 /**
  * Runs the whole program of each task page as it is printed, from the packed package. Each must do its work, and then exit with
- * status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and `sqlite.clients.test.ts`.
+ * status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and `sqlite.clients.test.ts`, and those
+ * that need a browser are in `tabs.clients.test.ts`.
  */
 
 import assert from "node:assert/strict";
@@ -31,7 +32,7 @@ let q: Quorate;
 
 before(async () => {
   await installed.install();
-  for (const name of ["socket.io", "socket.io-adapter", "ws"]) {
+  for (const name of ["socket.io", "socket.io-adapter"]) {
     fs.symlinkSync(path.join(ROOT, "node_modules", name), path.join(installed.directory, "node_modules", name));
   }
   cluster = await Cluster.start({ nodes: 1 });
@@ -66,8 +67,8 @@ class Instance extends Program {
   }
 
   /** Opens a connection, sends `bytes`, and then neither reads nor writes, like a client that has gone to sleep. */
-  async connectAsleep(t: TestContext, bytes = "", port = 3000): Promise<Socket> {
-    const socket = connect(port, new URL(this.url).hostname).on("error", () => {});
+  async connectAsleep(t: TestContext, bytes = ""): Promise<Socket> {
+    const socket = connect(3000, new URL(this.url).hostname).on("error", () => {});
     atEnd(t, () => socket.destroy());
     await once(socket, "connect");
     if (bytes !== "") socket.write(bytes);
@@ -170,6 +171,21 @@ test("on Ctrl-C, the invoice service closes a connection that stays busy after i
   assert.equal(await service.ended(), 0, service.stderr);
 });
 
+test("an invoice service that was frozen with the lock does not set the counter back", async (t) => {
+  const code = programOf("distributed-lock")
+    .replace("+ 1;", '+ 1; console.log("frozen"); process.kill(process.pid, "SIGSTOP");')
+    .replace("timeoutMs: 5000", "ttlMs: 2000");
+  const service = new Instance(t, code, {});
+  await service.prints(/listening/, COMMAND_MS);
+  const answer = service.ask("POST");
+  await service.prints(/frozen/);
+  await q.lock("invoices", (lock) => lock.put("last-invoice", "100"));
+  service.resume();
+  assert.equal(await answer, "503");
+  await service.stop();
+  assert.equal(await q.get("last-invoice"), "100");
+});
+
 test("the leader sends the mails of all instances, and hands over on SIGTERM", async (t) => {
   // With this lease, only a handover lets the second instance lead before the test gives up.
   const variables = { LEADER_TTL_MS: "3600000" };
@@ -224,6 +240,15 @@ test("the cron job deletes only the expired carts", async (t) => {
     ["carts/new"],
   );
   await worker.stop();
+});
+
+test("the cron job keeps a cart that is renewed after the list was read", async (t) => {
+  await q.put("carts/renewed", "1");
+  const code = programOf("cron-job").replace("// Look again", 'await q.put(key, "Infinity"); //');
+  const worker = new Instance(t, code, { CLEANUP_CRON: "* * * * * *" });
+  await worker.prints(/cleaned up/, COMMAND_MS);
+  await worker.stop();
+  assert.equal(await q.get("carts/renewed"), "Infinity");
 });
 
 test("the semaphore's gateway holds a permit while it asks the slow service", async (t) => {
@@ -334,9 +359,21 @@ test("a Socket.IO broadcast reaches the clients of another instance", async (t) 
   for (const instance of instances) await instance.stop();
 });
 
-test("a seat is sold once, also after a restart", async (t) => {
+function soleMember(t: TestContext): Variables {
   const HOST = ownAddress();
-  const variables = { HOST, DATA_DIR: temporaryDirectory(t), MEMBERS: JSON.stringify({ n1: `${HOST}:7501` }) };
+  return { HOST, INSTANCE: "n1", DATA_DIR: temporaryDirectory(t), MEMBERS: JSON.stringify({ n1: `${HOST}:7501` }) };
+}
+
+test("an instance without its list of members founds no cluster of its own", async (t) => {
+  for (const page of ["replicated-state", "documents"]) {
+    const instance = new Instance(t, programOf(page), { INSTANCE: "n2", ACCESS_URL: "unused" });
+    assert.equal(await instance.ended(), 1);
+    assert.match(instance.stderr, /set INSTANCE and MEMBERS/);
+  }
+});
+
+test("a seat is sold once, also after a restart", async (t) => {
+  const variables = soleMember(t);
   for (const [guest, status] of [
     ["Ada", "200"],
     ["Bob", "409"],
@@ -351,7 +388,7 @@ test("the server for documents stores the edits of a user whom the application a
   const grant = JSON.stringify({ user: "ann", access: "write" });
   const statuses: Record<string, number> = { secret: 200, expired: 401, stranger: 403 };
   const ACCESS_URL = await serve(t, async (body) => [statuses[JSON.parse(body).token]!, grant]);
-  const server = await start(t, "documents", { ACCESS_URL, DATA_DIR: temporaryDirectory(t) });
+  const server = await start(t, "documents", { ACCESS_URL, ...soleMember(t) });
   const doc = new Doc({ client: 1 });
   const notes = new SharedDocument({ endpoints: [server.url], name: "notes", doc, token: "secret" });
   atEnd(t, () => notes.close());
@@ -362,33 +399,4 @@ test("the server for documents stores the edits of a user whom the application a
     await assert.rejects(reading, { code: "refused" });
   }
   await server.stop();
-});
-
-test("the CRDT guide's devices converge through its server, which keeps their edits across a restart", async (t) => {
-  const variables = { HOST: ownAddress(), DATA_FILE: path.join(temporaryDirectory(t), "todos.bin") };
-  const blocks = codeOf("docs/guides/crdts.md");
-  /** Starts a device with the guide's one item. It prints how many items it has after each merge. */
-  const startDevice = (): Instance => {
-    const code = `import { WebSocket } from "ws";
-      ${blocks[0]}
-      ${blocks.find((each) => each.includes("function connect"))}
-      phone.observe(() => console.log(phone.value.todos.length, "items"));
-      connect(phone, "ws://${variables.HOST}:8080");`;
-    return new Instance(t, code, {});
-  };
-  const first = await start(t, "crdts", variables);
-  const [leaving, staying] = [startDevice(), startDevice()];
-  for (const device of [leaving, staying]) await device.prints(/2 items/, COMMAND_MS);
-  await first.connectAsleep(t, "", 8080);
-  await first.stop();
-  await leaving.killed();
-  staying.pause();
-
-  const savedBytes = fs.statSync(variables.DATA_FILE).size;
-  const second = await start(t, "crdts", { ...variables, SAVE_MS: "50" });
-  await startDevice().prints(/3 items/, COMMAND_MS);
-  staying.resume();
-  await staying.prints(/3 items/);
-  await until("the server saves while it runs", () => fs.statSync(variables.DATA_FILE).size > savedBytes);
-  await second.stop();
 });

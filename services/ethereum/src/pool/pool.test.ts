@@ -199,3 +199,32 @@ test("transactions behind one that cannot pay for its blobs are not offered for 
   await pool.add(honest);
   assert.deepEqual(pool.executable(0n), [honest]);
 });
+
+test("with free gas, transactions that ask for exactly one block's gas all keep their places", async () => {
+  const pool = await poolOf(10, true);
+  const half = Number((await open()).gasLimit / 2n);
+  const arrived = [free(0, 0, half), free(0, 1, half), free(1, 0, 21_000)];
+  for (const tx of arrived) await pool.add(tx);
+  assert.deepEqual(pool.executable(0n), arrived);
+});
+
+test("with free gas, an account gains no places by replacing small transactions with large ones", async () => {
+  const { gasLimit } = await open();
+  const pool = await poolOf(10, true);
+  const large = [0, 1, 2, 3].map((nonce) => free(0, nonce, Number(gasLimit / 2n)));
+  for (const nonce of large.keys()) await pool.add(free(0, nonce, 21_000));
+  const other = free(1, 0, 21_000);
+  for (const tx of [...large.toReversed(), other]) await pool.add(tx);
+  assert.equal(pool.executable(0n).indexOf(other), 2);
+});
+
+test("a replacement that evicts the transaction which it replaces frees that room only once", async () => {
+  const pool = await poolOf(3);
+  const large = { maxFeePerGas: 10n ** 10n, maxPriorityFeePerGas: 5, data: new Uint8Array(5000) };
+  const [first, replacement] = [transfer(0, 0, addresses[9]!, 9n), free(0, 1, 100_000, large)];
+  for (const tx of [first, transfer(0, 1, addresses[9]!), transfer(1, 0, addresses[9]!, 2n), replacement]) {
+    await pool.add(tx);
+  }
+  assert.deepEqual(pool.executable(0n), [first, replacement]);
+  await assert.rejects(pool.add(transfer(2, 0, addresses[9]!)), /txpool is full/);
+});
