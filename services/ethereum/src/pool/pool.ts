@@ -166,7 +166,8 @@ export class TransactionPool {
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
     const rank = isNext && this.paysForBlobs(tx) ? this.rankOfNew(tx) : LOWEST_RANK;
     this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), rank);
-    // Making room may have evicted the old transaction itself. Then removing it frees nothing more.
+    // The call above counted on the slots of the transaction that is being replaced. If it has evicted that very
+    // transaction, it has counted them twice, so make room again.
     if (old !== undefined && !this.drop(hashOf(old), replaced(hash))) this.makeRoom(slotsOf(tx), rank);
     this.lineUp(this.insert(tx, account.nonce));
     for (const listener of this.listeners) listener(tx);
