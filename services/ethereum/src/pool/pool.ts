@@ -166,7 +166,9 @@ export class TransactionPool {
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
     const rank = isNext && this.paysForBlobs(tx) ? this.rankOfNew(tx) : LOWEST_RANK;
     this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), rank);
-    if (old !== undefined) this.remove(old, replaced(hash));
+    // The call above counted on the slots of the transaction that is being replaced. If it has evicted that very
+    // transaction, it has counted them twice, so make room again.
+    if (old !== undefined && !this.drop(hashOf(old), replaced(hash))) this.makeRoom(slotsOf(tx), rank);
     this.lineUp(this.insert(tx, account.nonce));
     for (const listener of this.listeners) listener(tx);
     return hash;
@@ -199,6 +201,11 @@ export class TransactionPool {
     let next = nonce;
     while (queue?.byNonce.has(next) === true) next++;
     return next;
+  }
+
+  /** Like {@link nextNonce}, but reads the account itself, so that a block which arrives meanwhile is counted too. */
+  async pendingNonce(address: Address): Promise<bigint> {
+    return this.nextNonce(address, (await this.currentAccount(address)).nonce);
   }
 
   /** Returns all transactions by sender. Those in `queued` cannot run yet, because a lower nonce is missing. */
@@ -373,8 +380,9 @@ export class TransactionPool {
     if (this.options.freeGas !== true) return;
     let gasLeft = this.options.gasLimit();
     for (const tx of consecutive(queue)) {
-      if ((gasLeft -= tx.gasLimit) < 0n) return;
-      if (this.places.get(tx)! >= OUT_OF_LINE) this.places.set(tx, this.nextPlace++);
+      // A transaction can also lose its place, if an earlier one is replaced by a larger one.
+      const [isInShare, isInLine] = [(gasLeft -= tx.gasLimit) >= 0n, this.places.get(tx)! < OUT_OF_LINE];
+      if (isInShare !== isInLine) this.places.set(tx, this.nextPlace++ + (isInShare ? 0n : OUT_OF_LINE));
     }
   }
 
