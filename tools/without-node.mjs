@@ -17,6 +17,8 @@ const IMPORTERS = [
   "runtime/service",
   "runtime/storage",
 ];
+/** The third-party packages that need nothing from Node, and are bundled as they are. */
+const PORTABLE = new Set(["ipaddr.js"]);
 const SUPPLIED = new Set(["Buffer", "crc32", "getHeapStatistics"]);
 const SUPPLIER = "./apps/web/src/protocols/zookeeper/node-api.ts";
 
@@ -25,7 +27,8 @@ export const withoutNode = {
   setup({ onResolve, onLoad }) {
     const folders = IMPORTERS.map((folder) => path.resolve(folder, "src"));
     onResolve({ filter: /^[^.]/ }, ({ path: name, importer }) => {
-      if (name.startsWith("@quorate/") || !folders.some((each) => importer.startsWith(each))) return undefined;
+      if (name.startsWith("@quorate/") || PORTABLE.has(name)) return undefined;
+      if (!folders.some((each) => importer.startsWith(each))) return undefined;
       const place = isBuiltin(name) ? { namespace: "node" } : { external: true };
       return { path: name, sideEffects: false, ...place };
     });

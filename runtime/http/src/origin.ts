@@ -13,7 +13,7 @@ import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { TLSSocket } from "node:tls";
 
-import { isLoopback } from "@quorate/net";
+import { isLoopback, unmapped } from "@quorate/net";
 
 /**
  * Returns the reason for rejecting a request from another origin or for a foreign host, or undefined if the request is
@@ -38,7 +38,7 @@ export function foreignHost(
   { headers: { host }, socket }: IncomingMessage,
   hostNames: (() => readonly string[]) | undefined,
 ): string | undefined {
-  const local = (socket.localAddress ?? "").replace(/^::ffff:/, "");
+  const local = unmapped(socket.localAddress);
   const isAnyName = !isLoopback(local) && (hostNames === undefined || socket instanceof TLSSocket);
   // A request without a `Host` header is safe, because browsers always send one.
   const isOwn = host === undefined || isAnyName || isOwnName(host, hostNames);

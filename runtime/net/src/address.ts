@@ -69,6 +69,11 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** Removes the prefix with which an IPv6 socket reports an IPv4 peer: `::ffff:10.0.0.1` becomes `10.0.0.1`. */
+export function unmapped(address: string = ""): string {
+  return address.replace(/^::ffff:(?=\d+\.)/, "");
+}
+
 /** Whether only processes on this machine can reach a host. */
 export function isLoopback(host: string): boolean {
   if (host.startsWith(UNIX)) return true;

@@ -8,6 +8,7 @@ export {
   parseUrl,
   socketAddress,
   socketPath,
+  unmapped,
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
 export { openSslCipher } from "./cipher-names.ts";

@@ -148,6 +148,19 @@ test("the hosts of an IPv6 network share a limit, unless addresses are counted e
   assert.equal(new Set(hosts.map((host) => originOf(host, true))).size, 4);
 });
 
+test("an address's network does not depend on where its zeros are abbreviated, or on its zone", () => {
+  for (const [origin, ...hosts] of [
+    ["fd00:0:0:1", "fd00::1:a:b:c:d", "fd00::1:a:b:c:e", "fd00:0:0:1::1"],
+    ["fd00:0:0:2", "fd00::2:a:b:c:d"],
+    ["0:0:0:0", "::1", "::"],
+    ["fe80:0:0:0", "fe80::1%eth0.5", "fe80::2%br-0"],
+    ["10.0.0.1", "10.0.0.1", "::ffff:10.0.0.1"],
+    ["", undefined],
+  ]) {
+    for (const host of hosts) assert.equal(originOf(host), origin, host);
+  }
+});
+
 test("close drains connections, and destroys them after the timeout", async () => {
   const drained: string[] = [];
   const { port, connect } = await echo({

@@ -16,7 +16,8 @@ import { createServer as createTlsServer, type Server as TlsServer, type TlsOpti
 import { invariant } from "@quorate/kernel";
 
 import { lostAuthority, watchExpiry } from "./accepted-certificate.ts";
-import { type Address, formatAddress } from "./address.ts";
+import { type Address, formatAddress, unmapped } from "./address.ts";
+import { parseIp } from "./ip.ts";
 import { connectionDescriptors } from "./descriptors.ts";
 import { bind, type Listener } from "./listener.ts";
 import type { PeerWarnings } from "./peer-warnings.ts";
@@ -208,7 +209,7 @@ export class Port {
     tcp.on("error", () => tcp.destroy());
     tcp.setKeepAlive(true, KEEPALIVE_MS);
     // Read the remote address now, because it is no longer available once the connection has closed.
-    const network = originOf(tcp.remoteAddress ?? "", this.limits.exactAddresses);
+    const network = originOf(tcp.remoteAddress, this.limits.exactAddresses);
     if (!this.makeRoom(network)) {
       this.refused++;
       this.warn(endpoint(tcp), "refused: too many connections");
@@ -328,13 +329,10 @@ export class Port {
  * Returns the key under which a client's connections are counted: its IPv4 address, or the first 64 bits of its IPv6
  * address, because one client may own a whole /64 network.
  */
-export function originOf(address: string, isExact: boolean): string {
-  if (isExact || address.includes(".")) return address;
-  const [head = "", tail = ""] = address.split("::");
-  const front = head.split(":");
-  const missing = Math.max(0, 8 - front.length - tail.split(":").length);
-  const zeros = Array.from({ length: missing }, () => "0");
-  return [...front, ...zeros, tail].slice(0, 4).join(":");
+export function originOf(address: string | undefined, isExact: boolean = false): string {
+  const host = unmapped(address);
+  const ip = isExact || !host.includes(":") ? undefined : parseIp(host);
+  return ip?.toNormalizedString().split(":", 4).join(":") ?? host;
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   openSslCipher,
   type RenewableOptions,
   resolver,
+  unmapped,
 } from "@quorate/net";
 
 import type { EtcdOptions } from "./options.ts";
@@ -106,7 +107,7 @@ function allowedNames(
  * Returns the reason for a refusal, or undefined. A certificate without Subject Alternative Names always passes.
  */
 async function addressFault(certificate: X509Certificate, remote: string): Promise<string | undefined> {
-  const address = remote.replace(/^::ffff:(?=\d+\.)/, "");
+  const address = unmapped(remote);
   const all = certificate.subjectAltName ?? "";
   if (!/(^|, )(DNS|IP Address):/.test(all) || isIssuedTo(certificate, address)) return undefined;
   const names = Array.from(all.matchAll(/(?:^|, )DNS:([^,*]+)/g), ([, name]) => name!);

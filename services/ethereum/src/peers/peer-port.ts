@@ -24,6 +24,7 @@ import {
   type PortTls,
   RenewableTls,
   resolver,
+  unmapped,
 } from "@quorate/net";
 import { selfSigned } from "@quorate/net/self-signed";
 
@@ -122,7 +123,11 @@ export class PeerPort {
   /** Looks up the machine of a listed peer, whose connections are then accepted ahead of strangers'. */
   expect({ address }: ListedPeer): void {
     const { host } = parseAddress(address)!;
-    const note = (found: readonly string[]) => this.listedOrigins.set(host, found.map(originOfHost));
+    const note = (found: readonly string[]) =>
+      this.listedOrigins.set(
+        host,
+        found.map((ip) => originOf(ip)),
+      );
     // A name that does not resolve is reported when it is dialled.
     resolver.addressesOf(host).then(note, () => {});
   }
@@ -175,7 +180,7 @@ export class PeerPort {
   private greet(socket: TLSSocket, { address, key }: ListedPeer, onWelcome: () => void): void {
     const { chain, signer, onLink } = this.options;
     const expected = key ?? "";
-    const origin = originOfHost(socket.remoteAddress);
+    const origin = originOf(socket.remoteAddress);
     const connection: Connection = new Connection(socket, origin, {
       messageBytes: HANDSHAKE_BYTES,
       budget: this.budgets.dialled,
@@ -202,7 +207,7 @@ export class PeerPort {
 
   private onConnection(incoming: Incoming): void {
     const { socket } = incoming;
-    const [remote, origin] = [remoteOf(socket), originOfHost(socket.remoteAddress)];
+    const [remote, origin] = [remoteOf(socket), originOf(socket.remoteAddress)];
     const budget = this.budgetOf(origin);
     const begin = (): boolean => {
       budget.charge(ACCEPT_MS);
@@ -219,7 +224,7 @@ export class PeerPort {
 
   private onSecure(socket: TLSSocket): void {
     socket.on("error", () => socket.destroy());
-    const origin = originOfHost(socket.remoteAddress);
+    const origin = originOf(socket.remoteAddress);
     let hasHello = false;
     const connection: Connection = new Connection(socket, origin, {
       messageBytes: HANDSHAKE_BYTES,
@@ -252,7 +257,7 @@ export class PeerPort {
     if (socket.destroyed) return;
     this.accepted.get(remote)?.handshakeDone();
     connection.send(encode(ANSWER, { type: "welcome", signature }));
-    onLink({ ...credentials, connection, address, origin: originOfHost(socket.remoteAddress) });
+    onLink({ ...credentials, connection, address, origin: originOf(socket.remoteAddress) });
   }
 
   private faultOf(socket: TLSSocket, { chain, run, expected, key, signature }: Hello): Refusal | undefined {
@@ -276,16 +281,8 @@ export class PeerPort {
   }
 }
 
-function plainHost(host: string = ""): string {
-  return host.replace(/^::ffff:/, "");
-}
-
-function originOfHost(host: string | undefined): string {
-  return originOf(plainHost(host), false);
-}
-
 export function remoteOf({ remoteAddress, remotePort = 0 }: Incoming["socket"]): NodeId {
-  return formatAddress({ host: plainHost(remoteAddress), port: remotePort });
+  return formatAddress({ host: unmapped(remoteAddress), port: remotePort });
 }
 
 /**
@@ -294,7 +291,7 @@ export function remoteOf({ remoteAddress, remotePort = 0 }: Incoming["socket"]):
  * hosts differ, as behind NAT, the name is the connection's remote address.
  */
 async function nameOf(claimed: string, socket: TLSSocket): Promise<NodeId> {
-  const [remote, host] = [remoteOf(socket), plainHost(socket.remoteAddress)];
+  const [remote, host] = [remoteOf(socket), unmapped(socket.remoteAddress)];
   if (!isHostAndPort(claimed)) return remote;
   const found = await resolver.addressesOf(parseAddress(claimed)!.host).catch(() => []);
   return found.some((each) => each === host || (isLoopback(each) && isLoopback(host))) ? claimed : remote;

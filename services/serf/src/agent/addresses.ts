@@ -7,6 +7,7 @@ import os from "node:os";
 
 import type { Address as GossipAddress, JoinFailure } from "@quorate/gossip";
 import { type Address, resolver } from "@quorate/net";
+import { parseIp } from "@quorate/net/ip";
 
 import { addressOf, ipBytes } from "../wire/address.ts";
 import { AgentError } from "./files.ts";
@@ -78,7 +79,7 @@ function outsideAddress(wildcard: string): string {
   const family = wildcard === "::" ? "IPv6" : "IPv4";
   const all = Object.values(os.networkInterfaces())
     .flatMap((each) => each ?? [])
-    .filter((each) => each.family === family && !each.internal && !isLinkLocal(each.address))
+    .filter((each) => each.family === family && !each.internal && parseIp(each.address)?.range() !== "linkLocal")
     .map(({ address }) => address);
   const found = all.find(isPrivate) ?? all[0];
   if (found === undefined) {
@@ -88,11 +89,5 @@ function outsideAddress(wildcard: string): string {
 }
 
 function isPrivate(address: string): boolean {
-  return /^(?:10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd])/i.test(
-    address,
-  );
-}
-
-function isLinkLocal(address: string): boolean {
-  return /^(?:169\.254\.|fe[89ab])/i.test(address);
+  return ["private", "carrierGradeNat", "uniqueLocal"].includes(parseIp(address)?.range() ?? "");
 }

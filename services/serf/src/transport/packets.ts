@@ -6,7 +6,7 @@ import { isIP, isIPv4 } from "node:net";
 
 import type { Packet, Part } from "@quorate/gossip";
 import type { NodeId } from "@quorate/kernel";
-import { type Address, formatAddress, ListenError, parseAddress, type PeerWarnings } from "@quorate/net";
+import { type Address, formatAddress, ListenError, parseAddress, type PeerWarnings, unmapped } from "@quorate/net";
 
 import { decodePacket, encodePacket, type PacketLayers } from "../wire/packet.ts";
 import type { TransportCounters } from "./counters.ts";
@@ -101,8 +101,7 @@ export class PacketPort {
     const { counters, warnings, layers, onPacket } = this.options;
     counters.packetsReceived++;
     counters.packetBytesReceived += datagram.length;
-    const host = address.startsWith(MAPPED) ? address.slice(MAPPED.length) : address;
-    const from = formatAddress({ host, port });
+    const from = formatAddress({ host: unmapped(address), port });
     const parts: Part[] = [];
     decodePacket(datagram, layers.keyring, {
       part: (part) => parts.push(part),

@@ -12,7 +12,8 @@ import type { Address } from "@quorate/net";
 
 import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
-import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { isAllowed } from "../state/acl-check.ts";
+import { type Identity, Permission } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
 import type { StoreResult } from "../state/results.ts";

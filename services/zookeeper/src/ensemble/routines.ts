@@ -10,6 +10,7 @@
 
 import type { IncomingMessage } from "node:http";
 
+import { unmapped } from "@quorate/net";
 import { members } from "@quorate/consensus";
 import { type Group, HostError, type PeerLogin } from "@quorate/host";
 import { type HttpResponse, json, type Route } from "@quorate/http";
@@ -152,7 +153,7 @@ export class Routines {
     if (line === undefined || !hasValidAddresses(line) || serverId(name) !== line.id) {
       return json(400, { error: "an announcement needs the name and the line of a server" });
     }
-    const from = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const from = unmapped(socket.remoteAddress);
     this.exclusively(() => this.admit(name, line, from));
     return json(202, {});
   }

@@ -5,6 +5,7 @@
 
 import { Buffer } from "node:buffer";
 
+import { unmapped } from "@quorate/net";
 import { ValueLost } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
@@ -117,7 +118,7 @@ export class Connection {
     this.total = total;
     this.traffic = new ConnectionTraffic(total);
     this.outlet = outlet;
-    this.from = outlet.from.replace(/^::ffff:/, "");
+    this.from = unmapped(outlet.from);
     this.identification = identification;
     this.settings = settings;
   }

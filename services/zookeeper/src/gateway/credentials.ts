@@ -5,6 +5,8 @@ import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
+import { unmapped } from "@quorate/net";
+
 import { type Identity, SUPER } from "../state/acl.ts";
 import { inFull } from "../state/ip-addresses.ts";
 
@@ -53,7 +55,7 @@ export function authenticate(
 
 /** Identities that a connection has without a request: its address, and the subject of a verified certificate. */
 export function connectionIdentities(socket: Socket): readonly Identity[] {
-  const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+  const address = unmapped(socket.remoteAddress);
   const forms = new Set([address, inFull(address)]);
   const identities = Array.from(forms, (form) => ({ scheme: "ip", id: form }));
   if (!(socket instanceof TLSSocket) || !socket.authorized) return identities;

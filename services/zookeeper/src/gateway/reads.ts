@@ -7,7 +7,8 @@ import { MalformedInput } from "@quorate/kernel";
 
 import type { JuteReader } from "../wire/reader.ts";
 import type { JuteWriter } from "../wire/writer.ts";
-import { type Acl, type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { isAllowed } from "../state/acl-check.ts";
+import { type Acl, type Identity, Permission } from "../state/acl.ts";
 import { type DataTree, EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import { Int, Long } from "../state/node-table.ts";

@@ -7,7 +7,8 @@
 import { SharedBudget } from "@quorate/net";
 
 import { Range } from "../distribution.ts";
-import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { isAllowed } from "../state/acl-check.ts";
+import { type Identity, Permission } from "../state/acl.ts";
 import { EventType, type TreeEvent } from "../state/data-tree.ts";
 import { parentOf } from "../state/paths.ts";
 import type { SessionId } from "../state/session-id.ts";

@@ -19,7 +19,8 @@ import {
 } from "@quorate/service";
 import type { Change, Details, Entry, Listing, LockListing } from "@quorate/service/things";
 
-import { type AclEntry, isAllowed, Permission } from "../state/acl.ts";
+import { isAllowed } from "../state/acl-check.ts";
+import { type AclEntry, Permission } from "../state/acl.ts";
 import { type DataTree, EventType } from "../state/data-tree.ts";
 import { Int } from "../state/node-table.ts";
 import { childOf, nameOf } from "../state/paths.ts";

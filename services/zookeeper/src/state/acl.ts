@@ -26,23 +26,6 @@ export const READ_ACL: Acl = [{ permissions: Permission.read, scheme: "world", i
 /** The administrator's scheme: every list grants this identity all permissions. */
 export const SUPER = "super";
 
-/** Whether `acl` grants one of `permissions` to a connection with these identities. */
-export function isAllowed(
-  acl: Acl,
-  permissions: number,
-  holder: { readonly identities: readonly Identity[] },
-): boolean {
-  if (acl === OPEN_ACL || acl.length === 0) return true;
-  for (const entry of acl) {
-    if ((entry.permissions & permissions) !== 0 && entry.scheme === "world") return true;
-  }
-  const own = holder.identities;
-  if (own.some(({ scheme }) => scheme === SUPER)) return true;
-  return acl.some(
-    (entry) => (entry.permissions & permissions) !== 0 && own.some((identity) => matches(entry, identity)),
-  );
-}
-
 /**
  * Converts a client's list for storage. An `auth` entry is replaced by the connection's authenticated identities.
  * Returns undefined if an entry is invalid or the list is empty.
@@ -99,39 +82,4 @@ function isValidEntry(scheme: string, id: string): boolean {
     default:
       return false;
   }
-}
-
-function matches(entry: AclEntry, identity: Identity): boolean {
-  if (entry.scheme !== identity.scheme) return false;
-  // As in ZooKeeper, the SASL user `super` has the permissions of all other SASL users.
-  if (entry.scheme === "sasl" && identity.id === "super") return true;
-  return entry.scheme === "ip" ? isInRange(identity.id, entry.id) : entry.id === identity.id;
-}
-
-/** Whether an address lies in a range like `10.0.0.0/8`. */
-function isInRange(address: string, range: string): boolean {
-  const [network = "", bits] = range.split("/");
-  // Without a prefix length, compare the addresses as text. An IPv6 address still matches in its short and its full
-  // form, because a connection is given both forms as identities.
-  if (bits === undefined) return address === network;
-  const [own, wanted] = [addressBits(address), addressBits(network)];
-  return own.length === wanted.length && own.slice(0, +bits) === wanted.slice(0, +bits);
-}
-
-/** Returns an address as a string of zeros and ones. */
-function addressBits(address: string): string {
-  if (isIP(address) === 4) {
-    return address
-      .split(".")
-      .map((part) => (+part).toString(2).padStart(8, "0"))
-      .join("");
-  }
-  const [head = "", tail] = address.split("::");
-  const words = (text: string | undefined): string[] => text?.split(":").filter(Boolean) ?? [];
-  const before = words(head);
-  const after = words(tail);
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => "0");
-  return [...before, ...zeros, ...after]
-    .map((word) => Number.parseInt(word, 16).toString(2).padStart(16, "0"))
-    .join("");
 }

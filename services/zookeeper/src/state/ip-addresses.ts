@@ -4,16 +4,11 @@
  * shortest and the full form of its address, and an entry is converted to one of these forms before it enters the log.
  */
 
-import { isIPv6 } from "node:net";
+import { parseIp } from "@quorate/net/ip";
 
-/** Expands an IPv6 address to all eight groups, as Java writes it in access control lists. */
+/** Expands an IPv6 address to all eight groups, as Java writes it in access control lists. A zone is kept. */
 export function inFull(address: string): string {
-  const [head = "", tail] = address.split("::");
-  if (tail === undefined) return address;
-  const before = head.split(":").filter(Boolean);
-  const after = tail.split(":").filter(Boolean);
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => "0");
-  return [...before, ...zeros, ...after].join(":");
+  return address.replace(/^[^%]+/, (bare) => parseIp(bare)?.toNormalizedString() ?? bare);
 }
 
 /**
@@ -21,7 +16,5 @@ export function inFull(address: string): string {
  * addresses and invalid ids are unchanged.
  */
 export function inMatchingForm(id: string): string {
-  if (!isIPv6(id) || /[.%]/.test(id)) return id;
-  const shortest = new URL(`http://[${id}]`).hostname.slice(1, -1);
-  return id === shortest ? id : inFull(shortest);
+  return /[.%]/.test(id) || id === parseIp(id)?.toString() ? id : inFull(id);
 }

@@ -5,7 +5,8 @@
  */
 
 import type { JuteReader } from "../wire/reader.ts";
-import { type Identity, isAllowed, Permission, resolveAcl } from "./acl.ts";
+import { isAllowed } from "./acl-check.ts";
+import { type Identity, Permission, resolveAcl } from "./acl.ts";
 import type { DataTree, Moment } from "./data-tree.ts";
 import { Code } from "./errors.ts";
 import { Int, type Stat } from "./node-table.ts";
