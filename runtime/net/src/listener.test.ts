@@ -15,7 +15,7 @@ import { formatAddress, formatUrl, parseAddress, parseUrl, socketAddress } from 
 import { openSslCipher } from "./cipher-names.ts";
 import { listenersAt, netOptions } from "./listener.ts";
 import { Port, type PortTls } from "./port.ts";
-import { selfSigned } from "./self-signed.ts";
+import { selfSigned } from "./x509.ts";
 
 const ANY = { host: "127.0.0.1", port: 0 };
 
@@ -118,6 +118,18 @@ test("a self-signed certificate has its names and its end", async (t) => {
   assert.ok(certificate.verify(certificate.publicKey));
   const address = await echo(t, identity).listen(ANY);
   assert.equal(await ask(tls.connect({ ...address, ca: identity.cert })), "secure hello");
+});
+
+test("a certificate has the right bytes for an address with a zone or an embedded IPv4 address", () => {
+  const { cert } = selfSigned("test", ["::ffff:10.0.0.1", "fe80::%br-0"], new Date("2049-12-31"));
+  const { subjectAltName } = new X509Certificate(cert);
+  assert.equal(subjectAltName, "IP Address:0:0:0:0:0:FFFF:A00:1, IP Address:FE80:0:0:0:0:0:0:0");
+});
+
+test("a self-signed certificate without hosts names only its organization", () => {
+  const until = new Date("9999-01-01");
+  const { subject, subjectAltName, validTo } = new X509Certificate(selfSigned("test", [], until).cert);
+  assert.deepEqual([subject, subjectAltName, Date.parse(validTo)], ["O=test", undefined, until.getTime()]);
 });
 
 test("cipher suites have the names of OpenSSL", () => {

@@ -9,7 +9,7 @@ import { resolveSettings, wholeNumber } from "@quorate/server/settings";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { AUTHORITY, CertificateDirectory } from "./directory.ts";
-import type { Holder } from "./x509.ts";
+import type { Holder } from "@quorate/net/x509";
 
 export interface CertsFlags {
   readonly dir: string;

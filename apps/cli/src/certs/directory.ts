@@ -7,14 +7,14 @@
  * Each holder gets a directory with the same file names, so that all hosts can use the same settings.
  */
 
-import { createPrivateKey, type KeyObject, randomBytes, X509Certificate } from "node:crypto";
+import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
+import { type Authority, type Holder, issue, newAuthority, newKey, pemOf, reissue } from "@quorate/net/x509";
 import { readIdentity } from "@quorate/server/settings";
 
 import { CliError } from "../errors.ts";
-import { type Authority, type Holder, issue, newAuthority, newKey, reissue } from "./x509.ts";
 
 export const AUTHORITY = "authority";
 const SECRET = 0o600;
@@ -141,10 +141,6 @@ export class CertificateDirectory {
 /** Writes a file that must not exist yet. */
 function writeNew(file: string, text: string, mode: number): void {
   fs.writeFileSync(file, text, { flag: "wx", mode, flush: true });
-}
-
-function pemOf(key: KeyObject): string {
-  return key.export({ type: "pkcs8", format: "pem" }).toString();
 }
 
 function parsed(content: Buffer): X509Certificate | undefined {

@@ -86,7 +86,7 @@ async function choose(options: EtcdOptions, side: Side, urls: readonly ServerUrl
   const years = options.number("self-signed-cert-validity") ?? 1;
   if (years < 1 || years > 1000) throw usage("--self-signed-cert-validity must be 1 to 1000 years");
   const hosts = urls.map((url) => (socketPath(url) === undefined ? url.host : "localhost"));
-  const { selfSigned } = await import("@quorate/net/self-signed");
+  const { selfSigned } = await import("@quorate/net/x509");
   const { cert, key } = selfSigned("etcd", [...new Set(hosts)], new Date(Date.now() + years * YEAR_MS));
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Remove the old certificate first and write the new one last, so that a crash cannot leave a certificate next to the

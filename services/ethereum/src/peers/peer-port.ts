@@ -26,7 +26,6 @@ import {
   resolver,
   unmapped,
 } from "@quorate/net";
-import { selfSigned } from "@quorate/net/self-signed";
 
 import { Budget } from "./budget.ts";
 import { Connection } from "./connection.ts";
@@ -98,7 +97,7 @@ export class PeerPort {
   };
 
   constructor(options: PeerPortOptions) {
-    const { tls = selfSigned("Quorate", [], NEVER), warnings } = options;
+    const { tls = {}, warnings } = options;
     this.options = options;
     this.tls = tls instanceof RenewableTls ? tls : new RenewableTls(tls);
     this.port = new Port({
@@ -115,8 +114,12 @@ export class PeerPort {
     });
   }
 
-  /** @throws ListenError */
-  listen(address: Address): Promise<Address> {
+  /** Call this before {@link dial}, because it also makes up the certificate if one is needed. @throws ListenError */
+  async listen(address: Address): Promise<Address> {
+    if (this.options.tls === undefined) {
+      const { selfSigned } = await import("@quorate/net/x509");
+      this.tls.renew(selfSigned("Quorate", [], NEVER));
+    }
     return this.port.listen(address);
   }
 

@@ -1,6 +1,9 @@
 /**
  * Creates X.509 certificates (RFC 5280) with ECDSA keys on the curve P-256, which every TLS client supports. The
  * library encodes the fields, and Node's `crypto` makes the keys and signatures.
+ *
+ * The library is slow to load, so code that runs at the start of a node must get this file with `import()`, and only
+ * when it has a certificate to write.
  */
 
 import {
@@ -12,10 +15,11 @@ import {
   sign,
   X509Certificate,
 } from "node:crypto";
-import { isIP } from "node:net";
 
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
+
+import { parseIp } from "./ip.ts";
 
 /** A certificate authority (CA): its own certificate, and the private key with which it signs others. */
 export interface Authority {
@@ -41,10 +45,15 @@ const AUTHORITY_DAYS = 3650;
 /** A certificate is valid from this long before its creation, so that a host whose clock is slow accepts it at once. */
 const BACKDATE_MS = 3_600_000;
 const COMMON_NAME = "2.5.4.3";
+const ORGANIZATION = "2.5.4.10";
 const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 
 export function newKey(): KeyObject {
   return generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
+}
+
+export function pemOf(key: KeyObject): string {
+  return key.export({ type: "pkcs8", format: "pem" }).toString();
 }
 
 /** Creates an authority that is valid for ten years. */
@@ -71,9 +80,6 @@ export function issue(
   days: number,
 ): X509Certificate {
   const purposes = [...(isServer ? [x509.id_kp_serverAuth] : []), x509.id_kp_clientAuth];
-  const names = hosts.map((host) => {
-    return new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: host });
-  });
   // Strict clients, such as Python 3.13, reject a certificate that does not identify its authority's key.
   const keyIdentifier = new x509.KeyIdentifier(keyIdOf(authority.key));
   const extensions = new x509.Extensions([
@@ -81,10 +87,8 @@ export function issue(
     critical(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature)),
     extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(purposes)),
     extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
+    ...alternativeNames(hosts),
   ]);
-  if (names.length > 0) {
-    extensions.push(extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)));
-  }
   const contents = { subject: nameOf(name), subjectPublicKeyInfo: publicPartOf(key), extensions };
   return signedBy(authority, contents, days);
 }
@@ -92,6 +96,23 @@ export function issue(
 /** Issues a certificate with the same names, rights and public key as `former`, valid for `days` from now. */
 export function reissue(authority: Authority, former: X509Certificate, days: number): X509Certificate {
   return signedBy(authority, fieldsOf(former), days);
+}
+
+/**
+ * Returns a self-signed certificate and its new key, in PEM. It allows encryption, but proves no identity. It has no
+ * common name, so that nobody takes it for a user's.
+ * @param hosts - DNS names and IP addresses.
+ */
+export function selfSigned(
+  organization: string,
+  hosts: readonly string[],
+  until: Date,
+): { readonly cert: string; readonly key: string } {
+  const key = newKey();
+  const subject = nameOf(organization, ORGANIZATION);
+  const extensions = new x509.Extensions(alternativeNames(hosts));
+  const contents = { subject, subjectPublicKeyInfo: publicPartOf(key), extensions };
+  return { cert: signed(contents, subject, key, until.getTime()).toString(), key: pemOf(key) };
 }
 
 function signedBy({ certificate, key }: Authority, contents: Contents, days: number): X509Certificate {
@@ -117,7 +138,8 @@ function signed(
     }),
     subject,
     subjectPublicKeyInfo,
-    ...(extensions && { extensions }),
+    // RFC 5280 §4.1 does not allow an empty list of extensions.
+    ...(extensions !== undefined && extensions.length > 0 && { extensions }),
   });
   const signature = sign("sha256", Buffer.from(AsnConvert.serialize(tbsCertificate)), issuerKey);
   const certificate = new x509.Certificate({
@@ -137,10 +159,20 @@ function inWholeSeconds(timeMs: number): Date {
   return new Date(timeMs - (timeMs % 1000));
 }
 
-function nameOf(commonName: string): x509.Name {
-  const value = new x509.AttributeValue({ utf8String: commonName });
-  const attribute = new x509.AttributeTypeAndValue({ type: COMMON_NAME, value });
+function nameOf(text: string, type: string = COMMON_NAME): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: text });
+  const attribute = new x509.AttributeTypeAndValue({ type, value });
   return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
+}
+
+/** Returns the subjectAltName extension for these hosts, or no extension if there are none. */
+function alternativeNames(hosts: readonly string[]): x509.Extension[] {
+  const names = hosts.map((host) => {
+    // The library needs an IPv6 address in hexadecimal groups, without a zone or an embedded IPv4 address.
+    const iPAddress = parseIp(host)?.toString();
+    return new x509.GeneralName(iPAddress === undefined ? { dNSName: host } : { iPAddress });
+  });
+  return names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))];
 }
 
 function publicPartOf(key: KeyObject): x509.SubjectPublicKeyInfo {
