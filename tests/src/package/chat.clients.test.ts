@@ -7,10 +7,11 @@ import path from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
-import { atEnd } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
+import { build } from "esbuild";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -192,6 +193,19 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     process.exit();`,
   );
   assert.equal(await installed.succeeds("node requests.mjs"), "true [ 2, 1 ] [ 'near' ]\n");
+});
+
+test("the adapter works in a bundle that has no node_modules beside it", async (t) => {
+  const contents = `import { Mesh } from "quorate/mesh";
+    import { createAdapter } from "quorate/socket.io";
+    import { Server } from "socket.io";
+    Mesh.join({ name: "a", listen: "127.0.0.1:0" }).then(async (mesh) => {
+      console.log(await new Server({ adapter: createAdapter(mesh) }).fetchSockets());
+      process.exit();
+    });`;
+  const outfile = path.join(temporaryDirectory(t), "server.cjs");
+  await build({ stdin: { contents, resolveDir: installed.directory }, outfile, bundle: true, platform: "node" });
+  assert.equal(await installed.succeeds(`node ${outfile}`), "[]\n");
 });
 
 test("the adapter fits Socket.IO's types", async () => {

@@ -120,6 +120,37 @@ test("forgetting a server that has gone keeps the incomplete message of another"
   assert.equal(receiver.decode(second!)?.from, sender.id);
 });
 
+test("a broadcast reaches the instance's own clients before the caller's next statement takes effect", async (t) => {
+  const { near } = await twoServers(t);
+  const client = await connect(t, near);
+  const events: unknown[] = [];
+  client.on("e", (value) => events.push(value));
+  const socket = near.sockets.sockets.get(client.id!)!;
+  near.emit("e", "game over");
+  socket.emit("e", "goodbye");
+  socket.disconnect();
+  await next(client, "disconnect");
+  assert.deepEqual(events, ["game over", "goodbye"]);
+});
+
+test("a broadcast of a value that JSON cannot express throws to its caller", async (t) => {
+  const { near } = await twoServers(t);
+  assert.throws(() => near.emit("e", 1n), TypeError);
+});
+
+test("a request may take longer than five seconds if timeoutMs allows it", async (t) => {
+  const { near, far } = await twoServers(t, 60_000);
+  const asked = new Promise<(answer: string) => void>((resolve) => far.on("slow", resolve));
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const answers = near.serverSideEmitWithAck("slow");
+  // Let only microtasks run before the real timers return, because the mesh needs them.
+  await new Promise((resolve) => process.nextTick(resolve));
+  t.mock.timers.tick(6000);
+  t.mock.timers.reset();
+  (await asked)("late");
+  assert.deepEqual(await answers, ["late"]);
+});
+
 test("a broadcast leaves out the excepted clients of another instance", async (t) => {
   const { near, far } = await twoServers(t);
   const client = await connect(t, far);

@@ -1,6 +1,7 @@
 /**
  * A Socket.IO adapter that connects the instances of a server through a mesh. Like the Redis adapter, it extends the
  * in-memory adapter: each call takes effect on this instance, and a message makes the other instances do the same.
+ * Decision 0060 explains why it does not extend Socket.IO's `ClusterAdapter`.
  */
 
 import { checkTimeout, QuorateError } from "@quorate/calls";
