@@ -4,6 +4,7 @@
  * - layers: packages depend downwards only, and manifests, tsconfig references and imports agree;
  * - the folders of the host import each other in one direction only;
  * - pure packages (kernel, protocols, lab) never import `node:*`;
+ * - the product recognises errors with `isError`;
  * - no chain of more than three classes (class-depth.mjs);
  * - every workspace has a README with an example; the root has the standard files;
  * - the project names no registry host and no path of one machine;
@@ -62,12 +63,12 @@ const LAYERS = {
     // The Socket.IO adapter checks the version of its optional package with this.
     "runtime/service",
   ],
-  "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
+  "runtime/service": ["kernel", "protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],
   "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
   // The transaction service's key spaces are etcd stores.
   "services/transactions": ["kernel", "lab", "protocols/*", "runtime/*", "services/etcd"],
-  "runtime/http": ["runtime/net"],
+  "runtime/http": ["kernel", "runtime/net"],
   "apps/server": ["kernel", "protocols/consensus", "runtime/*", "services/*", "apps/web"],
   "apps/web": [
     "kernel",
@@ -219,6 +220,9 @@ function checkImports(directory, declared, forTests) {
       }
     }
     if (pure && !isTest && /from "node:/.test(text)) problem(file, "is pure and imports node:*");
+    if (!isTest && !/^(bench|testkit|tests)$/.test(directory) && !file.endsWith("thrown.ts")) {
+      if (/instanceof Error\b/.test(text)) problem(file, "must use isError, because instanceof Error fails in Jest");
+    }
   }
 }
 

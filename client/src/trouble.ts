@@ -1,5 +1,6 @@
 /** Reports the problems that have no call to reject, because they happen in the background. */
 
+import { isError } from "@quorate/kernel";
 import type { QuorateError } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
@@ -38,5 +39,5 @@ export class Trouble {
 
 /** Whether an error only says that work has obeyed its signal. Node's functions wrap the signal's reason in an AbortError. */
 export function isAbortOf(signal: AbortSignal, error: unknown): boolean {
-  return signal.aborted && (error === signal.reason || (error instanceof Error && error.cause === signal.reason));
+  return signal.aborted && (error === signal.reason || (isError(error) && error.cause === signal.reason));
 }

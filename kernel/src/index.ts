@@ -61,3 +61,4 @@ export {
   synchronous,
   withSynchronous,
 } from "./synchronous.ts";
+export { asError, isError, messageOf } from "./thrown.ts";

@@ -3,6 +3,7 @@
  * `quorate: `; only bugs are printed with a stack. In a terminal, a second line points to the troubleshooting page.
  */
 
+import { isError } from "@quorate/kernel";
 import { helpAt, QuorateError } from "@quorate/calls";
 import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { canonicalFlags } from "@quorate/serf/flags";
@@ -61,13 +62,13 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
     if (error.fault.code !== "reported") terminal.warn(`quorate: ${reasonOf(error)}`);
     return error.status;
   }
-  if (error instanceof QuorateError || (error instanceof Error && EXPECTED.has(error.name))) {
+  if (error instanceof QuorateError || (isError(error) && EXPECTED.has(error.name))) {
     terminal.warn(`quorate: ${reasonOf(error)}`);
     return isWrongSetting(error) ? EXIT.usage : EXIT.failed;
   }
   // The lab throws these errors for a mistake in a user's protocol. Compare their names, because an error from a worker
   // thread loses its class.
-  if (error instanceof Error && ["RunError", "AsyncCallbackError"].includes(error.name)) {
+  if (isError(error) && ["RunError", "AsyncCallbackError"].includes(error.name)) {
     terminal.warn(`quorate: ${reasonOf(error)}`);
     return EXIT.usage;
   }
@@ -75,7 +76,7 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
     terminal.warn(`quorate: cannot use ${error.path}: ${error.message}`);
     return EXIT.failed;
   }
-  const stack = error instanceof Error ? error.stack : String(error);
+  const stack = isError(error) ? error.stack : String(error);
   terminal.warn(`quorate: internal error: ${stack ?? "unknown"}`);
   return EXIT.bug;
 }
@@ -86,7 +87,7 @@ function helpFor(error: unknown, status: ExitStatus): string | undefined {
   const code = isCliError(error) ? error.fault.code : undefined;
   if (status === EXIT.usage || code === "reported") return undefined;
   if (code === "unreachable") return helpAt("no-answer-from-the-cluster");
-  if (error instanceof Error && EXPECTED.has(error.name)) return helpAt("a-node-does-not-start");
+  if (isError(error) && EXPECTED.has(error.name)) return helpAt("a-node-does-not-start");
   return helpAt(`exit-status-${status}`);
 }
 
@@ -95,7 +96,7 @@ function helpFor(error: unknown, status: ExitStatus): string | undefined {
  * See tools/bundle.mjs.
  */
 function isCliError(error: unknown): error is CliError {
-  return error instanceof Error && error.name === "CliError";
+  return isError(error) && error.name === "CliError";
 }
 
 /** Whether the error is a ServerError about an invalid, missing or unknown setting. */
@@ -105,7 +106,7 @@ function isWrongSetting(error: Error & { readonly data?: { readonly code?: unkno
 
 /** Whether the error is a file system error about a path. The user chose that path, so this is not a bug. */
 function isFileError(error: unknown): error is NodeJS.ErrnoException & { path: string } {
-  return error instanceof Error && "syscall" in error && "path" in error;
+  return isError(error) && "syscall" in error && "path" in error;
 }
 
 /**

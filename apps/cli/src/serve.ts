@@ -1,5 +1,6 @@
 /** `quorate serve`: runs one node until it is stopped. */
 
+import { isError } from "@quorate/kernel";
 import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
@@ -183,7 +184,7 @@ export function isRecoverable(error: unknown): boolean {
   // A node that stopped itself because of a bug can be restarted. Its data is intact, and its log has the stack trace.
   const hasStopped = error instanceof ServerError && error.data.code === "node";
   const isExpected = cause instanceof StorageError || cause instanceof HostError;
-  const isBug = hasStopped && cause instanceof Error && !isExpected;
+  const isBug = hasStopped && isError(cause) && !isExpected;
   return isDiskFault || isBug || cause instanceof ListenError;
 }
 

@@ -13,6 +13,7 @@ import {
   freeze,
   invariant,
   InvariantViolation,
+  isError,
   type NodeId,
   type Position,
   type Process,
@@ -120,7 +121,7 @@ export function runStep<V extends Vocabulary, P extends Process<V>>(
   try {
     step.run(event);
   } catch (error) {
-    if (!(error instanceof Error) || error instanceof AsyncCallbackError) throw error;
+    if (!isError(error) || error instanceof AsyncCallbackError) throw error;
     failure = error instanceof InvariantViolation ? error.message : `${error.name}: ${error.message}`;
   }
   return step.result(failure);

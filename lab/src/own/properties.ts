@@ -4,6 +4,7 @@ import {
   type Broken,
   copy,
   fingerprint,
+  isError,
   isProcess,
   type NodeId,
   plainText,
@@ -57,7 +58,7 @@ export function called<T>(name: string, call: () => T): T {
     result = call();
   } catch (error) {
     // The first frame of the stack shows the user's line. The others are in the lab.
-    const reason = error instanceof Error ? error.stack?.split("\n", 2).join(" ") : undefined;
+    const reason = isError(error) ? error.stack?.split("\n", 2).join(" ") : undefined;
     throw new RunError(`"${name}" has thrown ${reason ?? String(error)}`, { cause: error });
   }
   return synchronous(result, {}, name);

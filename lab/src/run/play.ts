@@ -11,6 +11,7 @@ import {
   type Broken,
   InvariantChecker,
   InvariantViolation,
+  messageOf,
   type NodeId,
   type Process,
   Random,
@@ -444,7 +445,7 @@ export class Play {
   private stopped(error: unknown): void {
     if (error instanceof AsyncCallbackError) throw error;
     const node = this.simulation.failed ?? "a node";
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     if (!(error instanceof InvariantViolation) && this.simulation.failed === undefined) throw error;
     const claim = /^((?:[a-z]+-)?[A-Z]+\d+): /.exec(text)?.[1] ?? "stops";
     this.found(claim, `${node} stops: ${text}`);

@@ -17,7 +17,7 @@
  * ```
  */
 
-import { InvariantViolation, type Process, type Vocabulary } from "@quorate/kernel";
+import { InvariantViolation, messageOf, type Process, type Vocabulary } from "@quorate/kernel";
 
 import { perform } from "./commands.ts";
 import type { ScriptAdapter } from "./script-adapter.ts";
@@ -57,7 +57,7 @@ export function replay<V extends Vocabulary, P extends Process<V>>(
       written.push(...runLine(simulation, line));
     } catch (error) {
       if (error instanceof ScriptError) throw error;
-      throw new ScriptError(i + 1, error instanceof Error ? error.message : String(error));
+      throw new ScriptError(i + 1, messageOf(error));
     }
   }
   return { text: written.join("\n"), alarms: simulation.trace.alarms };

@@ -9,7 +9,7 @@
 
 import { QuorateError } from "@quorate/calls";
 import type { Applied, ExternalState, PendingDigest, SnapshotSink, StateMachine } from "@quorate/consensus";
-import { type Codec, crc32c, decode, invariant, uint } from "@quorate/kernel";
+import { type Codec, crc32c, decode, invariant, messageOf, uint } from "@quorate/kernel";
 
 import { commandCodec, type Contents, type Control, readControl, REFUSED } from "./control.ts";
 import { type Caller, type CommandJob, isThenable, Jobs } from "./jobs.ts";
@@ -369,7 +369,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
 
   fail(cause: unknown, where: string): void {
     if (this.failure !== undefined) return;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     this.failure = new Error(`the state machine has failed${where}: ${reason}`, { cause });
     this.jobs.isStopped = true;
     this.listener?.onFailure(this.failure);

@@ -1,7 +1,7 @@
 /** The state machine that an application passes to `replicate`, and helpers that run its functions. */
 
 import { QuorateError } from "@quorate/calls";
-import { checkOptionNames, checkWholeNumber, jsonCopy } from "@quorate/kernel";
+import { checkOptionNames, checkWholeNumber, jsonCopy, messageOf } from "@quorate/kernel";
 
 import { types } from "node:util";
 
@@ -103,10 +103,6 @@ export function readState(machine: CheckedMachine, root: Root, select?: (state: 
     throw new QuorateError("refused", messageOf(cause), "never", { cause });
   }
   return resultCopy(select === undefined ? state : select(state));
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /**

@@ -7,6 +7,7 @@
  * runner then runs the request again.
  */
 
+import { messageOf } from "@quorate/kernel";
 import { randomBytes } from "node:crypto";
 
 import { detached } from "@quorate/calls";
@@ -15,7 +16,7 @@ import { createDraft } from "./json/draft.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
 import type { Request } from "./forwarding.ts";
 import { advance, type Answer, type Head, type MachineEvent, type Proposal, type Root } from "./edit-machine.ts";
-import { type CheckedMachine, messageOf, resultCopy, upgraded } from "./machine.ts";
+import { type CheckedMachine, resultCopy, upgraded } from "./machine.ts";
 
 /**
  * Commands are batched into one log entry until their edits and results reach this size. The remaining commands come in

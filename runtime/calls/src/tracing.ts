@@ -7,6 +7,7 @@
  * lookup per call.
  */
 
+import { isError } from "@quorate/kernel";
 import { QuorateError } from "./errors.ts";
 
 export type Attributes = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -75,11 +76,11 @@ async function inSpan<T>(span: Span, work: (span: Span) => Promise<T>): Promise<
   try {
     return await work(span);
   } catch (error) {
-    span.recordException(error instanceof Error ? error : "a value that is no Error was thrown");
+    span.recordException(isError(error) ? error : "a value that is no Error was thrown");
     if (error instanceof QuorateError) {
       span.setAttributes({ "quorate.outcome": error.outcome });
       markFailed(span, error.code);
-    } else markFailed(span, error instanceof Error ? error.name : "_OTHER");
+    } else markFailed(span, isError(error) ? error.name : "_OTHER");
     throw error;
   } finally {
     span.end();

@@ -1,5 +1,6 @@
 /** Routes requests by path and method. */
 
+import { messageOf } from "@quorate/kernel";
 import type { IncomingMessage } from "node:http";
 
 import type { HttpHandler } from "@quorate/net";
@@ -50,7 +51,7 @@ export function router({ routes, headers, hostNames, unreadBytes }: RouterOption
     const wanted =
       refusal === undefined
         ? await answerTo(request, route, known).catch((error: unknown) => {
-            return json(500, { error: error instanceof Error ? error.message : String(error) });
+            return json(500, { error: messageOf(error) });
           })
         : json(403, { error: refusal });
     const { body } = wanted;

@@ -6,7 +6,7 @@
 import { QuorateError, waitFor } from "@quorate/calls";
 import { Driver } from "@quorate/host/driver";
 import { publicError } from "@quorate/host/public-error";
-import { decode, MalformedInput } from "@quorate/kernel";
+import { decode, MalformedInput, messageOf } from "@quorate/kernel";
 import {
   meshMessageCodec,
   MeshNode,
@@ -192,7 +192,7 @@ export class LocalMember {
   }
 
   private fail(cause: unknown): void {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     this.closed = new MeshError("closed", `this member has stopped: ${reason}`, "never", { cause });
     // Ignore errors from stopping, because the original failure is the one to report.
     this.stop().catch(ignore);

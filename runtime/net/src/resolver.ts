@@ -16,6 +16,7 @@
  * Look-ups use the system's `getaddrinfo`, so that `/etc/hosts`, search domains and mDNS work as in other programs.
  */
 
+import { asError } from "@quorate/kernel";
 import dns from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
 
@@ -110,7 +111,7 @@ export class Resolver {
       name.addresses = [...new Set(await this.lookUp(host))];
       name.failure = undefined;
     } catch (error) {
-      name.failure = error instanceof Error ? error : new Error(String(error));
+      name.failure = asError(error);
     }
     name.endedAt = performance.now();
   }

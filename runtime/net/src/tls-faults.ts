@@ -4,6 +4,7 @@
  * other end of the connection.
  */
 
+import { isError } from "@quorate/kernel";
 import { Socket } from "node:net";
 import { type Server, TLSSocket } from "node:tls";
 
@@ -73,7 +74,7 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
   const refused: unknown = socket instanceof TLSSocket ? socket.authorizationError : undefined;
   const code = codeOf(refused) || codeOf(error);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return wrongName(error);
-  if (code === NOT_ALLOWED && error instanceof Error) return error.message;
+  if (code === NOT_ALLOWED && isError(error)) return error.message;
   const checked = CHECKED[code] ?? (UNSIGNED.test(code) ? UNTRUSTED : undefined);
   return checked ?? FAILED.find(([pattern]) => pattern.test(code))?.[1];
 }
@@ -115,7 +116,7 @@ export function watchHandshakes(server: Server, onFault: (from: string, fault: s
 
 /** Whether a client's error says that the server closed the connection before the TLS handshake was complete. */
 export function hasLeftHandshake(error: unknown): boolean {
-  return error instanceof Error && error.message.includes("before secure TLS connection");
+  return isError(error) && error.message.includes("before secure TLS connection");
 }
 
 /**
@@ -145,7 +146,7 @@ function wrongName(error: unknown): string {
 
 function codeOf(error: unknown): string {
   if (typeof error === "string") return error;
-  if (!(error instanceof Error) || !("code" in error)) return "";
+  if (!isError(error) || !("code" in error)) return "";
   if (error.code !== "EPROTO") return String(error.code);
   // If a write failed, OpenSSL's reason is only in the message.
   const [, reason = ""] = /:SSL routines:[^:]*:([^:]+):/.exec(error.message) ?? [];

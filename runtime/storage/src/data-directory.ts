@@ -12,6 +12,7 @@
  * refused, so that a mistyped path does no damage.
  */
 
+import { isError } from "@quorate/kernel";
 import { randomUUID } from "node:crypto";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -184,7 +185,7 @@ async function makeDirectories(files: Files, path: string): Promise<void> {
   try {
     if (await files.makeDirectory(path)) await files.syncDirectory(dirname(path));
   } catch (error) {
-    const missingParent = error instanceof Error && errnoOf(error.cause) === "ENOENT";
+    const missingParent = isError(error) && errnoOf(error.cause) === "ENOENT";
     if (!missingParent || dirname(path) === path) throw error;
     await makeDirectories(files, dirname(path));
     await makeDirectories(files, path);

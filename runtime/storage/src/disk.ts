@@ -6,6 +6,7 @@
  * checkpoints) use `Files`, which returns promises and puts the operation and the path into its errors.
  */
 
+import { isError } from "@quorate/kernel";
 import { basename } from "node:path";
 
 import { diskError, errnoOf } from "./errors.ts";
@@ -105,7 +106,7 @@ export class Files {
     try {
       file = await this.open(path, "read");
     } catch (error) {
-      if (error instanceof Error && errnoOf(error.cause) === "ENOENT") return undefined;
+      if (isError(error) && errnoOf(error.cause) === "ENOENT") return undefined;
       throw error;
     }
     try {

@@ -4,7 +4,7 @@
  * because they are the kernel's `InvariantViolation`s.
  */
 
-import { unreachable } from "@quorate/kernel";
+import { isError, messageOf, unreachable } from "@quorate/kernel";
 
 /** The owner of a data directory. */
 export interface Owner {
@@ -63,7 +63,7 @@ export function diskError(operation: string, path: string, cause: unknown): Stor
 
 /** The system's error code (`ENOENT`), or undefined. */
 export function errnoOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !("code" in error)) return undefined;
+  if (!isError(error) || !("code" in error)) return undefined;
   return typeof error.code === "string" ? error.code : undefined;
 }
 
@@ -109,18 +109,14 @@ function describe(fault: StorageFault): string {
     case "recordTooLarge":
       return `a record of ${fault.bytes} bytes exceeds the limit of ${fault.limit}: split it`;
     case "checkpointRecords":
-      return `the records of a checkpoint of group ${fault.group} failed (${reasonOf(fault.cause)}): this is a bug, report it`;
+      return `the records of a checkpoint of group ${fault.group} failed (${messageOf(fault.cause)}): this is a bug, report it`;
     case "closed":
       return `${fault.path} is closed: open it again to write`;
     case "diskFull":
       return `no space left to ${fault.operation} ${fault.path}: free some and start again`;
     case "io":
-      return `cannot ${fault.operation} ${fault.path} (${reasonOf(fault.cause)}): check the disk and its permissions, then start again`;
+      return `cannot ${fault.operation} ${fault.path} (${messageOf(fault.cause)}): check the disk and its permissions, then start again`;
     default:
       return unreachable(fault);
   }
-}
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }

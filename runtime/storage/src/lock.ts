@@ -12,6 +12,7 @@
  * system.
  */
 
+import { isError } from "@quorate/kernel";
 import fs from "node:fs";
 import { join } from "node:path";
 
@@ -136,7 +137,7 @@ async function raise(files: Files, path: string, self: ProcessIdentity): Promise
     const file = await files.open(path, "create");
     await file.close();
   } catch (error) {
-    if (!(error instanceof Error) || errnoOf(error.cause) !== "EEXIST") throw error;
+    if (!isError(error) || errnoOf(error.cause) !== "EEXIST") throw error;
     // A lock file with our name already exists. If the name includes the process's start time, it is unique, so this
     // process must already hold the lock. Otherwise the file may be left over from a dead process with the same pid.
     if (self.started !== "0" || held.has(path)) {
@@ -153,7 +154,7 @@ async function removeStale(files: Files, path: string): Promise<void> {
   try {
     await files.unlink(path);
   } catch (error) {
-    if (!(error instanceof Error) || errnoOf(error.cause) !== "ENOENT") throw error;
+    if (!isError(error) || errnoOf(error.cause) !== "ENOENT") throw error;
   }
 }
 

@@ -6,6 +6,7 @@
  * restored has a new id, and so never mistakes the old log for its own.
  */
 
+import { isError } from "@quorate/kernel";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -30,7 +31,7 @@ export function placeLog({ path: dataDir, identity }: Pick<DataDirectory, "path"
     syncDirectorySync(path.dirname(path.resolve(logDir)));
     link(path.join(dataDir, WAL_NAME), target, identity.hasLog);
   } catch (error) {
-    throw error instanceof Error ? diskError("place the log in", logDir, error) : error;
+    throw isError(error) ? diskError("place the log in", logDir, error) : error;
   }
 }
 

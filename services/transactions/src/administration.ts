@@ -11,13 +11,13 @@ import {
   inspectDatabases,
   isOfLedger,
   type Listing,
-  messageOf,
   ownClock,
   parseTxId,
   resolveAtDatabases,
   type TxView,
   withLosses,
 } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 
 import { candidatesOf, type Connections, Directory, type ParticipantAddress } from "./participants/directory.ts";
 import { openParticipant } from "./participants/open.ts";

@@ -13,7 +13,6 @@ import {
   type LedgerCommand,
   type LedgerResult,
   type Listing,
-  messageOf,
   parseTxId,
   PARTICIPANT_NAME,
   Recovery,
@@ -23,6 +22,7 @@ import {
   viewOf,
   withLosses,
 } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import type { Group, Node } from "@quorate/host";
 import type { Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";

@@ -1,5 +1,6 @@
 /** Works out from a command's flags which nodes it connects to. */
 
+import { messageOf } from "@quorate/kernel";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -85,7 +86,7 @@ function tokenFileOf({ operatorTokenFile }: ClusterFlags): string | undefined {
     if (file) readOperatorToken(file);
     return file;
   } catch (error) {
-    const reason = `--operator-token-file: ${error instanceof Error ? error.message : String(error)}`;
+    const reason = `--operator-token-file: ${messageOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);
   }
 }

@@ -3,7 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 
-import { didYouMean } from "@quorate/kernel";
+import { didYouMean, isError } from "@quorate/kernel";
 import {
   HistoryError,
   judge as judgeLinearizable,
@@ -64,7 +64,7 @@ async function ruling(file: string, promised: Promised | undefined, budget: numb
     const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
     return rule(history, promised ?? usualFor(history), budget === undefined ? {} : { budget });
   } catch (error) {
-    const isExpected = error instanceof HistoryError || (error instanceof Error && "code" in error);
+    const isExpected = error instanceof HistoryError || (isError(error) && "code" in error);
     if (!isExpected) throw error;
     const reason = reasonOf(error);
     return { good: false, json: { verdict: "unreadable", reason }, details: [reason] };

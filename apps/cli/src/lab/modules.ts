@@ -1,5 +1,6 @@
 /** Loads a protocol that a user has described in a module of their own. */
 
+import { isError } from "@quorate/kernel";
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -34,7 +35,7 @@ export async function loadModule(
     if (file.endsWith("ts")) await enableTypeScript(file);
     exported = await import(pathToFileURL(file).href);
   } catch (error) {
-    const needsLoader = error instanceof Error && "code" in error && error.code === "ERR_UNKNOWN_FILE_EXTENSION";
+    const needsLoader = isError(error) && "code" in error && error.code === "ERR_UNKNOWN_FILE_EXTENSION";
     const hint = needsLoader ? "; TypeScript needs Node 22.18 or newer, or else `npm install --save-dev tsx`" : "";
     throw await loadError(file, error, hint);
   }

@@ -1,5 +1,6 @@
 /** `quorate tx schema | list | show | resolve | participants | add | remove`. */
 
+import { messageOf } from "@quorate/kernel";
 import { Administration, applySchema, schemaStatements, typeOf } from "@quorate/transactions";
 import * as v from "valibot";
 
@@ -196,10 +197,6 @@ function orUsage<T>(parse: () => T): T {
   } catch (error) {
     throw new CliError({ code: "usage", reason: messageOf(error) });
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function print(tx: Tx, flags: ClusterFlags, terminal: Terminal): ExitStatus {

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
-import { MalformedInput } from "@quorate/kernel";
+import { isError, MalformedInput } from "@quorate/kernel";
 import {
   convertBack,
   foundingPlace,
@@ -143,7 +143,7 @@ async function request(flags: AdminFlags, command: string, init: RequestInit): P
   const headers = { authorization: `digest ${auth}` };
   const response = await fetch(new URL(`/commands/${command}`, endpoint), { ...init, headers }).catch(
     (error: Error) => {
-      const reason = error.cause instanceof Error ? error.cause.message : error.message;
+      const reason = isError(error.cause) ? error.cause.message : error.message;
       throw new CliError({ code: "unreachable", endpoints: [endpoint], reason, absent: false });
     },
   );

@@ -3,6 +3,7 @@
  * from its data on disk after a pause that grows with each failure. The rest of the node keeps running.
  */
 
+import { isError } from "@quorate/kernel";
 import { pause } from "@quorate/calls";
 import type { Node } from "@quorate/host";
 import { type Address, ListenError } from "@quorate/net";
@@ -101,7 +102,7 @@ export class SupervisedService {
     this.failure = { error };
     this.failureCount++;
     if (performance.now() - run.startedMs > MAX_PAUSE_MS) this.pauseMs = FIRST_PAUSE_MS;
-    const isPermanent = error instanceof Error && "isPermanent" in error && !!error.isPermanent;
+    const isPermanent = isError(error) && "isPermanent" in error && !!error.isPermanent;
     this.options.onFailed(error, isPermanent ? undefined : this.pauseMs);
     this.restarting = this.restart(isPermanent);
   }

@@ -3,10 +3,11 @@
  * log. The decider's branch inserts a _marker row_, so the transaction has committed exactly if that row has.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "../outcome.ts";
 import { mayBeForgotten, parseBranchId, parseTxId } from "./names.ts";
 import { answerFrom, type Resources } from "./resource.ts";
-import { messageOf, type Task, wait } from "./task.ts";
+import { type Task, wait } from "./task.ts";
 import { type LedgerClock, sleep, type Timers, withDeadline } from "./timers.ts";
 
 const RETRY_MS = 100;

@@ -44,5 +44,5 @@ export {
   type Resources,
 } from "./resource.ts";
 export { STEP_MS } from "./retained-keys.ts";
-export { Future, messageOf, orElse, type Reply, start, type Task, wait } from "./task.ts";
+export { Future, orElse, type Reply, start, type Task, wait } from "./task.ts";
 export { type LedgerClock, ownClock, sleep, Timeout, type Timers, withDeadline } from "./timers.ts";

@@ -13,7 +13,8 @@ import { txIdOf } from "./names.ts";
 import { RECOVERY_DEFAULTS, type RecoveryEvent } from "./recovery/options.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import type { Resource, Resources } from "./resource.ts";
-import { Future, messageOf, type Reply } from "./task.ts";
+import { Future, type Reply } from "./task.ts";
+import { messageOf } from "@quorate/kernel";
 import type { Timers } from "./timers.ts";
 
 export const START_MS = 1_800_000_000_000;

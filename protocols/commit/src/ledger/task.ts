@@ -111,7 +111,3 @@ export function* orElse<T, const Fallback>(task: Task<T>, fallback: Fallback): T
     return fallback;
   }
 }
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

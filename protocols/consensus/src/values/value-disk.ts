@@ -1,5 +1,7 @@
 /** What a driver provides to keep large values outside of memory: `lmdb` in a node, and a model in the simulator. */
 
+import { isError } from "@quorate/kernel";
+
 /**
  * A reference to a large value within one state: a positive integer below 2^53. Later values have higher references.
  */
@@ -29,7 +31,7 @@ export class ValueLost extends Error {
    * machines that it loads have another.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    return value instanceof Error && value.name === "ValueLost";
+    return isError(value) && value.name === "ValueLost";
   }
 
   /** Whether the repair has failed, because no member had a copy of the value. A retry is then unlikely to help. */

@@ -3,6 +3,7 @@
  * node.
  */
 
+import { isError } from "@quorate/kernel";
 import {
   CLOSED_WITHOUT_ANSWER,
   connectFault,
@@ -56,7 +57,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
   if (code === "ECONNRESET" || isTlsAlert(error))
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
-  return because(error instanceof Error ? connectFault(error) : String(error), UNSENT.has(code));
+  return because(isError(error) ? connectFault(error) : String(error), UNSENT.has(code));
 }
 
 /**
@@ -64,7 +65,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
  * the connection, and Node's parser then reports only that the response is not HTTP.
  */
 function isTlsAlert(error: unknown): boolean {
-  const packet = error instanceof Error && "rawPacket" in error ? error.rawPacket : undefined;
+  const packet = isError(error) && "rawPacket" in error ? error.rawPacket : undefined;
   return packet instanceof Uint8Array && packet[0] === TLS_ALERT;
 }
 
@@ -96,5 +97,5 @@ export function notConnected(
 }
 
 function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
+  return isError(error) && "code" in error ? String(error.code) : "";
 }

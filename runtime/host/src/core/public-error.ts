@@ -3,6 +3,7 @@
  * (docs/reference/conventions.md).
  */
 
+import { isError } from "@quorate/kernel";
 import { QuorateError } from "@quorate/calls";
 
 import { HostError } from "./errors.ts";
@@ -13,7 +14,7 @@ import { HostError } from "./errors.ts";
  * `cause`. Any other error, such as one that the application's own function has thrown, is returned unchanged.
  */
 export function publicError(error: unknown): Error {
-  if (!(error instanceof Error)) return new Error(String(error), { cause: error });
+  if (!isError(error)) return new Error(String(error), { cause: error });
   if (error instanceof HostError) return ofHost(error);
   // The other classes are recognized by their names, because their modules do not load in a browser.
   switch (error.name) {

@@ -24,7 +24,7 @@ import {
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
 import { nameOf } from "@quorate/consensus/admission";
-import { encode, type NodeId } from "@quorate/kernel";
+import { asError, encode, type NodeId } from "@quorate/kernel";
 import { DataDirectory } from "@quorate/storage";
 
 import { HostError } from "../core/errors.ts";
@@ -93,7 +93,7 @@ class WaitingDisk {
   readonly onDurable = (): void => this.wake();
 
   readonly onFailure = (error: unknown): void => {
-    this.failure = error instanceof Error ? error : new Error(String(error));
+    this.failure = asError(error);
     this.wake();
   };
 

@@ -4,7 +4,7 @@
  */
 
 import type { PeerStanding, Standing } from "@quorate/consensus/admission";
-import type { NodeId, Vocabulary } from "@quorate/kernel";
+import { messageOf, type NodeId, type Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { DataDirectory, placeLog, type Wal } from "@quorate/storage";
@@ -522,7 +522,7 @@ export class Node {
     if (this.state === "stopped") return;
     this.state = "stopped";
     for (const each of this.processes.hosted.values()) each.stop();
-    this.logger.fatal({ err: error }, error instanceof Error ? error.message : String(error));
+    this.logger.fatal({ err: error }, messageOf(error));
     this.admission.stop();
     this.options.onFatal(error);
   }

@@ -2,6 +2,7 @@
  * The errors that keep a node from starting or continuing, because of its settings or its membership in the cluster.
  */
 
+import { messageOf } from "@quorate/kernel";
 import { inspect } from "node:util";
 
 export type ServerErrorData =
@@ -32,7 +33,7 @@ export class ServerError extends Error {
 
 /** The message of any thrown value, in one line. */
 export function reasonOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   return text.trim().replaceAll(/\s*\n\s*/g, " ");
 }
 

@@ -6,6 +6,7 @@
  *   one connection for all its calls, and a call costs the master a fraction of an HTTP request.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { Socket } from "node:net";
 
 import {
@@ -208,7 +209,7 @@ export function relayed(work: (body: unknown, caller: Caller) => Promise<HttpRes
 
 /** Turns an unexpected error into status 500, after which the client retries the call at another node. */
 function failure(error: unknown): HttpResponse {
-  return json(500, { error: error instanceof Error ? error.message : String(error) });
+  return json(500, { error: messageOf(error) });
 }
 
 function routeTo(handler: CallHandler): Route {

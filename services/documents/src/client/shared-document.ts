@@ -9,6 +9,7 @@ import {
   checkFunction,
   checkOptionNames,
   checkWholeNumber,
+  messageOf,
   type OptionNames,
   Reader,
   refuseOptions,
@@ -450,8 +451,4 @@ function checkOptions(options: SharedDocumentOptions): void {
     if (options[option] !== undefined) checkFunction(option, options[option]);
   }
   checkLogger(logger);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -3,6 +3,7 @@
  * offline.
  */
 
+import { asError } from "@quorate/kernel";
 import { mergeUpdates } from "@quorate/crdt/document";
 
 /**
@@ -129,7 +130,7 @@ function resultOf<T>(request: Request<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     request.addEventListener("success", () => resolve(request.result));
     request.addEventListener("error", () => {
-      reject(request.error instanceof Error ? request.error : new Error(String(request.error)));
+      reject(asError(request.error));
     });
   });
 }

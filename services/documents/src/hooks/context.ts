@@ -4,6 +4,8 @@
  * removed from that hook's errors.
  */
 
+import { isError } from "@quorate/kernel";
+
 /** Maximum length of a context as JSON. It is small because every edit carries its author's context through the log. */
 export const CONTEXT_UNITS = 8192;
 /** An error's text is masked wherever this many consecutive characters also occur in one of the context's values. */
@@ -41,15 +43,14 @@ export function withoutContext(error: unknown, context: string | undefined): unk
   if (context === undefined) return error;
   const secrets = valuesIn(JSON.parse(context)).filter(({ length }) => length >= LEAST_UNITS);
   const safe = new Error(masked(messageOf(error), secrets));
-  safe.stack = error instanceof Error ? masked(String(error.stack), secrets) : safe.message;
+  safe.stack = isError(error) ? masked(String(error.stack), secrets) : safe.message;
   return safe;
 }
 
 /** Returns an error's message with that of its cause, because `fetch` explains a failure only in the cause. */
 export function messageOf(error: unknown): string {
-  if (!(error instanceof Error))
-    return typeof error === "string" ? error : "the hook has thrown a value that is not an Error";
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+  if (!isError(error)) return typeof error === "string" ? error : "the hook has thrown a value that is not an Error";
+  return isError(error.cause) ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
 function valuesIn(value: unknown): readonly string[] {

@@ -3,6 +3,7 @@
  * hook's name in `type` and any `update` in base64. The application's side is in `hook-handler.ts`.
  */
 
+import { isError } from "@quorate/kernel";
 import type { Json } from "@quorate/crdt/document";
 
 import type { Grant, Hooks, StatelessAnswer } from "./hooks.ts";
@@ -30,7 +31,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       signal: AbortSignal.timeout(timeoutMs),
     }).catch((error: Error) => {
       // Throw the cause, because `fetch`'s own message is always just "fetch failed".
-      throw error.cause instanceof Error ? error.cause : error;
+      throw isError(error.cause) ? error.cause : error;
     });
     const { status } = response;
     const bytes = Buffer.from(await response.arrayBuffer());

@@ -19,7 +19,7 @@ import {
   type Values,
 } from "@quorate/consensus";
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
-import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
+import { type Codec, crc32c, decode, MalformedInput, messageOf, utf8 } from "@quorate/kernel";
 
 import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
 import { Changes, type Receipt } from "./changes.ts";
@@ -490,7 +490,7 @@ function checksumOf({ name, checksum, versions, restores, unloads }: StoredDocum
 
 /** Turns any error of an update into a refusal. The same update causes it on every node, and must not stop them all. */
 function malformed(error: unknown): EditResult {
-  return refused("malformed", error instanceof Error ? error.message : String(error));
+  return refused("malformed", messageOf(error));
 }
 
 function refused(reason: Extract<EditResult, { type: "refused" }>["reason"], text: string): EditResult {

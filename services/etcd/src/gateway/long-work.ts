@@ -3,6 +3,7 @@
  * the server sets no timeout for them.
  */
 
+import { messageOf } from "@quorate/kernel";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { ValueLost } from "@quorate/consensus";
@@ -21,7 +22,7 @@ export function respondAfter<T>(call: ServerCall, work: Promise<T>, respond: (re
 
 /** Ends a call after an error. */
 export function abort(call: ServerCall, error: unknown): void {
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   call.finish(error instanceof ValueLost ? statusOf(error) : Status.internal, `etcdserver: ${reason}`);
 }
 

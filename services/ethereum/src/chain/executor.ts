@@ -1,5 +1,6 @@
 /** Builds blocks from transactions, and validates blocks of other nodes by executing them. */
 
+import { messageOf } from "@quorate/kernel";
 import { type BlockHeader, createBlockHeader, createBlockHeaderFromBytesArray } from "@ethereumjs/block";
 import { RLP } from "@ethereumjs/rlp";
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -273,7 +274,7 @@ function verdictOn(bytes: Uint8Array, block: ExecutedBlock): Verdict {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 /** Whether a header has the expected values in the fields that are decided before any transaction runs. */

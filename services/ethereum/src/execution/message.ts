@@ -3,6 +3,7 @@
  * traces.
  */
 
+import { messageOf } from "@quorate/kernel";
 import { Block, createBlockHeader, type HeaderData, valuesArrayToHeaderData } from "@ethereumjs/block";
 import type { Message as Call } from "@ethereumjs/evm";
 import { type AccessList, createTx, TransactionType, type TypedTransaction } from "@ethereumjs/tx";
@@ -49,7 +50,7 @@ export function transactionOf(message: Message, gasLimit: bigint, common: Rules)
   try {
     return created(message, gasLimit, common);
   } catch (error) {
-    throw new MessageRefused(error instanceof Error ? error.message : String(error));
+    throw new MessageRefused(messageOf(error));
   }
 }
 

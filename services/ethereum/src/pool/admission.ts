@@ -1,5 +1,6 @@
 /** The checks that a transaction must pass before it enters the pool. */
 
+import { messageOf } from "@quorate/kernel";
 import type { TypedTransaction } from "@ethereumjs/tx";
 import type { Account } from "@ethereumjs/util";
 
@@ -31,7 +32,7 @@ export function readTransaction(bytes: Uint8Array, rules: Rules): TypedTransacti
   try {
     return decodeTransaction(bytes, rules);
   } catch (error) {
-    throw new Rejection(reasonOf(error instanceof Error ? error.message : String(error), rules));
+    throw new Rejection(reasonOf(messageOf(error), rules));
   }
 }
 

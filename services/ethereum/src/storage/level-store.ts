@@ -1,5 +1,6 @@
 /** A store on disk: a LevelDB database in one directory. */
 
+import { messageOf } from "@quorate/kernel";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -39,7 +40,7 @@ export class LevelStore implements Store {
     } catch (error) {
       // Report the underlying cause, because the error itself only says that the database failed to open.
       const { cause = error } = error as Error;
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       throw new HostError({
         code: "configuration",
         reason:

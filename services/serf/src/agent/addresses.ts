@@ -2,6 +2,7 @@
  * Parses the addresses in configurations and commands, and resolves them to the IP addresses that the protocol needs.
  */
 
+import { messageOf } from "@quorate/kernel";
 import net from "node:net";
 import os from "node:os";
 
@@ -47,7 +48,7 @@ export async function resolveJoin(places: readonly string[], defaultPort: number
       const found = await resolver.addressesOf(host);
       addresses.push(...found.map((ip) => addressOf({ ip: ipBytes(ip), port })));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       failures.push({ address: place, reason });
     }
   }

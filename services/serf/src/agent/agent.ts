@@ -15,7 +15,7 @@ import {
   type Tags,
 } from "@quorate/gossip";
 import { Driver } from "@quorate/host";
-import { unreachable } from "@quorate/kernel";
+import { asError, messageOf, unreachable } from "@quorate/kernel";
 import { type Address, Turn } from "@quorate/net";
 import { type Logger } from "@quorate/net/logging";
 
@@ -101,7 +101,7 @@ export class Agent {
       onOutput: (output) => this.onOutput(output),
       onNote: (note) => this.notes.note(note),
       onError: (error) => logger.error({ err: error }, "a request failed"),
-      onFatal: (error) => this.fail(error instanceof Error ? error : new Error(String(error))),
+      onFatal: (error) => this.fail(asError(error)),
       stopped: { type: "refused", reason: "the agent is stopped" },
     });
     if (snapshot instanceof SnapshotFile) for (const line of snapshot.recovered) driver.recover(line);
@@ -396,8 +396,4 @@ function refusal(response: Response): Error {
 
 function unexpected(response: Response): Error {
   return new Error(`unexpected response: ${response.type}`);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,5 +1,6 @@
 /** The keyring file and the tags file, in Serf's formats. */
 
+import { messageOf } from "@quorate/kernel";
 import fs from "node:fs";
 
 import type { Tags } from "@quorate/gossip";
@@ -91,7 +92,7 @@ function readFile(path: string): string {
   try {
     return fs.readFileSync(path, "utf8");
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new AgentError(`cannot read ${path}: ${reason}`);
   }
 }

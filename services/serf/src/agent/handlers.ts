@@ -4,6 +4,7 @@
  * of a command, or the body that a webhook returns, is the response to a query.
  */
 
+import { messageOf } from "@quorate/kernel";
 import { spawn } from "node:child_process";
 
 import type { SerfMember } from "@quorate/gossip";
@@ -108,7 +109,7 @@ export class EventHandlers {
       logger.debug({ handler: action, event: eventName(event), bytes: output.length }, "handler ran");
       if (event.type === "query" && output.length > 0) respond(event.query, output);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       logger.error({ handler: action, reason }, "handler failed");
     } finally {
       clearTimeout(slow);

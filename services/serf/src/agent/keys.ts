@@ -1,5 +1,6 @@
 /** Applies the cluster's key operations (install, use, remove, list) to this node's keyring. */
 
+import { messageOf } from "@quorate/kernel";
 import type { KeyAnswer, KeyOperation } from "@quorate/gossip";
 import type { Logger } from "@quorate/net/logging";
 
@@ -28,7 +29,7 @@ export function performKeyRequest(
     if (keyringFile !== undefined) writeKeyring(keyringFile, keyring);
     return { result: true, message: "", keys: [], primaryKey: "" };
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     logger.error({ operation, reason: message }, "key operation failed");
     return failed(error instanceof KeyringError ? message : `cannot write the keyring: ${message}`);
   }

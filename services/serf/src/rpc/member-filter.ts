@@ -1,5 +1,6 @@
 /** Filters of `serf members`: regular expressions that must match completely, as in Serf. */
 
+import { messageOf } from "@quorate/kernel";
 import type { SerfMember } from "@quorate/gossip";
 import { RE2JS } from "re2js";
 
@@ -29,7 +30,7 @@ function complete(expression: string): RE2JS {
     // Existing scripts may rely on this quirk.
     return RE2JS.compile(`^${expression}$`);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new AgentError(`Failed to compile regex: ${reason}`);
   }
 }

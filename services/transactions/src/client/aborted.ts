@@ -1,8 +1,8 @@
 /** The errors of `Transactions.run`. Each message names the participant, states the outcome and suggests a remedy. */
 
+import { isError, messageOf } from "@quorate/kernel";
 import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { messageOf } from "@quorate/commit/ledger";
 
 import { ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
@@ -88,7 +88,7 @@ export function wasRefused(error: unknown): boolean {
  */
 export function ownFailure(error: unknown, participant: string | undefined): unknown {
   if (error instanceof QuorateError) return error;
-  const isObjection = error instanceof Error && ("severity" in error || "sqlState" in error) && !isTemporary(error);
+  const isObjection = isError(error) && ("severity" in error || "sqlState" in error) && !isTemporary(error);
   if (participant === undefined) {
     return new QuorateError("aborted", `${OUTCOME}: ${messageOf(error)}`, "never", { cause: error });
   }
@@ -103,7 +103,7 @@ export function ownFailure(error: unknown, participant: string | undefined): unk
  * @param awaited - The participants that may have caused a timeout.
  */
 export function explained(error: unknown, participant: string | undefined, awaited: readonly string[]): unknown {
-  if (!(error instanceof Error) || error.message.includes(OUTCOME)) return error;
+  if (!isError(error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
   const { message, stack = "" } = error;

@@ -6,7 +6,8 @@
 import { type ClientTls, closed, Failover, NodeFailure, QuorateError } from "@quorate/calls";
 import { JsonClient } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
-import { type DecidedAnswer, messageOf, parseTxId, PARTICIPANT_TYPES, type Registration } from "@quorate/commit/ledger";
+import { type DecidedAnswer, parseTxId, PARTICIPANT_TYPES, type Registration } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 

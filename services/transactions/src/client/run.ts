@@ -5,8 +5,8 @@
 
 import { checkCall, hasCode, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, messageOf, type Timers } from "@quorate/commit/ledger";
-import { type OptionNames, shownValue } from "@quorate/kernel";
+import { type Attempt, Commit, type Ending, MAX_TIMEOUT_MS, type Timers } from "@quorate/commit/ledger";
+import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import { isDatabaseBranch, type Level } from "../participants/database-branch.ts";

@@ -5,7 +5,8 @@
 
 import { type ClientTls, QuorateError } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
-import { type DecidedAnswer, messageOf, parseTxId, type Registration } from "@quorate/commit/ledger";
+import { type DecidedAnswer, parseTxId, type Registration } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 
 import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";

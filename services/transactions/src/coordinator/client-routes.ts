@@ -3,9 +3,9 @@
 import type { IncomingMessage } from "node:http";
 import { setImmediate as otherEvents } from "node:timers/promises";
 
-import { type CommitRequest, type Coordinator, KEYSPACE, messageOf, parseTxId } from "@quorate/commit/ledger";
+import { type CommitRequest, type Coordinator, KEYSPACE, parseTxId } from "@quorate/commit/ledger";
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
-import { OneAtATime } from "@quorate/kernel";
+import { messageOf, OneAtATime } from "@quorate/kernel";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 

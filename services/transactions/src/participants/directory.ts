@@ -7,8 +7,8 @@ import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 
 import { closed } from "@quorate/calls";
-import { DATABASE_LEDGERS, messageOf, PARTICIPANT_NAME } from "@quorate/commit/ledger";
-import { checkOptionNames } from "@quorate/kernel";
+import { DATABASE_LEDGERS, PARTICIPANT_NAME } from "@quorate/commit/ledger";
+import { checkOptionNames, messageOf } from "@quorate/kernel";
 import { consoleLog, type Log } from "@quorate/net/log";
 
 import { type Checked, checkParticipant } from "./check.ts";

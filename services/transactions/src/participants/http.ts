@@ -3,8 +3,9 @@
  * persist prepared work, and a list of its commits for a day.
  */
 
+import { isError, messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "@quorate/commit";
-import { isOfLedger, messageOf } from "@quorate/commit/ledger";
+import { isOfLedger } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
 import { checkIdentity } from "./identity.ts";
@@ -106,8 +107,7 @@ export class HttpParticipant implements Participant {
       const failure = new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
       // Mark a timeout while preparing as temporary, because another attempt may succeed in time. Other timeouts are
       // not marked, because a temporary error would make recovery skip the service's remaining branches.
-      const isLate =
-        (path === "prepare" || path === "identity") && error instanceof Error && error.name === "TimeoutError";
+      const isLate = (path === "prepare" || path === "identity") && isError(error) && error.name === "TimeoutError";
       throw isLate ? Object.assign(failure, { code: "ETIMEDOUT" }) : failure;
     }
   }

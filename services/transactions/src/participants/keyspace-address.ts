@@ -5,7 +5,7 @@
 import fs from "node:fs";
 
 import type { ClientTls } from "@quorate/calls";
-import { messageOf } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { parseAddress } from "@quorate/net";
 
 import { ParticipantError } from "./participant.ts";

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { messageOf } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
 import type { MariaDbBranch } from "./mariadb-branch.ts";

@@ -1,5 +1,6 @@
 /** A branch of a transaction in MariaDB or MySQL. */
 
+import { isError } from "@quorate/kernel";
 import { randomUUID } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -164,7 +165,7 @@ export class MariaDbBranch implements DatabaseBranch {
       return result;
     } catch (error) {
       // Replace the stack trace with one that leads to the application's query.
-      if (error instanceof Error) Error.captureStackTrace(error);
+      if (isError(error)) Error.captureStackTrace(error);
       this.isSpoiled ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
       this.mustPrepare ||= isTemporary(error);
       throw error;
@@ -294,8 +295,7 @@ export class MariaDbBranch implements DatabaseBranch {
       await this.run(SAVEPOINT);
       this.needsSavepoint = false;
     } catch (error) {
-      throw (this.failure ??=
-        error instanceof Error && codeOf(error) !== "ER_XAER_DUPID" ? error : options.explain(error));
+      throw (this.failure ??= isError(error) && codeOf(error) !== "ER_XAER_DUPID" ? error : options.explain(error));
     }
   }
 
@@ -378,7 +378,7 @@ export class MariaDbBranch implements DatabaseBranch {
     } catch (error) {
       this.isSpoiled ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
       // Change only the message. `commit` needs the error's code to recognise that nothing was committed.
-      if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
+      if (isError(error) && codeOf(error) === "ER_DUP_ENTRY") {
         error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
       }
       throw error;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { messageOf } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
 import {

@@ -15,7 +15,8 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { ANSWER_MS, branchId, type Marker, messageOf, txOfBranch } from "@quorate/commit/ledger";
+import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "mysql2/promise";
 
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";

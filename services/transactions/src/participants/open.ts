@@ -2,7 +2,8 @@
 
 import fs from "node:fs";
 
-import { messageOf, type ParticipantType, type Registration } from "@quorate/commit/ledger";
+import { type ParticipantType, type Registration } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import { installCommand, type OptionalPackage, packageFault } from "@quorate/service/optional-packages";
 
 import type { HttpParticipant } from "./http.ts";

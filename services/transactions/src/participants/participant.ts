@@ -1,5 +1,6 @@
 /** The interface, options, errors and timeouts that all types of participants share. */
 
+import { isError } from "@quorate/kernel";
 import type { Duplex } from "node:stream";
 
 import { QuorateError } from "@quorate/calls";
@@ -136,10 +137,10 @@ export function withPassword(url: string, password: string | undefined): string 
 
 /** The code of a database's or socket's error: SQLSTATE, errno or the name that Node gives. */
 export function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
+  return isError(error) && "code" in error ? String(error.code) : "";
 }
 
 /** Whether an error or one of its causes has one of the codes. */
 export function hasCause(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && (codes.includes(codeOf(error)) || hasCause(error.cause, ...codes));
+  return isError(error) && (codes.includes(codeOf(error)) || hasCause(error.cause, ...codes));
 }

@@ -4,7 +4,8 @@
  */
 
 import { detached } from "@quorate/calls";
-import { ANSWER_MS, messageOf } from "@quorate/commit/ledger";
+import { ANSWER_MS } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 
 import { within } from "../time.ts";
 import { ParticipantError } from "./participant.ts";

@@ -3,6 +3,7 @@
  * list and travel with the next request.
  */
 
+import { isError } from "@quorate/kernel";
 import type { Outcome, TxId } from "@quorate/commit";
 import { branchId, parseBranchId } from "@quorate/commit/ledger";
 import pg from "pg";
@@ -160,7 +161,7 @@ export class PostgresBranch implements DatabaseBranch {
     } catch (error) {
       this.hasFailed = true;
       // Replace the stack trace with one that leads to the application's query.
-      if (error instanceof Error) Error.captureStackTrace(error);
+      if (isError(error)) Error.captureStackTrace(error);
       throw error;
     }
   }

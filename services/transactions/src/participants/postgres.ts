@@ -10,7 +10,8 @@
 import { randomUUID } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { ANSWER_MS, branchId, type Marker, messageOf, txOfBranch } from "@quorate/commit/ledger";
+import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 import pg from "pg";
 
 import { lossWarning } from "./durability.ts";

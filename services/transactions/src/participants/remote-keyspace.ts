@@ -4,7 +4,8 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { ANSWER_MS, branchId, messageOf, txOfBranch } from "@quorate/commit/ledger";
+import { ANSWER_MS, branchId, txOfBranch } from "@quorate/commit/ledger";
+import { messageOf } from "@quorate/kernel";
 
 import { TransactionAborted } from "../client/aborted.ts";
 import {

@@ -11,8 +11,7 @@
  * - `keys` holds the idempotency keys of transactions that run without a cluster.
  */
 
-import { messageOf } from "@quorate/commit/ledger";
-import { checkOptionNames } from "@quorate/kernel";
+import { checkOptionNames, messageOf } from "@quorate/kernel";
 
 import { ParticipantError } from "./participant.ts";
 

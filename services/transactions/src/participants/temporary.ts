@@ -1,6 +1,6 @@
 /** Temporary errors of databases and connections, after which another attempt may succeed. */
 
-import { messageOf } from "@quorate/commit/ledger";
+import { isError, messageOf } from "@quorate/kernel";
 
 import { codeOf, ParticipantError } from "./participant.ts";
 
@@ -49,7 +49,7 @@ export function isTemporary(error: unknown): boolean {
   const isConnection = code.startsWith("08") && !(code === "08P01" && Object(error).routine !== undefined);
   if (CODES.has(code) || isConnection || LOST.test(messageOf(error))) return true;
   if (error instanceof Yielded || error instanceof Restart || lacksPreparedSlot(error)) return true;
-  return error instanceof Error && error.cause !== undefined && isTemporary(error.cause);
+  return isError(error) && error.cause !== undefined && isTemporary(error.cause);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The two kinds of `pg` clients that our pools hand out: real ones outside `Transactions.run`, and virtual ones inside. */
 
+import { isError } from "@quorate/kernel";
 import { EventEmitter } from "node:events";
 
 import pg from "pg";
@@ -136,7 +137,7 @@ export class VirtualClient extends pg.Client {
         : branch.send({ ...options, query_timeout: timeoutMs }).catch(async (error: unknown) => {
             // When `query_timeout` expires, the driver stops waiting but the statement keeps running. Cancel it, because
             // it would block the branch's only connection.
-            if (error instanceof Error && error.message === "Query read timeout") await branch.cancel();
+            if (isError(error) && error.message === "Query read timeout") await branch.cancel();
             throw error;
           });
     return this.session.run(statement, send, emptyResult);

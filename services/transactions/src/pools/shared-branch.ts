@@ -7,6 +7,7 @@
  * settings, and its rollback would undo them.
  */
 
+import { isError } from "@quorate/kernel";
 import { pause } from "@quorate/calls";
 
 import type { Waits } from "../client/waits.ts";
@@ -200,7 +201,7 @@ export class SharedBranch {
 
   /** Keeps the attempt from committing, even if the application catches the error. Returns the first such error. */
   fail(error: unknown): Error {
-    this.failure ??= error instanceof Error ? error : new ParticipantError(this.name, String(error));
+    this.failure ??= isError(error) ? error : new ParticipantError(this.name, String(error));
     this.tx.noteFailure(this.name, this.failure, 0);
     return this.failure;
   }

@@ -3,6 +3,7 @@
  * In simulations without a cluster, the node stands for an application instance, and its ledger stays empty.
  */
 
+import { isError, messageOf } from "@quorate/kernel";
 import type { TxId } from "@quorate/commit";
 import {
   type Coordinator,
@@ -10,7 +11,6 @@ import {
   inspectAtDecider,
   type Ledger,
   type LedgerClock,
-  messageOf,
   ownClock,
   parseTxId,
   type RecoveryEvent,
@@ -174,6 +174,6 @@ export function connectAll({ databases, code, hasCluster }: Models, deliver: Del
  * from participants, so an error that a bug causes would otherwise go unnoticed.
  */
 export function checkError(world: World, error: unknown): void {
-  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  const cause = isError(error) ? (error.cause ?? error) : error;
   if (!(cause instanceof Fault || cause instanceof Timeout)) world.run.violated("no-errors", messageOf(error));
 }

@@ -4,7 +4,7 @@ import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 
-import { MalformedInput } from "@quorate/kernel";
+import { isError, MalformedInput } from "@quorate/kernel";
 import { reasonOf } from "@quorate/service/settings";
 import { snappyUncompressor } from "hysnappy";
 
@@ -31,7 +31,7 @@ export async function withContent<T>(
   try {
     return await read(file.endsWith(".snappy") ? withoutSnappy(source) : source);
   } catch (error) {
-    const isOfZlib = error instanceof Error && "code" in error && String(error.code).startsWith("Z_");
+    const isOfZlib = isError(error) && "code" in error && String(error.code).startsWith("Z_");
     throw error instanceof MalformedInput || isOfZlib ? new MalformedInput(`${file}: ${reasonOf(error)}`) : error;
   } finally {
     source.destroy();

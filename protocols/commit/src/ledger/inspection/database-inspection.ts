@@ -3,11 +3,12 @@
  * participants.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { TxId } from "../../outcome.ts";
 import { abortAtDecider, outcomeAt } from "../decider.ts";
 import { DATABASE_LEDGERS, mayBeForgotten, parseTxId } from "../names.ts";
 import { answerFrom, type Resources } from "../resource.ts";
-import { messageOf, type Task, together, wait } from "../task.ts";
+import { type Task, together, wait } from "../task.ts";
 import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";

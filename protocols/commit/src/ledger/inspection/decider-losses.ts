@@ -10,10 +10,11 @@
  * The marker row is the only record of a loss, so acknowledging the loss removes the row.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { TxId } from "../../outcome.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import { answerFrom, committedAt, type Marker, type Resource, type Resources } from "../resource.ts";
-import { messageOf, type Task, together, wait } from "../task.ts";
+import { type Task, together, wait } from "../task.ts";
 import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";

@@ -1,5 +1,6 @@
 /** The list of unfinished transactions for administrators. */
 
+import { messageOf } from "@quorate/kernel";
 import type { TxId } from "../../outcome.ts";
 import type { TxState } from "../commands.ts";
 import type { Coordinator } from "../coordinator.ts";
@@ -7,7 +8,7 @@ import { KEYSPACE } from "../ledger.ts";
 import { parseTxId } from "../names.ts";
 import type { BranchState } from "../records.ts";
 import { answerFrom, type Resources } from "../resource.ts";
-import { messageOf, type Task, together, wait } from "../task.ts";
+import { type Task, together, wait } from "../task.ts";
 
 export interface BranchView {
   readonly participant: string;

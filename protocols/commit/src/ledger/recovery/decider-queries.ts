@@ -4,10 +4,11 @@
  * waits for its standby, delays only its own transactions.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "../../outcome.ts";
 import { outcomeAt } from "../decider.ts";
 import { mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
-import { messageOf, orElse, type Task, together, wait } from "../task.ts";
+import { orElse, type Task, together, wait } from "../task.ts";
 import { type LedgerClock, withDeadline } from "../timers.ts";
 import type { RecoveryOptions } from "./options.ts";
 import { FORGOTTEN, type UndecidableBranches, unknownDecider } from "./undecidable-branches.ts";

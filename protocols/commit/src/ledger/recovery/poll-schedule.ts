@@ -3,7 +3,8 @@
  * failing participant is polled with exponential backoff.
  */
 
-import { messageOf, start, type Task } from "../task.ts";
+import { messageOf } from "@quorate/kernel";
+import { start, type Task } from "../task.ts";
 import { Timeout, type Timers, withDeadline } from "../timers.ts";
 import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
 

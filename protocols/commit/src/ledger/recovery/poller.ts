@@ -4,12 +4,13 @@
  * ended at that participant, and its marker row shows with which outcome.
  */
 
+import { messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "../../outcome.ts";
 import type { BranchReport } from "../commands.ts";
 import { KEYSPACE } from "../ledger.ts";
 import { parseTxId } from "../names.ts";
 import { committedAt, type Recoverable, type Resource, type Resources } from "../resource.ts";
-import { messageOf, orElse, type Task, together, wait } from "../task.ts";
+import { orElse, type Task, together, wait } from "../task.ts";
 import { withDeadline } from "../timers.ts";
 import { DeciderQueries } from "./decider-queries.ts";
 import { endedReports, mayBeContrary, pendingAt } from "./ended-branches.ts";

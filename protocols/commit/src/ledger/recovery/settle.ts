@@ -1,8 +1,9 @@
 /** The step of recovery that ends prepared branches. */
 
+import { messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "../../outcome.ts";
 import type { Recoverable } from "../resource.ts";
-import { messageOf, type Task, wait } from "../task.ts";
+import { type Task, wait } from "../task.ts";
 import type { RecoveryOptions } from "./options.ts";
 
 /**

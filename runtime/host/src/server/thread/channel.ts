@@ -4,6 +4,7 @@
  * that class is in the `errors` option.
  */
 
+import { asError } from "@quorate/kernel";
 import type { MessagePort } from "node:worker_threads";
 
 type Methods<T> = { readonly [Name in keyof T]: (...parameters: never[]) => unknown };
@@ -90,7 +91,7 @@ export class Channel {
 
   /** Converts an error to plain data, so that it can be passed to the other thread. */
   plain(thrown: unknown): PlainError {
-    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const error = asError(thrown);
     const names = ERROR_FIELDS.filter((name) => name in error);
     const fields = Object.fromEntries(names.map((name) => [name, Reflect.get(error, name) as unknown]));
     return { kind: this.options.errors.findIndex((each) => error instanceof each), fields };

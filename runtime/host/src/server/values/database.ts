@@ -6,6 +6,7 @@
  * So the lock file's blocks are allocated before it is mapped, and a truncated database file is extended with zeros.
  */
 
+import { isError } from "@quorate/kernel";
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
@@ -147,7 +148,7 @@ export class Database {
  * MDB_INVALID, or the MDB_BAD_TXN that follows one of them.
  */
 export function isDamage(error: unknown): boolean {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = isError(error) && "code" in error ? error.code : undefined;
   return [-30_797, -30_796, -30_794, -30_793, -30_782].some((each) => each === code);
 }
 

@@ -9,7 +9,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 
 import type { ValueDisk, ValueFile, ValueOwner } from "@quorate/consensus";
-import type { Checkpoint } from "@quorate/kernel";
+import { type Checkpoint, messageOf } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 import type { Logger } from "@quorate/net/logging";
 import { type Disk, diskError, loadLmdb, nodeDisk, syncDirectorySync } from "@quorate/storage";
@@ -98,7 +98,7 @@ export class ValueDirectory implements ValueDisk {
       (this.options.load ?? loadLmdb)();
       return "";
     } catch (error) {
-      const [cause] = (error instanceof Error ? error.message : String(error)).trim().split("\n");
+      const [cause] = messageOf(error).trim().split("\n");
       return `the package lmdb cannot be loaded (${cause}): install Quorate with its optional dependencies, and keep it out of bundles`;
     }
   }
