@@ -21,7 +21,7 @@ export async function buildSite(base) {
   await writeApi(`${PAGES}/api`);
   // Leave out the status page, because it only works when a node serves it.
   const filter = (file) => !file.endsWith("status.html");
-  cpSync("apps/web/dist/site", `${PAGES}/public/lab`, { recursive: true, filter });
+  cpSync("package/build/site", `${PAGES}/public/lab`, { recursive: true, filter });
   // Tell the lab where the site is, so that it links to the site's pages (apps/web/src/page/site.ts).
   const lab = `${PAGES}/public/lab/index.html`;
   writeFileSync(lab, readFileSync(lab, "utf8").replace("<title>", '<meta name="site" content="../" /><title>'));

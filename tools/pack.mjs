@@ -5,34 +5,31 @@
  *
  * `--cached` is for tests, and reuses the last tarball if no input has changed.
  *
- * The entry points are the `exports` of package/package.json. The package has each module once for servers and at most once
- * for browsers: see the files in `pack/`, and decision 0050.
+ * The package has the build of `build.mjs` as it is, and what only users need: modules for browsers, type declarations,
+ * licences and the guides. See the files in `pack/`, and decision 0050.
  */
 import { spawnSync } from "node:child_process";
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { OPTIONAL_PACKAGES } from "../runtime/service/dist/optional-packages.js";
+import { BUILD, builtFrom } from "./build.mjs";
+import { lmdbBinaries } from "./build/lmdb.mjs";
+import { dependencies, entries, manifest, peers } from "./build/manifest.mjs";
 import { writeBrowserCode } from "./pack/browser-code.mjs";
 import { billOfMaterials, bundledPackages } from "./pack/bundled.mjs";
 import { cachedTarball } from "./pack/cache.mjs";
 import { writeDocumentation } from "./pack/documentation.mjs";
 import { licences } from "./pack/licences.mjs";
-import { lmdbBinaries } from "./pack/lmdb.mjs";
-import { writeServerCode } from "./pack/server-code.mjs";
 import { writeTypeFiles } from "./pack/type-files.mjs";
 
 const { values, positionals } = parseArgs({ options: { cached: { type: "boolean" } }, allowPositionals: true });
 const OUTPUT = path.resolve(positionals[0] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-/** The packages that are not bundled. They become optional peer dependencies. */
-const PEERS = Object.keys(OPTIONAL_PACKAGES);
-/** The entry points that also run in browsers. */
-const PORTABLE = /^(blockchain|clocks|commit|consensus|crdt|documents|gossip|lab|process)$/;
+const PEERS = Object.keys(peers);
 
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env;
 /**
@@ -40,15 +37,6 @@ const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository } = process.env
  */
 const REPOSITORY = server && repository ? `${server}/${repository}` : undefined;
 
-const manifest = readManifest("package");
-const entries = Object.entries(manifest.exports).flatMap(([subpath, files]) => {
-  if (files.types === undefined) return [];
-  const name = subpath === "." ? "index" : subpath.slice(2);
-  const [source, types, code] = [files["@quorate/source"], files.types, files.default].map((file) =>
-    path.join("package", file),
-  );
-  return { subpath, name, source, types, code, isPortable: PORTABLE.test(name) };
-});
 const TARBALL = `${manifest.name}-${manifest.version}.tgz`;
 
 mkdirSync(OUTPUT, { recursive: true });
@@ -73,18 +61,14 @@ async function pack(output) {
 }
 
 async function assemble(stage) {
-  const inputs = [
-    ...(await writeServerCode(`${stage}/dist`, entries, PEERS, manifest.version)),
-    ...(await writeBrowserCode(`${stage}/dist/site`, entries)),
-  ];
+  cpSync(BUILD, `${stage}/dist`, { recursive: true, filter: (file) => !path.basename(file).startsWith(".") });
+  const inputs = [...builtFrom(), ...(await writeBrowserCode(`${stage}/dist/browser`))];
   writeTypeFiles(`${stage}/types`, entries, PEERS);
   const bundled = bundledPackages(inputs);
   writeFileSync(`${stage}/THIRD-PARTY-LICENSES`, licences(bundled));
   writeFileSync(`${stage}/sbom.cdx.json`, billOfMaterials(manifest, bundled));
   copyFileSync("LICENSE", `${stage}/LICENSE`);
-  for (const folder of ["dist", "types"]) {
-    writeFileSync(`${stage}/${folder}/package.json`, '{ "type": "commonjs" }\n');
-  }
+  writeFileSync(`${stage}/types/package.json`, '{ "type": "commonjs" }\n');
   // A tarball of npm cannot hold symbolic links, so they are replaced by their targets.
   cpSync("deploy", `${stage}/deploy`, { recursive: true, dereference: true });
   writeDocumentation(stage, REPOSITORY && `${REPOSITORY}/blob/v${manifest.version}`);
@@ -100,14 +84,10 @@ function repositoryFields() {
   };
 }
 
-function readManifest(directory) {
-  return JSON.parse(readFileSync(`${directory}/package.json`, "utf8"));
-}
-
 function packedManifest() {
   const exported = entries.map(({ subpath, name, isPortable }) => {
     const server = { types: `./types/${name}.d.ts`, default: `./dist/${name}.js` };
-    const browser = { types: `./types/${name}.d.mts`, default: `./dist/site/quorate-${name}.js` };
+    const browser = { types: `./types/${name}.d.mts`, default: `./dist/browser/${name}.js` };
     // Bun and Deno also match the `node` condition. Jest with jsdom matches neither `node` nor `import`, so it gets
     // `default`.
     return [subpath, isPortable ? { node: server, import: browser, default: server } : server];
@@ -137,11 +117,13 @@ function packedManifest() {
     typesVersions: { "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])) },
     // Yarn would otherwise keep the package in a zip file, where users cannot read its guides and deployment files.
     preferUnplugged: true,
+    // These are ranges, so that a user can take a dependency's fix without waiting for a release of ours.
+    dependencies: Object.fromEntries(dependencies.map(([each, tested]) => [each, `^${tested}`])),
     optionalDependencies: lmdbBinaries(),
     // Any version is accepted here, for the reason given in optional-packages.ts.
     peerDependencies: Object.fromEntries(PEERS.map((peer) => [peer, "*"])),
     peerDependenciesMeta: Object.fromEntries(PEERS.map((peer) => [peer, { optional: true }])),
     // The oldest versions that work. deploy/Dockerfile installs the peers by this list.
-    peerVersions: OPTIONAL_PACKAGES,
+    peerVersions: peers,
   };
 }

@@ -42,7 +42,8 @@ declare -A recipes=(
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
-  [node-22]="from_conda nodejs=22"
+  [node-20]="from_conda nodejs=20" # The oldest release that the package accepts.
+  [node-22]="from_conda nodejs=22" # The release in our image, on which tools/image-node.mjs runs the long tests.
   [node-24]="from_conda nodejs=24"
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
@@ -53,9 +54,9 @@ declare -A recipes=(
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=7"
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
-  [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
+  [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
-  [sqlite]="compiled_from_npm better-sqlite3@12"
+  [sqlite]="compiled_from_npm better-sqlite3@12 $(node -p process.versions.modules)"
   [subsquid]="from_npm @subsquid/evm-processor@1.27.3"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
@@ -95,9 +96,10 @@ from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --log
 
 # Installs a native addon. It is compiled against the running Node's headers, so that nothing is downloaded from outside the registry.
 # Optimization is off, because tests do not need the speed and the compiler is several times faster without it.
+# The second argument is unused: it makes the recipe change, and so forces a rebuild, for another major version of Node.
 compiled_from_npm() {
   npm_config_build_from_source=true npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
-    CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$@"
+    CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$1"
 }
 
 # Installs the dependencies of a project in tests/. The second argument is unused: it makes the recipe change, and so
@@ -112,12 +114,6 @@ orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
   CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
-}
-
-# Installs the Solidity project under Node 22, because under Node 20 npm would omit the native part of Hardhat 3.
-solidity_from_project() {
-  "$root/tools/peers.sh" node-22
-  PATH=$cache/node-22/env/bin:$PATH from_project solidity
 }
 
 from_conda() {

@@ -1,19 +1,23 @@
 /**
- * Prepares a clone: installs dependencies, then builds. Fast when nothing has changed, so `npm
- * start` and `npm test` run it every time. Uses only Node's own modules, since it runs before
- * anything is installed.
+ * Prepares a clone: installs dependencies, builds the package, and compiles the tests. It says what it is doing, and is
+ * fast and silent when nothing has changed, so `npm start` and `npm test` run it every time. It loads only Node's own
+ * modules at first, because it runs before anything is installed.
  *
  *     node tools/setup.mjs [--product]
  *
  * `--product` prepares only what a node needs: no tools for development, no tests, no check of types.
  */
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-import { bundle } from "./bundle.mjs";
-import { site } from "./site.mjs";
+import { build, isBuilt } from "./build.mjs";
+
+/** A step that has been silent for this long says that it is still running. */
+const REMINDER_MS = 10_000;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
@@ -24,30 +28,54 @@ if (major < 20 || (major === 20 && minor < 19)) {
 }
 
 const isProduct = process.argv.includes("--product");
-const stamp = "node_modules/.quorate-setup";
-const complete = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
-const partial = `${complete} product`;
-const wanted = isProduct ? partial : complete;
-const current = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
-if (current !== wanted && current !== complete) {
-  console.error("Installing dependencies and building (once) ...");
+await install();
+if (!isBuilt()) await step("Building the package", build);
+if (!isProduct) await compile();
+
+async function install() {
+  const stamp = "node_modules/.quorate-setup";
+  const complete = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
+  const partial = `${complete} product`;
+  const wanted = isProduct ? partial : complete;
+  const current = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
+  if (current === wanted || current === complete) return;
   // If only the `--product` dependencies are installed, add the rest with `npm install`. `npm ci` would first delete
   // files that a running cluster uses.
   const command = current === partial ? ["install", "--no-save"] : ["ci"];
   const scope = isProduct
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]
     : ["--include=dev"];
-  run("npm", [...command, ...scope, "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"]);
+  const quiet = ["--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"];
+  await step("Installing dependencies", () => run("npm", [...command, ...scope, ...quiet], () => {}));
   writeFileSync(stamp, wanted);
 }
-const projects = isProduct ? ["apps/cli", "package", "--noCheck"] : [];
-run(process.execPath, ["node_modules/typescript/bin/tsc", "-b", ...projects]);
-await site();
-await bundle();
 
-function run(command, args) {
+/** Runs the compiler, which checks the types and writes the unit tests' code. It prints each workspace that it works on. */
+async function compile() {
+  let last;
+  await run(process.execPath, ["node_modules/typescript/bin/tsc", "-b", "--verbose"], (line) => {
+    const workspace = /Building project '(.*)\/tsconfig/.exec(line)?.[1];
+    if (workspace !== undefined && workspace !== last) console.error(`Compiling ${(last = workspace)}`);
+    // Besides errors, the compiler prints its list of projects, and reports that begin with the time of day.
+    if (!/^(\d+:\d+:\d+|\s+\* |$)/.test(line)) console.error(line);
+  });
+}
+
+async function step(title, work) {
+  const began = performance.now();
+  const seconds = () => Math.round((performance.now() - began) / 1000);
+  console.error(`${title} ...`);
+  const reminder = setInterval(() => console.error(`  still running after ${seconds()} s`), REMINDER_MS);
+  await work();
+  clearInterval(reminder);
+  console.error(`  done in ${seconds()} s`);
+}
+
+/** Runs a command, and passes each line of its standard output to `onLine`. Exits if the command fails. */
+async function run(command, args, onLine) {
   const shell = process.platform === "win32" && command === "npm";
-  const { status, error } = spawnSync(command, args, { stdio: "inherit", shell });
-  if (error) throw error;
+  const child = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"], shell });
+  createInterface({ input: child.stdout }).on("line", onLine);
+  const [status] = await once(child, "close");
   if (status !== 0) process.exit(status ?? 1);
 }

@@ -72,7 +72,8 @@ const ROWS = {
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS]),
   zab: onEngine("zab", ETCD_CLIENTS),
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."]),
-  "newest-node": { command: "peers", kind: "long", only: ["package/package."], prepare: withNewestNode },
+  "oldest-node": { command: "peers", kind: "long", only: ["package/package."], prepare: () => withNode("node-20") },
+  "newest-node": { command: "peers", kind: "long", only: ["package/package."], prepare: () => withNode("node") },
   // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
   // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
   // testkit/src/platform.ts), so `except` has only those that fail because of Wine.
@@ -213,8 +214,9 @@ function installSite() {
   execFileSync("npm", ["ci", "--prefix", "site", "--no-audit", "--no-fund", "--loglevel=error"], { stdio: "inherit" });
 }
 
-/** Puts the newest Node first on the PATH, because the tests of the packed package take `node` and `npm` from there. */
-async function withNewestNode() {
+/** Runs a row's tests on the Node of this peer. It also comes first on the PATH, for the commands that the tests start. */
+async function withNode(peer) {
   const { peerFile } = await import("../testkit/dist/peers/installed.js");
-  return { env: { PATH: [peerFile("node", "env/bin"), process.env.PATH].join(path.delimiter) } };
+  const env = { PATH: [peerFile(peer, "env/bin"), process.env.PATH].join(path.delimiter) };
+  return { env, launch: (args) => [peerFile(peer, "env/bin/node"), ...args] };
 }

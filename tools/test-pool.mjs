@@ -26,6 +26,7 @@ export async function runJobs(jobs, settings) {
   for (const row of new Set(jobs.map((job) => job.row))) setups.set(row, await row.prepare?.());
   const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
   const results = [];
+  console.log(`Running ${jobs.length} jobs, ${settings.atOnce} at a time, on Node ${process.versions.node} ...`);
   // Each running job listens for signals.
   process.setMaxListeners(0);
   const work = async (queue) => {
@@ -38,7 +39,9 @@ export async function runJobs(jobs, settings) {
       );
       results.push(result);
       if (settings.isVerbose || !result.hasPassed) process.stdout.write(result.output);
-      console.log(`${result.hasPassed ? "ok    " : "FAILED"} ${result.seconds.toFixed(1).padStart(6)} s  ${job.name}`);
+      const count = `${results.length}/${jobs.length}`.padStart(7);
+      const seconds = result.seconds.toFixed(1).padStart(6);
+      console.log(`${count} ${result.hasPassed ? "ok    " : "FAILED"} ${seconds} s  ${job.name}`);
     }
   };
   await work(jobs.filter(({ isAlone }) => isAlone));

@@ -48,7 +48,7 @@ const LAYERS = {
     "protocols/mesh",
     "lab",
   ],
-  "runtime/storage": ["kernel"],
+  "runtime/storage": ["kernel", "runtime/net"],
   "runtime/net": ["kernel"],
   "runtime/calls": ["kernel", "runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
@@ -156,7 +156,6 @@ const LAYERS = {
     "specs",
     "services/chubby",
     "services/transactions",
-    "apps/cli",
   ],
 };
 

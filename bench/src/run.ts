@@ -63,7 +63,8 @@ for (const name of positionals) {
 }
 // A run of all benchmarks leaves out the summary, which would only repeat some of them.
 const names = positionals.length > 0 ? positionals : available.filter((name) => help || name !== "summary");
-// Node parses these extra certificates at every start, which can double its startup time. No benchmark needs them.
+// Node parses these extra certificates at every start, which can double its startup time. Only npm may need them.
+if (process.env["NODE_EXTRA_CA_CERTS"]) process.env["npm_config_cafile"] ??= process.env["NODE_EXTRA_CA_CERTS"];
 delete process.env["NODE_EXTRA_CA_CERTS"];
 const passed = Object.entries(flags).flatMap(([flag, value]) => {
   return value === true ? [`--${flag}`] : [`--${flag}`, String(value)];

@@ -101,9 +101,8 @@ const SIMULATION_LOG: Log = {
     if (typeof facts === "object" && facts.code === "refused") SIMULATION_LOG.error(text);
   },
   error(facts: string | { readonly err?: unknown }) {
-    queueMicrotask(() => {
-      throw typeof facts === "string" ? new Error(facts) : facts.err;
-    });
+    // The simulator turns an unhandled rejection into a failure of the run.
+    void Promise.reject(typeof facts === "string" ? new Error(facts) : facts.err);
   },
 };
 

@@ -35,6 +35,8 @@ export function inOwnNamespaces(command: readonly string[]): readonly string[] |
 
 export class Hosts {
   readonly nameServer: NameServer = new NameServer();
+  /** The address at which the hosts reach a server in the test's own process. */
+  readonly ownAddress: string = `${CLIENT_SUBNET}.1`;
   /** For each host, the last byte of the address at which clients reach it. */
   private readonly numbers = new Map<string, number>();
   /**
@@ -61,7 +63,7 @@ export class Hosts {
     // Give the test an address on the peer network too, because the operator commands that it runs reach members by
     // their DNS names.
     ip(`address add ${PEER_SUBNET}.1/24 dev peers`);
-    await this.nameServer.listen(`${CLIENT_SUBNET}.1`);
+    await this.nameServer.listen(this.ownAddress);
   }
 
   /** Adds a host, and its name to the name server. */

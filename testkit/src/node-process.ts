@@ -12,7 +12,9 @@ export const COMMAND: string = commandIn(fileURLToPath(new URL("../..", import.m
 
 /** The `quorate` command of a built checkout of this repository. */
 export function commandIn(checkout: string): string {
-  return path.join(checkout, "apps/cli/bin/quorate.mjs");
+  const built = path.join(checkout, "package/build/quorate.js");
+  // The upgrade test and some benchmarks also run checkouts from before the package's build was the only one.
+  return fs.existsSync(built) ? built : path.join(checkout, "apps/cli/bin/quorate.mjs");
 }
 
 /** Runs a `quorate` command to its end. */

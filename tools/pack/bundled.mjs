@@ -4,10 +4,10 @@ import { readFileSync } from "node:fs";
 /**
  * Returns the manifest of each package that has code in a bundle, with its `directory`.
  *
- * @param inputs - The source files of the bundle, as esbuild names them.
+ * @param inputs - The source files of the bundle, relative to the root.
  */
 export function bundledPackages(inputs) {
-  const directories = inputs.flatMap((file) => /^[^:]*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
+  const directories = inputs.flatMap((file) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   return [...new Set(directories)]
     .toSorted((a, b) => a.localeCompare(b))
     .map((directory) => {

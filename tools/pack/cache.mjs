@@ -12,7 +12,7 @@ const CACHE = "node_modules/.cache/quorate-pack";
 /** What the package is made from, besides the workspaces. The lock file stands for all third-party code. */
 const OTHER_INPUTS = ["tools", "deploy", "docs", "examples", "package-lock.json", "LICENSE"];
 /** Files that never go into the package, so that work on a test does not invalidate the cache. */
-const IGNORED = /^(tests|bench|testkit)$|\bnode_modules$|\.(test|fixture)\.|\.tsbuildinfo$|\bdist[\\/](bundle|site)/;
+const IGNORED = /^(tests|bench|testkit)$|\bnode_modules$|\.(test|fixture)\.|\.tsbuildinfo$|\.inputs\.json$/;
 
 /**
  * Returns the path of a tarball of the current build. The working directory must be the root.

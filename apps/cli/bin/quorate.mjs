@@ -1,16 +1,3 @@
 #!/usr/bin/env node
-import module from "node:module";
-
-import { loadBundle } from "./bundle.mjs";
-
-// From Node 22 on, V8's code cache is kept between runs.
-module.enableCompileCache?.();
-
-const runsNode = ["serve", "agent", "etcd", "zookeeper"].includes(process.argv[2]);
-// Without a listener, SIGUSR1 would open Node's debugger port.
-if (runsNode) process.on("SIGUSR1", () => {});
-const bundle = loadBundle(runsNode ? "node" : "commands");
-const { main, onOutputError } = bundle ?? (await import("../dist/main.js"));
-
-process.stdout.on("error", onOutputError);
-process.exitCode = await main(process.argv.slice(2));
+// In a clone, `npx quorate` runs this file. npm cannot link the command of the build, which does not exist yet when it installs.
+import "../../../package/build/quorate.js";

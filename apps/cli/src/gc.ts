@@ -30,9 +30,6 @@ const FREQUENT_MS = 5000;
  * mark its whole heap whenever its log has grown by that much. Nodes with a large heap or few writes keep V8's default.
  */
 export function collectLater(): void {
-  // Leave the flags alone in a run that saves the code cache, because V8 rejects a cache that was saved under different
-  // flags.
-  if (process.env["QUORATE_SAVE_CODE"] === "1") return;
   let lastMs = -Infinity;
   const observer = new PerformanceObserver((list) => {
     if (!list.getEntries().some(isFullCollection)) return;
@@ -65,7 +62,7 @@ export function limitYoungGeneration(): void {
   const isChosen = /semi.space/.test(options);
   // From V8 13 on, the young generation is sized differently, and we have not measured the flag's effect there.
   const isKnown = Number.parseInt(process.versions.v8, 10) < 13;
-  if (isChosen || !isKnown || process.env["QUORATE_SAVE_CODE"] === "1") return;
+  if (isChosen || !isKnown) return;
   let mayGrow = true;
   const observer = new PerformanceObserver(() => {
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");

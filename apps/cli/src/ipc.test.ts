@@ -1,13 +1,11 @@
+import { COMMAND } from "@quorate/testkit/node-process";
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import path from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
-
-const COMMAND = fileURLToPath(new URL("../bin/quorate.mjs", import.meta.url));
 
 test("a node stops if its parent has exited while the node was loading", async (t) => {
   const dataDir = path.join(temporaryDirectory(t), "n1");

@@ -10,7 +10,7 @@ import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
 import { type Command, CommanderError } from "commander";
 
-import { type CliError, EXIT, type ExitStatus } from "./errors.ts";
+import { CliError, EXIT, type ExitStatus } from "./errors.ts";
 import { explain } from "./mistakes.ts";
 import { program } from "./program.ts";
 import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
@@ -58,7 +58,7 @@ export function onOutputError(error: NodeJS.ErrnoException): never {
 }
 
 function conclude(error: unknown, terminal: Terminal): ExitStatus {
-  if (isCliError(error)) {
+  if (error instanceof CliError) {
     if (error.fault.code !== "reported") terminal.warn(`quorate: ${reasonOf(error)}`);
     return error.status;
   }
@@ -84,19 +84,11 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
 /** Returns the entry of the troubleshooting page for an error, or undefined if its message needs no explanation. */
 function helpFor(error: unknown, status: ExitStatus): string | undefined {
   if (error instanceof QuorateError) return error.help;
-  const code = isCliError(error) ? error.fault.code : undefined;
+  const code = error instanceof CliError ? error.fault.code : undefined;
   if (status === EXIT.usage || code === "reported") return undefined;
   if (code === "unreachable") return helpAt("no-answer-from-the-cluster");
   if (isError(error) && EXPECTED.has(error.name)) return helpAt("a-node-does-not-start");
   return helpAt(`exit-status-${status}`);
-}
-
-/**
- * Matches by name instead of `instanceof`, because commands outside this module's bundle have their own CliError class.
- * See tools/bundle.mjs.
- */
-function isCliError(error: unknown): error is CliError {
-  return isError(error) && error.name === "CliError";
 }
 
 /** Whether the error is a ServerError about an invalid, missing or unknown setting. */

@@ -1,12 +1,6 @@
-/**
- * Tells programs that serve or copy the built web app where its files are. This module imports none of the app's
- * browser code.
- */
+/** What programs that serve the web app need to know about it. This module imports none of the app's browser code. */
 
 export type { ClusterStatus, MemberHistory } from "./status/reports.ts";
-
-/** The directory of the built web app: `index.html` and the files that it loads. */
-export const SITE: URL = new URL("./site/", import.meta.url);
 
 /** The names of the simulated protocols (the lab's subjects) that the web app can draw. */
 export const PICTURED: readonly string[] = [

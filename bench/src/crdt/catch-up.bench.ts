@@ -10,7 +10,7 @@
 
 import assert from "node:assert/strict";
 
-import { list, lww, map, Replica } from "@quorate/crdt";
+import { list, lww, map, Replica } from "quorate/crdt";
 import { LoroDoc, LoroMap } from "loro-crdt";
 import * as Y from "yjs";
 

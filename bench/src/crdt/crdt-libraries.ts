@@ -1,7 +1,7 @@
 /** A common interface for text documents of four libraries. */
 
 import * as Automerge from "@automerge/automerge";
-import { Doc, load, save, SharedText } from "@quorate/crdt/document";
+import { Doc, load, save, SharedText } from "quorate/crdt";
 import { LoroDoc, type LoroText } from "loro-crdt";
 import * as Yjs from "yjs";
 

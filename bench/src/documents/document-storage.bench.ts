@@ -1,8 +1,8 @@
 /**
- * Measures what storage in PostgreSQL costs an application, with embedded Quorate and with Hocuspocus 4. Both run on
- * Node 22 with their default settings, on the same table layout. PostgreSQL's own CPU time is not counted.
+ * Measures what storage in PostgreSQL costs an application, with embedded Quorate and with Hocuspocus 4. Both run
+ * with their default settings, on the same table layout. PostgreSQL's own CPU time is not counted.
  *
- *     npm run peers -- debian hocuspocus node-22
+ *     npm run peers -- debian hocuspocus
  *     npm run bench -w bench -- document-storage
  *
  * It opens a document of 2.5 MB, types six bursts of five letters into it, and waits after each burst until the row has
@@ -84,7 +84,7 @@ async function measure(source: string, ...flags: string[]): Promise<readonly num
   const url = `ws://${HOST}:${port}`;
   const profiling = PROFILE === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${PROFILE}`];
   const all = [...profiling, "-e", source, peerFile("hocuspocus", ""), databaseUrl, HOST, `${port}`, ...flags];
-  const server = new Program(peerFile("node-22", "env/bin/node"), all);
+  const server = new Program(process.execPath, all);
   const timed = async (work: () => Promise<void>): Promise<number> => {
     await pause(SETTLE_MS);
     const before = cpuSeconds([server.pid]);
@@ -128,7 +128,7 @@ const databaseUrl = postgres.url.replace("@", `:${postgres.password}@`);
 const db = new pg.Pool({ connectionString: databaseUrl });
 const dataDir = mkdtempSync(path.join(tmpdir(), "documents-"));
 try {
-  const entry = new URL("../../../package/dist/entries/node.js", import.meta.url).href;
+  const entry = import.meta.resolve("quorate/node");
   const peer = await measure(HOCUSPOCUS);
   const results = {
     Hocuspocus: peer,

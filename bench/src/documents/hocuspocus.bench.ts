@@ -3,10 +3,10 @@
  * thousand documents are open, with three editors each. We measure the time to open a stored document, and the CPU time
  * and memory while people type. PostgreSQL's own CPU time and memory are not counted.
  *
- *     npm run peers -- debian hocuspocus node-22
+ *     npm run peers -- debian hocuspocus
  *     npm run bench -w bench -- hocuspocus
  *
- * All servers run on Node 22, which Hocuspocus needs. Each document begins with a text of 3,000 edits. Each editor
+ * Each document begins with a text of 3,000 edits. Each editor
  * types a letter every two seconds, and moves its cursor.
  *
  * `QUORATE_BENCH_NODES` is the size of the cluster (1), and `QUORATE_BENCH_ROUNDS` the number of rounds (3).
@@ -57,7 +57,7 @@ import(entry).then(async ({ Documents }) => {
 async function startEmbedded(): Promise<Server> {
   const data = mkdtempSync(path.join(tmpdir(), "documents-"));
   const port = nextPortBase();
-  const entry = new URL("../../../package/dist/entries/node.js", import.meta.url).href;
+  const entry = import.meta.resolve("quorate/node");
   const child = new Program(process.execPath, ["-e", EMBEDDED, entry, data, HOST, `${port}`]);
   const stop = async (): Promise<void> => {
     await child.killed();
@@ -97,8 +97,6 @@ async function measureOpening(servers: readonly Server[]): Promise<readonly Row[
   }));
 }
 
-// Nodes are spawned with `process.execPath`, so replacing it makes them run on Node 22.
-process.execPath = peerFile("node-22", "env/bin/node");
 const servers: Server[] = [];
 try {
   servers.push(await startNodes(NODES));

@@ -8,12 +8,12 @@ const GIVE_UP_MS = 30_000;
 const PUT: Call = { path: "/etcdserverpb.KV/Put", request: putRequest("failover", 16) };
 
 /** Sends writes, or other calls, to all running nodes until one succeeds. Returns the time. */
-export async function firstWrite(ports: readonly number[], call: Call = PUT): Promise<number> {
+export async function firstWrite(ports: readonly number[], call: Call = PUT, host: string = HOST): Promise<number> {
   const controller = new AbortController();
   const tried = ports.map(async (port) => {
     while (!controller.signal.aborted) {
       try {
-        const load = { host: HOST, port, ...call, clients: 1, until: "success" } as const;
+        const load = { host, port, ...call, clients: 1, until: "success" } as const;
         const { calls, errors } = await runLoad({ ...load, durationMs: 1000 });
         if (calls > errors) return performance.now();
       } catch {

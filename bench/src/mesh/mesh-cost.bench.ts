@@ -15,6 +15,7 @@
 import { execFileSync, fork } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
+import { createRequire } from "node:module";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -39,8 +40,7 @@ const VALUE = "x".repeat(100);
 const own = fileURLToPath(import.meta.resolve("quorate/mesh"));
 const modules = new Map([["this checkout", own]]);
 if (typeof flags.peer === "string") {
-  const root = fileURLToPath(new URL("../../..", import.meta.url));
-  modules.set("peer", path.resolve(flags.peer, path.relative(root, own)));
+  modules.set("peer", createRequire(path.resolve(flags.peer, "package.json")).resolve("quorate/mesh"));
 }
 
 class Member {

@@ -12,17 +12,16 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 import { Cluster } from "quorate/testing";
 
 import { report } from "../report.ts";
+import { install, ROOT } from "./installed.ts";
 
 const { values } = parseArgs({
   options: { peer: { type: "string" }, rounds: { type: "string", default: "31" }, json: { type: "boolean" } },
 });
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
 const CLIENT = `import { connect } from "quorate";
 await connect(process.argv[2]).get("k");`;
@@ -53,13 +52,8 @@ const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 function prepare(name: string, code: string, checkout?: string): Subject {
   const directory = path.join(scratch, name);
   mkdirSync(directory);
-  writeFileSync(path.join(directory, "package.json"), "{}");
   writeFileSync(path.join(directory, "main.mjs"), code + PRINT_COSTS);
-  if (checkout !== undefined) {
-    const options = { cwd: directory, encoding: "utf8" } as const;
-    const file = execFileSync(process.execPath, [path.join(checkout, "tools/pack.mjs"), directory], options).trim();
-    execFileSync("npm", ["install", "--offline", "--no-audit", "--omit=optional", `./${file}`], options);
-  }
+  if (checkout !== undefined) install(checkout, directory);
   return { name, directory, samples: [] };
 }
 

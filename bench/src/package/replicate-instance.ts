@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import { pathToFileURL } from "node:url";
+import { createRequire } from "node:module";
 
 export type Command =
   | { readonly type: "count" }
@@ -69,7 +69,7 @@ function apply(state: State, command: Command): void {
 }
 
 const [checkout = "", name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
-const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/entries/node.js`).href)) as Library;
+const { Node } = createRequire(`${checkout}/package.json`)("quorate/node") as Library;
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const flags = { logLevel: "fatal" };
 

@@ -17,7 +17,7 @@ import path from "node:path";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "@quorate/transactions/client";
+import { type TransactionRunOptions, type DistributedTransaction, Transactions } from "quorate/transactions";
 import mysql from "mysql2/promise";
 import pg from "pg";
 

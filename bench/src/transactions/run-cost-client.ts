@@ -2,9 +2,9 @@
 
 import { Socket } from "node:net";
 
-import { Transactions } from "@quorate/transactions/client";
-import { mysqlPool } from "@quorate/transactions/mysql2";
-import { pgPool } from "@quorate/transactions/pg";
+import { Transactions } from "quorate/transactions";
+import { mysqlPool } from "quorate/mysql2";
+import { pgPool } from "quorate/pg";
 import mysql from "mysql2/promise";
 import pg from "pg";
 

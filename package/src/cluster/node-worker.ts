@@ -15,8 +15,7 @@ import { FaultyDisk } from "./faulty-disk.ts";
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
 
 const port = parentPort!;
-// The cluster always passes a `NodePlan`. Read it only inside functions, because the bundle also evaluates this module
-// in main threads, which have no `workerData`.
+// The cast is safe because the cluster always passes a `NodePlan`.
 const plan = workerData as NodePlan;
 const disk = new FaultyDisk();
 
@@ -68,7 +67,7 @@ async function pause(gate: SharedArrayBuffer): Promise<void> {
 }
 
 /** Runs the node until its thread ends. */
-export async function runNode(): Promise<void> {
+async function runNode(): Promise<void> {
   try {
     const node = new RunningNode({
       settings: nodeSettings({ flags: { ...plan.flags, ...portsOf(plan.addresses) } }),
@@ -84,3 +83,5 @@ export async function runNode(): Promise<void> {
     fail(error);
   }
 }
+
+void runNode();

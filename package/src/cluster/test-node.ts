@@ -1,5 +1,6 @@
 /** Controls one node of a test cluster from the test's thread. */
 
+import { builtFile } from "@quorate/net/built-file";
 import { rmSync, readdirSync } from "node:fs";
 import path from "node:path";
 import { Worker } from "node:worker_threads";
@@ -70,7 +71,7 @@ export class TestNode {
       flags: { operatorTokenFile: process.env["QUORATE_OPERATOR_TOKEN_FILE"], ...flags, name: this.name, dataDir },
       addresses: this.addresses,
     };
-    const file = new URL("../../bin/node-worker.mjs", import.meta.url);
+    const file = builtFile("node-worker.js");
     // Do not pass on the test process's Node options, such as loaders, or its Quorate settings. Keep the other
     // variables, which may hold database passwords.
     const variables = Object.entries(process.env).filter(([name]) => !/^(NODE|QUORATE)_/.test(name));

@@ -31,7 +31,7 @@ const IMPLEMENTED_BY_USER = /^(DocumentStorage|Hooks|Machine|Storage|StoredCopy|
 const DOC = String.raw`(/\*\*(?:(?!\*/)[^])*\*/\s*)?`;
 
 const require = createRequire(import.meta.url);
-const { exports } = require("../../package.json") as { exports: Record<string, unknown> };
+const { exports } = require("../../package.json") as { exports: Record<string, { types?: string }> };
 
 /** The names under which the entry points are imported, such as `quorate/mesh`. */
 export const ENTRIES: readonly string[] = Object.keys(exports)
@@ -115,6 +115,9 @@ function linksIn(text: string): readonly { name: string; original: string; from:
 }
 
 function declarationsOf(specifier: string, importer: string): string {
+  // An entry point resolves to the build, which has no declarations beside it.
+  const types = exports[specifier.replace(/^quorate/, ".")]?.types;
+  if (types !== undefined) return path.resolve(import.meta.dirname, "../..", types);
   const file = specifier.startsWith(".")
     ? path.resolve(path.dirname(importer), specifier)
     : createRequire(importer).resolve(specifier);

@@ -39,7 +39,7 @@ export function patchClocks(patches: Patches): void {
   // Some libraries recognize a date by `value.constructor === Date`, so both sides must be the proxy.
   patches.set(Date.prototype, "constructor", Date);
   // The published package does not use the global `Date`, so that a test runner's fake timers cannot stop its clock. To
-  // follow the virtual time, it calls the function under this symbol instead (see tools/pack/host-globals.cjs).
+  // follow the virtual time, it calls the function under this symbol instead (see tools/build/host-globals.mjs).
   patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
 
   for (const each of new Set([globalThis.performance, nodePerformance])) {

@@ -21,7 +21,7 @@ const empty = hooks && emptyResource();
 
 /**
  * The global property for the one storage that keeps its value in {@link detached}. `simulate` sets it, because it must know
- * which host's code is running. It is global because the published package has this file in two bundles.
+ * which host's code is running. It is global because an application's bundle may have its own copy of the client.
  */
 export const KEPT_STORAGE: unique symbol = Symbol.for("quorate.keptStorage");
 const globals: object & { readonly [KEPT_STORAGE]?: AsyncLocalStorage<unknown> } = globalThis;

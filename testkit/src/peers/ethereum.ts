@@ -48,8 +48,7 @@ export class EthereumPeer extends Servers<"node"> {
     fs.writeFileSync(path.join(peer.directory, "package.json"), '{ "type": "module" }');
     fs.writeFileSync(path.join(peer.directory, "hardhat.config.js"), "export default {};");
     fs.symlinkSync(peerFile("solidity", "node_modules"), path.join(peer.directory, "node_modules"));
-    const node = peerFile("node-22", "env/bin/node");
-    return peer.start([node, "node_modules/.bin/hardhat", "node", "--hostname", peer.host]);
+    return peer.start([process.execPath, "node_modules/.bin/hardhat", "node", "--hostname", peer.host]);
   }
 
   private async start(command: readonly string[]): Promise<this> {

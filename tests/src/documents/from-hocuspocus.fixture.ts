@@ -13,7 +13,6 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/provider";
-import { peerFile } from "@quorate/testkit/peers/installed";
 import { until } from "@quorate/testkit/wait";
 import type pg from "pg";
 import { schema } from "prosemirror-schema-basic";
@@ -52,7 +51,7 @@ export async function moveAndReturn(t: TestContext, application: Application, db
     const code = filesOf("docs/guides/documents.md").get(`${name}.ts`);
     fs.writeFileSync(`${directory}/${name}.mts`, code!);
     const variables = { PORT: "1234", WEBHOOK_URL: `http://${host}:4000`, WEBHOOK_SECRET: SECRET };
-    return application.start(name, [peerFile("node-22", "env/bin/node"), `${name}.mts`], variables);
+    return application.start(name, [process.execPath, `${name}.mts`], variables);
   };
   const open = (token: string) => connect(t, `ws://${host}:1234`, token);
   const stored = async (): Promise<string> => {

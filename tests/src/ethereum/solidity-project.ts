@@ -49,11 +49,9 @@ export class SolidityProject {
 
   /** Deploys `ignition/modules/token.js`. Resolves to the address of the token. */
   async ignite(url: string, strategy: "basic" | "create2"): Promise<Hex> {
-    // Hardhat 3 needs Node 22.
-    const node = peerFile("node-22", "env/bin/node");
     const flags = ["--network", "quorate", "--strategy", strategy];
     const command = ["node_modules/.bin/hardhat", "ignition", "deploy", "ignition/modules/token.js"];
-    await this.run(node, [...command, ...flags], { QUORATE_URL: url, QUORATE_KEY: this.key });
+    await this.run(process.execPath, [...command, ...flags], { QUORATE_URL: url, QUORATE_KEY: this.key });
     const file = path.join(this.directory, "ignition/deployments/chain-31337/deployed_addresses.json");
     return (JSON.parse(readFileSync(file, "utf8")) as Record<string, Hex>)["Tokens#Token"]!;
   }

@@ -6,7 +6,6 @@
  */
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -15,7 +14,8 @@ import { until } from "@quorate/testkit/wait";
 import { transformSync } from "esbuild";
 
 import { blocksOf } from "../package/documented-code.ts";
-import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
+import { COMMAND_MS, packInto, ROOT } from "../package/installed-package.ts";
+import { LocalRegistry } from "../package/local-registry.ts";
 import { Machine } from "./machine.ts";
 
 /** The part of the output of `quorate status --json` that is checked here. */
@@ -66,12 +66,14 @@ try {
 }
 
 async function deploy(): Promise<void> {
-  const packer = [path.join(ROOT, "tools/pack.mjs"), "--cached", directory];
-  const tarball = execFileSync(process.execPath, packer, { encoding: "utf8" }).trim();
+  const tarball = await packInto(directory);
+  const registry = new LocalRegistry();
+  await registry.start(tarball, hosts.ownAddress);
   for (const machine of [desk, ...founders, n4]) {
-    await machine.type(`test "$(id -u)" != 0; cp ../${tarball} .`);
+    await machine.type(`test "$(id -u)" != 0; cp ${tarball} .; echo registry=${registry.url} >.npmrc`);
     await machine.type(INSTALL);
   }
+  registry.close();
   for (const [file] of GUIDE.matchAll(/deploy\/[\w.-]+/g)) {
     await desk.type(`test -f .local/lib/node_modules/quorate/${file}`);
   }

@@ -34,8 +34,7 @@ export class Machine {
     const search = [path.join(directory, "stand-ins"), path.dirname(process.execPath), "/usr/bin", "/bin"];
     const asUser = ["setpriv", `--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"];
     const variables = [`HOME=${this.home}`, `HOMES=${directory}`, `PATH=${search.join(":")}`];
-    // The machine has no route to a registry, so npm must not wait for one.
-    const environment = ["env", "-i", ...variables, "npm_config_offline=true"];
+    const environment = ["env", "-i", ...variables];
     const shell = ["bash", "--norc", "-euo", "pipefail", "-c"];
     this.login = [...hosts.runOn(name), ...asUser, ...environment, ...shell];
   }

@@ -1,9 +1,8 @@
 /** Switches a running cluster of real processes between consensus protocols. */
 
+import { COMMAND } from "@quorate/testkit/node-process";
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { createRequire } from "node:module";
-import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -14,11 +13,6 @@ import { agree, installsSnapshot, outgrowLog, works } from "../etcd/checks.ts";
 import { connect } from "../etcd/client.ts";
 import { Load } from "../etcd/load.ts";
 import { change } from "./member-commands.ts";
-
-const COMMAND = path.join(
-  path.dirname(createRequire(import.meta.url).resolve("@quorate/cli/package.json")),
-  "bin/quorate.mjs",
-);
 
 /** Runs `quorate consensus …` and returns its JSON output. */
 function consensus(cluster: Cluster, ...words: readonly string[]): Promise<unknown> {

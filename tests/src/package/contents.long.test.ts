@@ -64,8 +64,13 @@ test("the package has the guides and the deployment files, and no link in them i
 });
 
 test("neither the package nor a dependency has an install script", () => {
-  const { scripts, dependencies, optionalDependencies } = JSON.parse(read("package.json"));
-  assert.deepEqual([scripts, dependencies], [undefined, undefined]);
+  const { scripts, optionalDependencies } = JSON.parse(read("package.json"));
+  assert.equal(scripts, undefined);
+  const installedPackages = Object.entries<{ hasInstallScript?: true }>(
+    JSON.parse(read("../.package-lock.json")).packages,
+  );
+  assert.ok(installedPackages.length > 10);
+  for (const [name, { hasInstallScript }] of installedPackages) assert.equal(hasInstallScript, undefined, name);
   const { packages } = JSON.parse(read(path.join(ROOT, "package-lock.json")));
   for (const name of Object.keys(optionalDependencies)) {
     const locked = packages[`node_modules/${name}`];
@@ -83,7 +88,7 @@ test("importing the client loads a small part of the package", async () => {
     console.log(JSON.stringify({ bytes, files: files.length }));`,
   );
   const { bytes, files } = JSON.parse(await installed.succeeds("node loaded.cjs"));
-  assert.ok(bytes < 175_000 && files <= 6, `${bytes} bytes in ${files} files`);
+  assert.ok(bytes < 350_000 && files <= 3, `${bytes} bytes in ${files} files`);
 });
 
 test("every way to get a client gives an instance of the exported class", async () => {
@@ -134,18 +139,17 @@ test("a stack trace names functions and classes as the source does", async () =>
   }
 });
 
-test("the bundler's own names for classes and functions are taken back", () => {
-  const code = fs.readdirSync(path.join(PACKAGE, "dist")).filter((file) => file.endsWith(".js"));
-  const text = code.map((file) => read(`dist/${file}`)).join("\n");
-  assert.doesNotMatch(text, /class _GrpcConnection\b/);
-  assert.match(text, /class GrpcConnection\b/);
-  const forBrowsers = filesIn(path.join(PACKAGE, "dist/site")).filter((file) => file.endsWith(".js"));
-  assert.doesNotMatch(forBrowsers.map((file) => read(`dist/site/${file}`)).join("\n"), /class _Replica\b/);
-  // Several modules have a class with this name. The frames of methods ignore a class's `name` property.
-  assert.match(text, /=class Attempt\b/);
-  assert.doesNotMatch(text, /defineProperty\(Attempt\d/);
-  // Several modules have a function with this name.
-  const twins = Array.from(text.matchAll(/function (textOf\d+)\(/g), ([, name]) => name!);
-  assert.ok(twins.length > 0);
-  for (const name of twins) assert.match(text, new RegExp(`defineProperty\\(${name},.name.,\\{value:.textOf.\\}`));
+test("the line that a stack trace names is readable, and the package says which source file it comes from", async () => {
+  const [, file = "", line] = /at \S+ \((.*node_modules[^:]*):(\d+)/.exec(await installed.succeeds("node trace.mjs"))!;
+  const lines = read(file).split("\n").slice(0, Number(line));
+  assert.match(lines.at(-1)!, /^\s+.{0,160}\bthrow new TypeError\(.{0,160}$/);
+  const source = lines.findLast((each) => each.startsWith("// "))!.slice(3);
+  assert.ok(fs.existsSync(path.join(ROOT, source)), source);
+});
+
+test("the package has the build that the tests and the benchmarks run", () => {
+  const build = path.join(ROOT, "package/build");
+  const files = filesIn(build).filter((file) => file.endsWith(".js"));
+  assert.ok(files.includes("quorate.js"));
+  for (const file of files) assert.ok(read(`dist/${file}`) === read(path.join(build, file)), file);
 });

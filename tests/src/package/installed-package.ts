@@ -8,6 +8,8 @@ import { fileURLToPath } from "node:url";
 
 import { Program, type Ran, run } from "@quorate/testkit/programs";
 
+import { LocalRegistry } from "./local-registry.ts";
+
 export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** Timeout of a command. It is long because a command may start several programs on a busy machine. */
 export const COMMAND_MS = 120_000;
@@ -32,11 +34,18 @@ export async function packInto(directory: string): Promise<string> {
 export class InstalledPackage {
   readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
 
-  /** Packs the current build and installs it offline, which leaves out lmdb's binary. */
+  /** Packs the current build and installs it with its dependencies, but without lmdb's binary. It needs no network. */
   async install(): Promise<void> {
-    const tarball = path.basename(await packInto(this.directory));
+    const tarball = await packInto(this.directory);
     this.write("package.json", '{ "type": "module" }');
-    await this.succeeds(`npm install --no-audit --no-fund --offline --omit=optional ./${tarball}`);
+    const registry = new LocalRegistry();
+    try {
+      await registry.start(tarball);
+      const source = `--registry ${registry.url} --noproxy 127.0.0.1 --cache .npm`;
+      await this.succeeds(`npm install --no-audit --no-fund --omit=optional ${source} ./${path.basename(tarball)}`);
+    } finally {
+      registry.close();
+    }
   }
 
   /** Runs a shell command in the folder, and returns its output. Fails unless its status is 0. */

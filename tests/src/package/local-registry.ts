@@ -1,6 +1,6 @@
 /**
- * An npm registry on the loopback interface that offers the packed package, lmdb's binaries and a test's stubs. With
- * it, a test installs `quorate` by name as a user does, without the network.
+ * An npm registry that offers the packed package, its dependencies as this clone has them, lmdb's binaries and a test's
+ * stubs. With it, a test installs `quorate` as a user does, without the network.
  */
 
 import assert from "node:assert/strict";
@@ -9,15 +9,18 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { execFile } from "node:child_process";
+import { createRequire } from "node:module";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 
-import { run } from "@quorate/testkit/programs";
-
-import { COMMAND_MS, packInto, ROOT } from "./installed-package.ts";
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
 interface Manifest {
   readonly name: string;
   readonly version: string;
+  readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly os?: readonly string[];
   readonly cpu?: readonly string[];
@@ -35,22 +38,25 @@ export class LocalRegistry {
     response.writeHead(body === undefined ? 404 : 200).end(body ?? "{}");
   });
 
-  /** @param directory - An empty directory for the tarballs. */
-  async start(directory: string): Promise<void> {
-    await once(this.server.listen(0, "127.0.0.1"), "listening");
-    this.url = `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
-    const { optionalDependencies = {} } = await this.publish(await packInto(directory));
-    for (const [name, version] of Object.entries(optionalDependencies)) {
+  /**
+   * Offers a tarball of the package, and all that it depends on.
+   *
+   * @param host - The address on which the registry listens.
+   */
+  async start(tarball: string, host: string = "127.0.0.1"): Promise<void> {
+    await once(this.server.listen(0, host), "listening");
+    this.url = `http://${host}:${(this.server.address() as AddressInfo).port}`;
+    await this.publishDependencies(await this.publish(tarball), ROOT);
+  }
+
+  /** Offers the packages with lmdb's binaries, which the package's `optionalDependencies` name. */
+  async publishBinaries(): Promise<void> {
+    for (const [name, version] of Object.entries(manifestIn(`${ROOT}/node_modules/lmdb`).optionalDependencies ?? {})) {
       const installed = path.join(ROOT, "node_modules", name);
-      if (fs.existsSync(installed)) {
-        fs.cpSync(installed, path.join(directory, "package"), { recursive: true });
-        await tar("-C", directory, "-I", "gzip -1", "-cf", `${directory}/binary.tgz`, "package");
-        await this.publish(`${directory}/binary.tgz`);
-      } else {
-        // A package manager reads the manifests of other systems' binaries, but must not download them.
-        const [, os = "", cpu = ""] = name.split("-");
-        this.offer({ name, version, os: [os], cpu: [cpu] }, Buffer.alloc(0));
-      }
+      // A package manager reads the manifests of other systems' binaries, but must not download them.
+      const [, os = "", cpu = ""] = name.split("-");
+      if (fs.existsSync(installed)) await this.publishFolder(installed);
+      else this.offer({ name, version, os: [os], cpu: [cpu] }, Buffer.alloc(0));
     }
   }
 
@@ -70,9 +76,25 @@ export class LocalRegistry {
   }
 
   private async publish(tarball: string): Promise<Manifest> {
-    const manifest: Manifest = JSON.parse(await tar("-xOf", tarball, "package/package.json"));
+    const manifest: Manifest = JSON.parse(String(await tar("-xOf", tarball, "package/package.json")));
     this.offer(manifest, fs.readFileSync(tarball));
     return manifest;
+  }
+
+  /** Offers the dependencies of a package, as Node finds them from the folder `from`. */
+  private async publishDependencies({ dependencies = {} }: Manifest, from: string): Promise<void> {
+    for (const name of Object.keys(dependencies)) {
+      const folders = createRequire(`${from}/package.json`).resolve.paths(`${name}/`)!;
+      const found = folders.map((folder) => path.join(folder, name)).find((folder) => fs.existsSync(folder));
+      await this.publishFolder(found ?? assert.fail(`${name} is not installed`));
+    }
+  }
+
+  private async publishFolder(folder: string): Promise<void> {
+    const manifest = manifestIn(folder);
+    const flags = ["-C", folder, "--exclude=node_modules", "--transform=s/^./package/", "-I", "gzip -1", "-c", "."];
+    this.offer(manifest, await tar(...flags));
+    await this.publishDependencies(manifest, folder);
   }
 
   private offer(manifest: Manifest, tarball: Buffer): void {
@@ -91,8 +113,10 @@ export class LocalRegistry {
   }
 }
 
-async function tar(...args: readonly string[]): Promise<string> {
-  const { status, stdout, stderr } = await run("tar", args, "", COMMAND_MS);
-  assert.equal(status, 0, stderr);
-  return stdout;
+function manifestIn(folder: string): Manifest {
+  return JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8"));
+}
+
+async function tar(...args: readonly string[]): Promise<Buffer> {
+  return (await promisify(execFile)("tar", args, { encoding: "buffer", maxBuffer: Infinity })).stdout;
 }

@@ -10,7 +10,7 @@ import { peerFile } from "@quorate/testkit/peers/installed";
 import { Program } from "@quorate/testkit/programs";
 
 import { ENTRY_POINTS } from "./documented-code.ts";
-import { COMMAND_MS } from "./installed-package.ts";
+import { COMMAND_MS, packInto } from "./installed-package.ts";
 import { LocalRegistry } from "./local-registry.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
 
@@ -83,7 +83,8 @@ const OLD_PACKAGES = `
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-managers-"));
 const registry = new LocalRegistry();
 before(async () => {
-  await registry.start(root);
+  await registry.start(await packInto(root));
+  await registry.publishBinaries();
   for (const [name, version] of Object.entries(OLD)) await registry.publishStub(name, version, root);
   await registry.publishStub("pg", "8.23.1", root);
 });

@@ -12,10 +12,11 @@ import { build } from "esbuild";
 import { chromium } from "playwright-core";
 
 import { ENTRY_POINTS, exampleOf, guideExamples } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 import { STORE_A_DOCUMENT, TOUR } from "./programs.ts";
 
 const NEWEST_NODE = peerFile("node", "env/bin/node");
+const WITH_TSX = `env NODE_OPTIONS=--import=${import.meta.resolve("tsx")}`;
 const TOOLS = peerFile("tools", "node_modules");
 const GUIDE = [...guideExamples().keys()].map((file) => `import "./${file}";`).join("\n");
 
@@ -32,8 +33,8 @@ before(async () => {
 after(() => installed.remove());
 
 for (const [runtime, command] of [
-  ["this Node", `${WITH_TYPESCRIPT} ${process.execPath}`],
-  ["Node 22", peerFile("node-22", "env/bin/node")],
+  ["Node 20", `${WITH_TSX} ${peerFile("node-20", "env/bin/node")}`],
+  ["this Node", process.execPath],
   ["Node 24", peerFile("node-24", "env/bin/node")],
   ["Node 26", NEWEST_NODE],
   ["Bun", peerFile("bun", "node_modules/.bin/bun")],

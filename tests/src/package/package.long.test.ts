@@ -14,12 +14,15 @@ const installed = new InstalledPackage();
 before(() => installed.install());
 after(() => installed.remove());
 
-test("the package needs no other", () => {
-  const modules = path.join(installed.directory, "node_modules");
-  assert.deepEqual(
-    fs.readdirSync(modules).filter((name) => !name.startsWith(".")),
-    ["quorate"],
-  );
+test("the package declares its ordinary dependencies with ranges, and bundles none of them", () => {
+  const read = (file: string) => JSON.parse(fs.readFileSync(path.join(installed.directory, file), "utf8"));
+  const { dependencies } = read("node_modules/quorate/package.json");
+  const bundled = read("node_modules/quorate/sbom.cdx.json").components.map(({ name }: { name: string }) => name);
+  for (const name of ["ws", "pino", "yaml"]) assert.ok(name in dependencies, name);
+  for (const [name, range] of Object.entries(dependencies)) {
+    assert.equal(range, `^${read(`node_modules/${name}/package.json`).version}`);
+    assert.ok(!bundled.includes(name), name);
+  }
 });
 
 test("publint finds no fault in the manifest", async () => {
@@ -31,7 +34,7 @@ test("publint finds no fault in the manifest", async () => {
 test("the package has the licences of what it bundles", () => {
   const file = path.join(installed.directory, "node_modules/quorate/THIRD-PARTY-LICENSES");
   const notices = fs.readFileSync(file, "utf8").split("-".repeat(80));
-  for (const name of ["commander", "preact", "re2js"]) {
+  for (const name of ["preact", "jose", "@noble/hashes"]) {
     const own = new RegExp(`^${name} .*\\n(.+\\n)*Copyright`, "m");
     assert.match(notices.find((text) => own.test(text)) ?? "", /Permission is hereby granted/, name);
   }

@@ -140,8 +140,8 @@ const RUN_VITEST = `${NEWEST_NODE} ${TOOLS}/vitest/vitest.mjs run --testTimeout=
 const RUN_JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
 
 for (const [runner, command, file, header] of [
+  ["Node 20", `${peerFile("node-20", "env/bin/node")} --test`, "node.test.mjs", NODE],
   ["this Node", "node --test", "node.test.mjs", NODE],
-  ["Node 22", `${peerFile("node-22", "env/bin/node")} --test`, "node.test.mjs", NODE],
   ["Node 24", `${peerFile("node-24", "env/bin/node")} --test`, "node.test.mjs", NODE],
   ["Node 26", `${NEWEST_NODE} --test`, "node.test.mjs", NODE],
   ["Vitest", RUN_VITEST, "vitest.test.mjs", VITEST],

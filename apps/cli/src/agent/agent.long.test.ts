@@ -1,12 +1,10 @@
+import { COMMAND } from "@quorate/testkit/node-process";
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
-
-const COMMAND = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
 const DEADLINE_MS = 30_000;
 
 interface Running {

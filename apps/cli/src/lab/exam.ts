@@ -1,5 +1,6 @@
 /** `quorate exam`: mutation testing. Prints each planted bug and the run that found it. */
 
+import { builtFile } from "@quorate/net/built-file";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 
@@ -51,7 +52,7 @@ async function hand(
   const jobs = Math.min(flags.jobs ?? availableParallelism(), bugs.length);
   const work = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const worker = new Worker(new URL("./exam-worker.js", import.meta.url));
+      const worker = new Worker(builtFile("exam-worker.js"));
       const next = (): void => {
         const bug = left.shift();
         if (bug === undefined) return void worker.terminate();

@@ -1,5 +1,6 @@
 /** Runs many seeds on worker threads. */
 
+import { builtFile } from "@quorate/net/built-file";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 
@@ -59,7 +60,7 @@ export class Fleet {
   }
 
   private work(task: Task, onProgress: () => void): Promise<void> {
-    const worker = new Worker(new URL("./fleet-worker.js", import.meta.url), { workerData: task });
+    const worker = new Worker(builtFile("fleet-worker.js"), { workerData: task });
     worker.on("message", ({ runs, steps, ms, asked, served, marks, failures }: Progress) => {
       this.tally.add({ steps, atMs: ms, asked, served, marks });
       this.tally.runs += runs - 1;

@@ -5,8 +5,8 @@
  * The watchdog is a shell that reads from a pipe, which the operating system closes when this process dies.
  */
 
+import { builtFile } from "@quorate/net/built-file";
 import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
 
 import { Descendants } from "./descendants.ts";
 
@@ -34,8 +34,7 @@ exec "$@" "$root"`;
  * @param killMs - Time from SIGTERM to SIGKILL.
  */
 export function startWatchdog(mark: string, killMs: number): Watchdog {
-  const quorate = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
-  const end = [process.execPath, quorate, "lock", "end-job", mark, String(killMs)];
+  const end = [process.execPath, builtFile("quorate.js"), "lock", "end-job", mark, String(killMs)];
   // Detach the watchdog into its own process group, so that signals to our group do not kill it.
   const shell = spawn("/bin/sh", ["-c", SCRIPT, "quorate-watchdog", ...end], {
     stdio: ["pipe", "ignore", "ignore"],

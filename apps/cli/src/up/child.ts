@@ -1,8 +1,8 @@
 /** The process of one node that `quorate up` runs. */
 
+import { builtFile } from "@quorate/net/built-file";
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
-import { fileURLToPath } from "node:url";
 
 import type { NodeMessage, ParentMessage } from "../ipc.ts";
 
@@ -18,7 +18,7 @@ export interface ChildOptions {
 /** A log that is larger than this is rotated to `<log>.old`. Its size is checked at the start, and at this interval. */
 const LOG_BYTES = 16 << 20;
 const ROTATE_MS = 10_000;
-const COMMAND = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
+const COMMAND = builtFile("quorate.js");
 
 export class Child {
   readonly pid: number;

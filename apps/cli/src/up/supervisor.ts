@@ -4,8 +4,6 @@
  * cluster.
  */
 
-import os from "node:os";
-
 import { unreachable } from "@quorate/kernel";
 import type { Addresses } from "@quorate/server";
 
@@ -60,11 +58,6 @@ const FIRST_RESTART_MS = 200;
 const LAST_RESTART_MS = 30_000;
 /** Once a node has served for this long, its restart delay is reset to the minimum. */
 const STEADY_MS = 30_000;
-/**
- * At first only one node per core is started. After this time the remaining nodes start too, even if no node is serving
- * yet.
- */
-const HEAD_START_MS = 1000;
 /** After this time, nodes that do not serve yet are reported. */
 const LATE_MS = 10_000;
 /** A node that takes longer than this to stop is killed. */
@@ -88,8 +81,6 @@ export class Supervisor {
    */
   private isLate = false;
   private stopping = false;
-  /** Nodes that have not been started yet. */
-  private readonly queue: Supervised[];
   private late: NodeJS.Timeout | undefined;
   private onExited: () => void = () => {};
 
@@ -105,16 +96,11 @@ export class Supervisor {
       servingSinceMs: Infinity,
       timer: undefined,
     }));
-    this.queue = [...this.nodes];
   }
 
-  /**
-   * Starts one node per core, and then another whenever a node is serving. This brings up a majority sooner than
-   * starting all at once.
-   */
+  /** Starts all nodes at once, because a new cluster is founded only when every founder runs. */
   start(): void {
-    this.launchNext(os.availableParallelism());
-    setTimeout(() => this.launchNext(this.queue.length), HEAD_START_MS).unref();
+    for (const node of this.nodes) this.launch(node);
     this.late = setTimeout(() => {
       this.isLate = true;
       this.checkReady();
@@ -144,10 +130,6 @@ export class Supervisor {
   kill(): void {
     this.stopping = true;
     for (const { child } of this.nodes) child?.kill();
-  }
-
-  private launchNext(count: number): void {
-    if (!this.stopping) for (const node of this.queue.splice(0, count)) this.launch(node);
   }
 
   private launch(node: Supervised): void {
@@ -191,7 +173,6 @@ export class Supervisor {
     const { name } = node.plan;
     node.addresses = addresses;
     node.servingSinceMs = performance.now();
-    this.launchNext(1);
     this.locate(node, addresses);
     const pid = node.child?.pid ?? 0;
     if (this.ready) this.options.onEvent({ event: "restarted", name, pid });
@@ -248,10 +229,7 @@ export class Supervisor {
     this.options.onEvent({ event: "exited", name, pid, status, signal, reason, restartInMs });
     if (restartInMs !== undefined) {
       node.timer = setTimeout(() => this.launch(node), restartInMs);
-    } else if (
-      this.queue.length === 0 &&
-      this.nodes.every(({ child, timer }) => child === undefined && timer === undefined)
-    ) {
+    } else if (this.nodes.every(({ child, timer }) => child === undefined && timer === undefined)) {
       this.options.onFailure(name, "was the last running node");
     }
   }

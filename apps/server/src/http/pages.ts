@@ -1,12 +1,10 @@
 /** Serves the static files of `@quorate/web`: the status page and the lab. */
 
+import { builtFile } from "@quorate/net/built-file";
 import fs from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
-import { gunzipSync } from "node:zlib";
 
 import type { Route } from "@quorate/http";
-import { SITE } from "@quorate/web";
 
 export { PICTURED } from "@quorate/web";
 
@@ -29,21 +27,17 @@ const TYPES: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-const DIRECTORY = fileURLToPath(SITE);
+const DIRECTORY = builtFile("site");
 
 /** Lists the static files of the web page. The list is empty if the page has not been built. */
 export function pageFiles(): readonly string[] {
   if (!fs.existsSync(DIRECTORY)) return [];
-  return fs.readdirSync(DIRECTORY).map((name) => name.replace(/\.gz$/, ""));
+  return fs.readdirSync(DIRECTORY);
 }
 
-/**
- * Reads one static file of the web page. In the published package, the files that only the page uses are stored
- * gzipped.
- */
+/** Reads one static file of the web page. */
 export function readPageFile(name: string): Buffer {
-  const file = path.join(DIRECTORY, name);
-  return fs.existsSync(file) ? fs.readFileSync(file) : gunzipSync(fs.readFileSync(`${file}.gz`));
+  return fs.readFileSync(path.join(DIRECTORY, name));
 }
 
 /**

@@ -85,10 +85,7 @@ export class ClusterMembers {
       const member = memberAt(name, address) ?? configured.find((each) => each.name === name);
       if (member !== undefined) known.set(name, member);
     }
-    // Create the collator on first use. Creating one is as slow as loading dozens of modules, and a node does not need
-    // it to start.
-    byName ??= new Intl.Collator("en", { numeric: true });
-    return [...known.values()].toSorted((a, b) => byName!.compare(a.name, b.name));
+    return [...known.values()].toSorted((a, b) => (sortKey(a.name) < sortKey(b.name) ? -1 : 1));
   }
 
   /** `host:port` of one of a member's ports. */
@@ -285,4 +282,7 @@ function memberAt(name: string, address: string): Member | undefined {
   return place && { name, ...place };
 }
 
-let byName: Intl.Collator | undefined;
+/** Pads the numbers in a name, so that n2 comes before n10. `Intl.Collator` could do that too, but it slows a node's start. */
+function sortKey(name: string): string {
+  return name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(20, "0"));
+}

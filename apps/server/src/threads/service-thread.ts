@@ -3,6 +3,7 @@
  * event loop keeps running. If the service throws or runs out of heap, only its thread ends.
  */
 
+import { builtFile } from "@quorate/net/built-file";
 import { getHeapStatistics } from "node:v8";
 import { Worker } from "node:worker_threads";
 
@@ -80,7 +81,7 @@ class ServiceThread {
     const heapBytes = Math.min(getHeapStatistics().heap_size_limit, memoryBytes() * HEAP_SHARE);
     this.name = definition.name;
     const plan = planOf(definition, host, settings);
-    this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
+    this.worker = new Worker(builtFile("service-worker.js"), {
       workerData: plan,
       execArgv: threadArguments(),
       resourceLimits: { maxOldGenerationSizeMb: heapBytes / 2 ** 20, maxYoungGenerationSizeMb: YOUNG_MB },

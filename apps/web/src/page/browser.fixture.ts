@@ -1,18 +1,16 @@
 /** Serves the built web app, and opens it in a headless Chromium for tests. */
 
+import { builtFile } from "@quorate/net/built-file";
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from "playwright-core";
-
-import { SITE } from "../index.ts";
 
 const TYPES: Readonly<Record<string, string>> = {
   ".css": "text/css",
@@ -32,7 +30,7 @@ export class ServedPage {
   constructor() {
     this.server = http.createServer(({ url = "/" }, response) => {
       const name = path.basename(url.split("?")[0]!) || "index.html";
-      const body = fs.readFileSync(path.join(fileURLToPath(SITE), name));
+      const body = fs.readFileSync(builtFile(`site/${name}`));
       this.loadedBytes += gzipSync(body).length;
       response.writeHead(200, { "content-type": TYPES[path.extname(name)] });
       response.end(body);

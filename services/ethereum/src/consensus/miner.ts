@@ -1,5 +1,6 @@
 /** Searches for proof-of-work nonces in a worker thread, so that the node stays responsive. */
 
+import { builtFile } from "@quorate/net/built-file";
 import { Worker } from "node:worker_threads";
 
 import type { MiningReport, MiningTask } from "./mining-worker.ts";
@@ -58,7 +59,7 @@ export class Miner {
 
   private start(): Worker {
     this.sinceMs = performance.now();
-    const worker = new Worker(new URL("mining-worker.js", import.meta.url));
+    const worker = new Worker(builtFile("mining-worker.js"));
     // The type annotation is safe because only our own worker sends these messages.
     worker.on("message", ({ attempts, found }: MiningReport) => {
       this.attempts += attempts;

@@ -2,9 +2,10 @@
 
 import { messageOf } from "@quorate/kernel";
 import type { SerfMember } from "@quorate/gossip";
-import { RE2JS } from "re2js";
+import type { RE2JS } from "re2js";
 
 import { AgentError } from "../agent/files.ts";
+import { re2 } from "../wire/regular-expression.ts";
 
 /**
  * Compiles the filters of a request into a predicate on members.
@@ -28,9 +29,8 @@ function complete(expression: string): RE2JS {
   try {
     // Add `^` and `$` without parentheses, exactly as Serf does. `a|b` thus becomes `^a|b$`, which also matches `ax`.
     // Existing scripts may rely on this quirk.
-    return RE2JS.compile(`^${expression}$`);
+    return re2().RE2JS.compile(`^${expression}$`);
   } catch (error) {
-    const reason = messageOf(error);
-    throw new AgentError(`Failed to compile regex: ${reason}`);
+    throw new AgentError(`Failed to compile regex: ${messageOf(error)}`);
   }
 }

@@ -1,15 +1,24 @@
 /** The expressions of query filters have Go's syntax. They arrive from the network, so they must match in linear time. */
 
-import { RE2JS, RE2JSException } from "re2js";
+import { createRequire } from "node:module";
+
+import type * as Re2 from "re2js";
 
 /** Maximum size of a compiled expression. The time for a match grows with the number of instructions. */
 const MAX_INSTRUCTIONS = 1000;
 /** Upper limit on an expression's {@link expandedLength}, which bounds the time to compile it. */
 const MAX_EXPANDED_LENGTH = 20_000;
 
+/** Loads the library at its first use. It is large, every node runs an agent, and few agents ever see a filter. */
+export function re2(): typeof Re2 {
+  // `require` has no types.
+  return createRequire(import.meta.url)("re2js") as typeof Re2;
+}
+
 /** Whether `text` contains a match of `expression`; undefined if the expression is invalid or too large. */
 export function find(expression: string, text: string): boolean | undefined {
   if (expandedLength(expression) > MAX_EXPANDED_LENGTH) return undefined;
+  const { RE2JS, RE2JSException } = re2();
   try {
     const compiled = RE2JS.compile(expression);
     return compiled.programSize() > MAX_INSTRUCTIONS ? undefined : compiled.matcher(text).find();

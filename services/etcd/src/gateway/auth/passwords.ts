@@ -3,6 +3,7 @@
  * about 50 ms.
  */
 
+import { builtFile } from "@quorate/net/built-file";
 import { createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -85,7 +86,7 @@ export class Passwords {
   }
 
   private async ask(task: PasswordTask): Promise<unknown> {
-    this.worker ??= new Worker(new URL("password-worker.js", import.meta.url));
+    this.worker ??= new Worker(builtFile("password-worker.js"));
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
     this.worker.postMessage(task);
     const [answer]: unknown[] = await once(this.worker, "message");

@@ -1,6 +1,6 @@
 /**
- * A running node needs files that it does not load with `require`: its worker threads, its status page and lmdb's
- * binary. Bundlers leave such files behind, and so do the tools that copy only the files in use, such as the
+ * A running node needs files that it does not load with `require`: its worker threads, its status page, lmdb's
+ * binary and the library for regular expressions. Bundlers leave such files behind, and so do the tools that copy only the files in use, such as the
  * `standalone` output of Next.js. This module generates `node-files.js`, which reports a clear error inside a bundle,
  * and names those files so that the copying tools find them.
  */
@@ -40,6 +40,7 @@ exports.check = (entryPoint) => {
 exports.trace = () => {
   const path = require("node:path");
   ${threads.map((name) => `require("./${name}.js");`).join("\n  ")}
+  require("re2js");
   ${binaries.map((name) => `try { require("${name}"); } catch {}`).join("\n  ")}
   return [path.join(__dirname, "site"), path.join(__dirname, "lmdb"), path.join(__dirname, "../../@lmdb")];
 };

@@ -7,7 +7,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 
-import { build } from "esbuild";
+import { bundle } from "./bundler.mjs";
 
 /** The packages with lmdb's binaries, with the exact version that matches the bundled JavaScript. */
 export function lmdbBinaries() {
@@ -16,26 +16,17 @@ export function lmdbBinaries() {
 
 /** Writes lmdb into `directory`, and returns the source files that went into it. */
 export async function writeLmdb(directory) {
-  const { metafile } = await build({
-    absWorkingDir: process.cwd(),
-    entryPoints: ["node_modules/lmdb/node-index.js"],
-    outfile: `${directory}/index.js`,
-    bundle: true,
+  const inputs = await bundle({
+    input: "node_modules/lmdb/node-index.js",
     platform: "node",
-    target: "node20.19",
-    minifySyntax: true,
-    legalComments: "none",
-    banner: { js: '"use strict";\nconst ownUrl = require("node:url").pathToFileURL(__filename).href;' },
-    define: {
-      "import.meta.url": "ownUrl",
-      // We store only bytes, so MessagePack never needs its native accelerator.
-      "process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED": '"true"',
-    },
+    // We store only bytes, so MessagePack never needs its native accelerator.
+    transform: { define: { "process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED": '"true"' } },
     external: ["msgpackr-extract", "bun:ffi"],
-    logLevel: "error",
-    metafile: true,
+    // lmdb generates some of its codecs with `eval`, which works because nothing is minified.
+    checks: { eval: false },
+    output: { file: `${directory}/index.js`, format: "cjs", strict: true, exports: "named" },
   });
   // lmdb's loader derives the name of the binary's package from the manifest beside it.
   writeFileSync(`${directory}/package.json`, '{ "name": "lmdb", "type": "commonjs" }\n');
-  return Object.keys(metafile.inputs);
+  return inputs;
 }

@@ -1,0 +1,87 @@
+/**
+ * Builds the package's code for Node, Bun and Deno. The entry points, the command and the worker threads share common
+ * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can
+ * all load that. It is not minified, so that a user can read the line that a stack trace names.
+ */
+import { writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import path from "node:path";
+
+import { bundle } from "./bundler.mjs";
+import * as hostGlobals from "./host-globals.mjs";
+import { lmdbBinaries, writeLmdb } from "./lmdb.mjs";
+import { dependencies, entries, peers } from "./manifest.mjs";
+import { prologueOf, writeNodeFiles } from "./node-files.mjs";
+
+/** The programs of worker threads. The source locates them with `builtFile`, by the name of their file. */
+const WORKERS = [
+  "apps/cli/src/lab/exam-worker.ts",
+  "apps/cli/src/lab/fleet-worker.ts",
+  "apps/server/src/threads/service-worker.ts",
+  "package/src/cluster/node-worker.ts",
+  "services/etcd/src/gateway/auth/password-worker.ts",
+  "services/ethereum/src/consensus/mining-worker.ts",
+];
+const COMMAND = "apps/cli/src/quorate.ts";
+/**
+ * Most applications load only the client, so all that it imports goes into one chunk. By itself, the bundler would spread
+ * that over some forty files, one for each combination of entry points that share a module.
+ */
+const CLIENT_CHUNK = { name: "client", test: /\bclient[\\/]src[\\/]quorate\.ts$/ };
+const HOST_GLOBALS = "tools/build/host-globals.mjs";
+
+/** Replaces `import.meta.url`. It has a fallback, because a user's bundle has no `__filename` if it is an ES module. */
+const OWN_URL = `process.getBuiltinModule("node:url").pathToFileURL(typeof __filename === "string" ? __filename : "bundle.js").href`;
+
+/** Writes the server code into `directory`, and returns the source files that went into it. */
+export async function writeServerCode(directory) {
+  const external = new Set([...dependencies.map(([name]) => name), ...Object.keys(peers)]);
+  const inputs = await bundle({
+    input: Object.fromEntries([
+      ...entries.map(({ name, source }) => [name, source]),
+      ...[COMMAND, ...WORKERS].map((file) => [path.basename(file, ".ts"), file]),
+    ]),
+    platform: "node",
+    external: (specifier) => external.has(packageOf(specifier)),
+    transform: { define: { IS_BUNDLED: "true", "import.meta.url": OWN_URL }, inject: realTimers() },
+    plugins: [
+      { name: "for-bundlers", renderChunk: (code) => code.replaceAll(/\b(require|import)\("([^"]+)"\)/g, loadOf) },
+    ],
+    output: {
+      dir: directory,
+      format: "cjs",
+      strict: true,
+      chunkFileNames: "chunk-[name].js",
+      codeSplitting: { groups: [CLIENT_CHUNK] },
+      minifyInternalExports: false,
+      intro: ({ isEntry, name }) => (isEntry ? prologueOf(name) : ""),
+    },
+  });
+  writeFileSync(`${directory}/package.json`, '{ "type": "commonjs" }\n');
+  const workers = WORKERS.map((file) => path.basename(file, ".ts"));
+  writeNodeFiles(directory, workers, Object.keys(lmdbBinaries()));
+  return [...inputs, ...(await writeLmdb(`${directory}/lmdb`))];
+}
+
+/** Maps each global that a test runner may fake to its replacement in host-globals.mjs. */
+function realTimers() {
+  const globalOf = (name) => (name === "dateNow" ? "Date.now" : name);
+  return Object.fromEntries(
+    Object.keys(hostGlobals).map((name) => [globalOf(name), [path.resolve(HOST_GLOBALS), name]]),
+  );
+}
+
+/** Rewrites a call of `require` or `import`, so that it also works in Jest and after a user has bundled the package. */
+function loadOf(_, callee, specifier) {
+  // Jest runs `import()` only with an experimental flag.
+  if (callee === "import") return `Promise.resolve().then(() => ${loadOf(_, "require", specifier)})`;
+  // A user's bundle has no `require` for Node's own modules if it is an ES module.
+  if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
+  const call = `require("${specifier}")`;
+  // Bundlers tolerate a missing package only inside `try`.
+  return packageOf(specifier) in peers ? `(() => { try { return ${call}; } catch (error) { throw error; } })()` : call;
+}
+
+function packageOf(specifier) {
+  return /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
+}
