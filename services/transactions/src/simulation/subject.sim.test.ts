@@ -5,7 +5,7 @@ import { subject } from "./subject.ts";
 testService(subject, 200, {
   "commits-each-attempt": 11,
   "rolls-back-before-abort": 16,
-  "forgets-refusal": 68,
+  "forgets-refusal": 188,
   "clock-step-drops-keys": 15,
   "stops-at-first-error": 2,
   "waits-for-lost-reply": 4,

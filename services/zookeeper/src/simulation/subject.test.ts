@@ -3,7 +3,7 @@ import { testDamagedValues, testService, testSettings } from "@quorate/simulatio
 import { subject } from "./subject.ts";
 
 testService(subject, 100, {
-  "snapshot-keeps-connections": 48,
+  "snapshot-keeps-connections": 103,
   "timeout-keeps-later-writes": 33,
   "read-only-server-is-behind": 3,
 });
