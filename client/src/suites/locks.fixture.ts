@@ -84,7 +84,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     assert.equal(await q.lock("reports", () => "free", { signal }), "free");
   });
 
-  // On Chubby this works only if the nested lock is used before its parent. chubby.test.ts tests the other order.
+  // On Chubby this works only if the nested lock is used before its parent. chubby.long.test.ts tests the other order.
   test(`${server}: a lock below another one is independent of it`, async (t) => {
     const { client } = await start(t);
     const q = client();
