@@ -93,7 +93,7 @@ const ROWS = {
       "/simulation/",
       "/simulate/",
       "apps/cli/dist/lab/",
-      // These need the native code of lmdb, which does not work under Wine, and of esbuild, which is installed for Linux.
+      // These need the native code of lmdb, which does not work under Wine, and of the bundler, which is installed for Linux.
       "values/lmdb-file.",
       "portable/browser.",
       // Wine cannot create junctions.

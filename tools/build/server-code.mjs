@@ -44,9 +44,7 @@ export async function writeServerCode(directory) {
     platform: "node",
     external: (specifier) => external.has(packageOf(specifier)),
     transform: { define: { IS_BUNDLED: "true", "import.meta.url": OWN_URL }, inject: realTimers() },
-    plugins: [
-      { name: "for-bundlers", renderChunk: (code) => code.replaceAll(/\b(require|import)\("([^"]+)"\)/g, loadOf) },
-    ],
+    plugins: [{ name: "portable-loading", renderChunk: withPortableLoading }],
     output: {
       dir: directory,
       format: "cjs",
@@ -71,15 +69,18 @@ function realTimers() {
   );
 }
 
-/** Rewrites a call of `require` or `import`, so that it also works in Jest and after a user has bundled the package. */
-function loadOf(_, callee, specifier) {
+/** Rewrites how a chunk loads packages, so that it also works in Jest and after a user has bundled it. */
+function withPortableLoading(code) {
   // Jest runs `import()` only with an experimental flag.
-  if (callee === "import") return `Promise.resolve().then(() => ${loadOf(_, "require", specifier)})`;
-  // A user's bundle has no `require` for Node's own modules if it is an ES module.
-  if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
-  const call = `require("${specifier}")`;
-  // Bundlers tolerate a missing package only inside `try`.
-  return packageOf(specifier) in peers ? `(() => { try { return ${call}; } catch (error) { throw error; } })()` : call;
+  const required = code.replaceAll(/\bimport(\("[^"]+"\))/g, "Promise.resolve().then(() => require$1)");
+  return required.replaceAll(/\brequire\("([^"]+)"\)/g, (call, specifier) => {
+    // A user's bundle has no `require` for Node's own modules if it is an ES module.
+    if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
+    // Bundlers tolerate a missing package only inside `try`.
+    return packageOf(specifier) in peers
+      ? `(() => { try { return ${call}; } catch (error) { throw error; } })()`
+      : call;
+  });
 }
 
 function packageOf(specifier) {

@@ -29,7 +29,11 @@ export const withoutNode = {
   resolveId: {
     filter: { id: { exclude: /^(\.|@quorate\/)/ } },
     handler(name, importer) {
-      if (path.isAbsolute(name) || PORTABLE.has(name) || !IMPORTERS.some((each) => importer?.startsWith(path.resolve(each, "src"))))
+      if (
+        path.isAbsolute(name) ||
+        PORTABLE.has(name) ||
+        !IMPORTERS.some((each) => importer?.startsWith(path.resolve(each, "src")))
+      )
         return null;
       return { ...(isBuiltin(name) ? { id: STUB + name } : { id: name, external: true }), moduleSideEffects: false };
     },

@@ -11,7 +11,7 @@ import { gzipSync } from "node:zlib";
 
 import { build, type BuildOptions } from "esbuild";
 
-import { ENTRY_POINTS, filesOf, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
+import { blocksOf, ENTRY_POINTS, filesOf, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
 import { InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
 
@@ -201,3 +201,26 @@ for (const format of ["esm", "cjs"] as const) {
     assert.equal(await installed.succeeds("node service.mjs"), "1 function function\n");
   });
 }
+
+test("with the guide's banner, a bundle that is an ES module can use the clients that need ws", async () => {
+  installed.write(
+    "server.js",
+    `import { Chubby } from "quorate/chubby";
+    import { Mesh } from "quorate/mesh";
+    const cell = new Chubby({ endpoints: [process.argv[2]] });
+    const mesh = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
+    console.log(Array.isArray(await cell.list("/")), mesh.members.length);
+    await Promise.all([cell.close(), mesh.close()]);`,
+  );
+  const command = blocksOf("docs/start/package.md").find(({ code }) => code.includes("--banner"))!.code;
+  await installed.succeeds(command.replace("npx esbuild", path.join(ROOT, "node_modules/.bin/esbuild")));
+  installed.write(
+    "cell.mjs",
+    `import { execSync } from "node:child_process";
+    import { Cluster } from "quorate/testing";
+    const cluster = await Cluster.start({ nodes: 1, services: ["chubby"] });
+    execSync("node dist/server.mjs " + cluster.address("n1", "http"), { stdio: "inherit" });
+    await cluster.close();`,
+  );
+  assert.equal(await installed.succeeds("node cell.mjs"), "true 1\n");
+});

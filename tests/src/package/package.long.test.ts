@@ -17,11 +17,12 @@ after(() => installed.remove());
 test("the package declares its ordinary dependencies with ranges, and bundles none of them", () => {
   const read = (file: string) => JSON.parse(fs.readFileSync(path.join(installed.directory, file), "utf8"));
   const { dependencies } = read("node_modules/quorate/package.json");
-  const bundled = read("node_modules/quorate/sbom.cdx.json").components.map(({ name }: { name: string }) => name);
+  const { components } = read("node_modules/quorate/sbom.cdx.json");
+  const bundled = new Set(components.map(({ name }: { name: string }) => name));
   for (const name of ["ws", "pino", "yaml"]) assert.ok(name in dependencies, name);
   for (const [name, range] of Object.entries(dependencies)) {
     assert.equal(range, `^${read(`node_modules/${name}/package.json`).version}`);
-    assert.ok(!bundled.includes(name), name);
+    assert.ok(!bundled.has(name), name);
   }
 });
 

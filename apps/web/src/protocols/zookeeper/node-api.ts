@@ -1,5 +1,5 @@
 /**
- * Browser replacements for the few Node.js APIs that a simulated ZooKeeper server calls. `tools/without-node.mjs`
+ * Browser replacements for the few Node.js APIs that a simulated ZooKeeper server calls. `tools/build/without-node.mjs`
  * substitutes them when it builds the page.
  */
 
