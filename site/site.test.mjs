@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
 
 import axe from "axe-core";
@@ -55,10 +56,10 @@ test("docs/README.md lists each page of docs/, so that the sidebar has it", () =
   assert.deepEqual(missing, []);
 });
 
-test("the API reference has each export of each entry point", async () => {
+test("the API reference has each export of each entry point", () => {
   for (const { name, page } of entryPoints()) {
     const text = readFileSync(`${PAGES}/${page}`, "utf8").replaceAll("\\_", "_");
-    const missing = Object.keys(await import(name)).filter(
+    const missing = Object.keys(createRequire(import.meta.url)(name)).filter(
       (each) => !new RegExp(`^## .*\\b${each}\\b`, "m").test(text),
     );
     assert.deepEqual(missing, [], name);

@@ -23,10 +23,14 @@ export class Application extends Servers<string> {
     atEnd(t, () => this.stop());
     this.variables = { HOST: this.host, DATABASE_URL: databaseUrl };
     const modules = path.join(this.directory, "node_modules");
-    fs.cpSync(path.join(installed.directory, "node_modules/quorate"), `${modules}/quorate`, { recursive: true });
+    fs.cpSync(path.join(installed.directory, "node_modules"), modules, { recursive: true, verbatimSymlinks: true });
+    // The commands come from the peer's packages, and lmdb's binary from the clone.
+    for (const name of [".bin", "@lmdb"]) fs.rmSync(`${modules}/${name}`, { recursive: true, force: true });
     fs.symlinkSync(path.join(ROOT, "node_modules/@lmdb"), `${modules}/@lmdb`);
     const others = peerFile(peer, "node_modules");
-    for (const name of fs.readdirSync(others)) fs.symlinkSync(`${others}/${name}`, `${modules}/${name}`);
+    for (const name of fs.readdirSync(others).filter((each) => !fs.existsSync(`${modules}/${each}`))) {
+      fs.symlinkSync(`${others}/${name}`, `${modules}/${name}`);
+    }
   }
 
   /** Resolves when the program answers at the port in `PORT`. */

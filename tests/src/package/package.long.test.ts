@@ -17,8 +17,12 @@ after(() => installed.remove());
 test("the package declares its ordinary dependencies with ranges, and bundles none of them", () => {
   const read = (file: string) => JSON.parse(fs.readFileSync(path.join(installed.directory, file), "utf8"));
   const { dependencies } = read("node_modules/quorate/package.json");
-  const { components } = read("node_modules/quorate/sbom.cdx.json");
-  const bundled = new Set(components.map(({ name }: { name: string }) => name));
+  const dist = path.join(installed.directory, "node_modules/quorate/dist");
+  const chunks = fs.readdirSync(dist).filter((file) => file.endsWith(".js"));
+  // The bundler writes the path of each module above its code.
+  const code = chunks.map((file) => fs.readFileSync(path.join(dist, file), "utf8")).join("\n");
+  const bundled = new Set(code.match(/(?<=^\/\/ node_modules\/)[^/]+/gm));
+  assert.ok(bundled.has("jose"));
   for (const name of ["ws", "pino", "yaml"]) assert.ok(name in dependencies, name);
   for (const [name, range] of Object.entries(dependencies)) {
     assert.equal(range, `^${read(`node_modules/${name}/package.json`).version}`);

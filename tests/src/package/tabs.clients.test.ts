@@ -29,7 +29,6 @@ let server: Program | undefined;
 
 before(async () => {
   await installed.install();
-  fs.symlinkSync(path.join(ROOT, "node_modules/ws"), path.join(installed.directory, "node_modules/ws"));
   for (const [file, heading] of [
     ["index.html", "The page"],
     ["page.ts", "The member"],
