@@ -3,7 +3,7 @@
  * chunks, so that each public class exists only once. The output is CommonJS, because `import`, `require` and Jest can
  * all load that. It is not minified, so that a user can read the line that a stack trace names.
  */
-import { writeFileSync } from "node:fs";
+import { chmodSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import path from "node:path";
 
@@ -56,6 +56,7 @@ export async function writeServerCode(directory) {
     },
   });
   writeFileSync(`${directory}/package.json`, '{ "type": "commonjs" }\n');
+  chmodSync(`${directory}/quorate.js`, 0o755);
   const workers = WORKERS.map((file) => path.basename(file, ".ts"));
   writeNodeFiles(directory, workers, Object.keys(lmdbBinaries()));
   return [...inputs, ...(await writeLmdb(`${directory}/lmdb`))];
